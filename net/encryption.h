@@ -30,6 +30,10 @@ class Encryption {
   //   Returns, Throws, Canceled, Borrows   as accept().
   [[nodiscard]] virtual Task<Stream> connect(Stream plain, std::string server) const = 0;
 
+  // Returns    the same for connections that must not wait behind a crowd of new clients, such as
+  //            those between the servers of a cluster. It lives as long as this object.
+  [[nodiscard]] virtual const Encryption& urgent() const { return *this; }
+
   // Returns    when our own certificate expires; WallTime::max() without one.
   [[nodiscard]] virtual WallTime expires() const = 0;
 };

@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <system_error>
@@ -89,13 +90,20 @@ class Tls final : public Encryption {
   [[nodiscard]] Task<Stream> accept(Stream plain) const override;
   [[nodiscard]] Task<Stream> connect(Stream plain, std::string server) const override;
 
+  // Its clients offer one more protocol, `coracle-urgent`, which servers never choose.
+  [[nodiscard]] const Encryption& urgent() const override { return *urgent_; }
   [[nodiscard]] WallTime expires() const override;
 
  private:
-  [[nodiscard]] Task<Stream> shake_hands(Stream plain, const std::string* server) const;
+  class Urgent;
+
+  // `server`: whom a client wants to talk to; nullopt for the server's side.
+  [[nodiscard]] Task<Stream> shake_hands(Stream plain, std::optional<std::string> server,
+                                         bool is_urgent = false) const;
 
   const TlsOptions options_;
   const std::unique_ptr<TlsFiles> files_;
+  const std::unique_ptr<const Encryption> urgent_;
 };
 
 // One encrypted connection; see Stream. finish() sends TLS's end mark, and the end of the stream.

@@ -32,6 +32,7 @@ class HandshakeTurns {
 
   // Who comes first.
   enum class Step : std::uint8_t {
+    urgent,  // any step of a connection of Encryption::urgent()
     go_on,   // with a handshake that has begun: else all might begin, and none end
     call,    // another server
     answer,  // a new client
@@ -49,7 +50,7 @@ class HandshakeTurns {
 
   bool is_taken_ = false;
   std::uint32_t last_pass_ = 0;                // of the loop in which there was a step
-  std::array<std::vector<Place*>, 3> queues_;  // for each Step
+  std::array<std::vector<Place*>, 4> queues_;  // for each Step
 };
 
 }  // namespace coracle::net

@@ -63,8 +63,26 @@ std::error_code make_error_code(TlsError error) {
   return {static_cast<int>(error), tls_category()};
 }
 
+class Tls::Urgent final : public Encryption {
+ public:
+  explicit Urgent(const Tls& tls) : tls_(tls) {}
+
+  [[nodiscard]] Task<Stream> accept(Stream plain) const override {
+    return tls_.accept(std::move(plain));
+  }
+  [[nodiscard]] Task<Stream> connect(Stream plain, std::string server) const override {
+    return tls_.shake_hands(std::move(plain), std::move(server), /*is_urgent=*/true);
+  }
+  [[nodiscard]] WallTime expires() const override { return tls_.expires(); }
+
+ private:
+  const Tls& tls_;
+};
+
 Tls::Tls(TlsOptions options)
-    : options_(std::move(options)), files_(std::make_unique<TlsFiles>(options_)) {
+    : options_(std::move(options)),
+      files_(std::make_unique<TlsFiles>(options_)),
+      urgent_(std::make_unique<Urgent>(*this)) {
   CORACLE_CHECK(!options_.clients_need_certificates || !options_.authorities.empty(),
                 "who needs certificates of clients must name the authorities that issue them");
 }
@@ -73,21 +91,23 @@ Tls::~Tls() = default;
 
 WallTime Tls::expires() const { return files_->expires(); }
 
-Task<Stream> Tls::accept(Stream plain) const { return shake_hands(std::move(plain), nullptr); }
+Task<Stream> Tls::accept(Stream plain) const { return shake_hands(std::move(plain), std::nullopt); }
 
 Task<Stream> Tls::connect(Stream plain, std::string server) const {
-  const std::string& name = options_.server_name.empty() ? server : options_.server_name;
-  CORACLE_CHECK(!name.empty(), "a client must know the name that the server has to prove");
-  co_return co_await shake_hands(std::move(plain), &name);
+  return shake_hands(std::move(plain), std::move(server));
 }
 
-Task<Stream> Tls::shake_hands(Stream plain, const std::string* server) const {
+Task<Stream> Tls::shake_hands(Stream plain, std::optional<std::string> server,
+                              bool is_urgent) const {
   UniqueSsl ssl(SSL_new(files_->current()));
   CORACLE_CHECK(ssl != nullptr, "OpenSSL must have memory");
-  if (server != nullptr) {
+  if (server) {
+    const std::string& name = options_.server_name.empty() ? *server : options_.server_name;
+    CORACLE_CHECK(!name.empty(), "a client must know the name that the server has to prove");
+    if (is_urgent) files_->offer_also(ssl.get(), kUrgentProtocol);
     SSL_set_connect_state(ssl.get());
     SSL_set_verify(ssl.get(), SSL_VERIFY_PEER, nullptr);
-    check_against(ssl.get(), *server);
+    check_against(ssl.get(), name);
   } else {
     SSL_set_accept_state(ssl.get());
     constexpr int kDemand = SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
@@ -99,7 +119,7 @@ Task<Stream> Tls::shake_hands(Stream plain, const std::string* server) const {
   TlsCore& core = *new TlsCore(plain.give_core(), std::move(ssl));  // owned by the connection
   TlsStream stream(core);
   const bool is_done =
-      co_await try_for(options_.handshake_timeout, core.shake_hands(server != nullptr));
+      co_await try_for(options_.handshake_timeout, core.shake_hands(server.has_value(), is_urgent));
   if (!is_done) throw TimedOut("encrypt", peer);
   co_return std::move(stream);
 }

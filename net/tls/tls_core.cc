@@ -12,6 +12,7 @@
 
 #include <coracle/net/core/back_end.h>
 #include <coracle/net/tls/certificate.h>
+#include <coracle/net/tls/tls_files.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/error.h>
 
@@ -168,15 +169,17 @@ bool TlsCore::proves_name(std::string_view name) const {
 // --- the handshake -----------------------------------------------------------------------------
 
 // The steps of all connections take turns, because each computes for long.
-Task<> TlsCore::shake_hands(bool is_client) {
+Task<> TlsCore::shake_hands(bool is_client, bool is_urgent) {
   using Step = HandshakeTurns::Step;
   HandshakeTurns& turns = BackEnd::current().handshake_turns();
   while (const std::size_t bytes = read_ahead(buffer_for_below())) arrived(bytes);
   if (!is_client && input_.empty()) co_await news();
+  if (!is_client) is_urgent = asks_to_be_first();
   for (Step step = is_client ? Step::call : Step::answer;; step = Step::go_on) {
     start_reading_below();
     {
-      const HandshakeTurns::Turn turn = co_await turns.take(step);
+      const Step rank = is_urgent ? Step::urgent : step;
+      const HandshakeTurns::Turn turn = co_await turns.take(rank);
       const bool has_left = step == Step::answer && has_ended_below_ && begins_with_hello();
       if (has_left && error_below_ == 0) fail(TlsError::cut_off, {});
       const bool is_over = has_left || continue_handshake();
@@ -193,6 +196,13 @@ Task<> TlsCore::shake_hands(bool is_client) {
 bool TlsCore::begins_with_hello() const {
   constexpr std::byte kHandshakeRecord{22};
   return !input_.empty() && input_.front() == kHandshakeRecord;
+}
+
+// The first message is not encrypted. Parsing it would take a turn, and a wrong guess or a false
+// claim changes only the order.
+bool TlsCore::asks_to_be_first() const {
+  const std::string_view hello(reinterpret_cast<const char*>(input_.data()), input_.size());
+  return hello.find(kUrgentProtocol) != hello.npos;
 }
 
 Task<> TlsCore::news() {

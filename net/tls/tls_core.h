@@ -33,7 +33,7 @@ class TlsCore final : public StreamCore, private StreamLayer {
 
   // Agrees on keys, and checks certificates. `is_client`: this program has made the connection.
   //   Throws     Error.
-  [[nodiscard]] Task<> shake_hands(bool is_client);
+  [[nodiscard]] Task<> shake_hands(bool is_client, bool is_urgent);
 
   [[nodiscard]] SSL* ssl() const { return ssl_.get(); }
   [[nodiscard]] bool proves_name(std::string_view name) const override;
@@ -65,6 +65,7 @@ class TlsCore final : public StreamCore, private StreamLayer {
 
   [[nodiscard]] Task<> news();
   [[nodiscard]] bool begins_with_hello() const;
+  [[nodiscard]] bool asks_to_be_first() const;
   // Returns    whether it has ended; see is_up_.
   bool continue_handshake();
   void send_end_mark();

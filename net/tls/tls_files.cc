@@ -40,6 +40,8 @@ std::vector<unsigned char> wire_format(const std::vector<std::string>& protocols
 
 int choose_protocol(SSL* /*ssl*/, const unsigned char** chosen, unsigned char* bytes,
                     const unsigned char* offered, unsigned int offered_bytes, void* ours) {
+  const std::string_view names(reinterpret_cast<const char*>(offered), offered_bytes);
+  if (names.substr(1) == kUrgentProtocol) return SSL_TLSEXT_ERR_NOACK;  // it has no list of its own
   const auto& list = *static_cast<const std::vector<unsigned char>*>(ours);
   const int outcome =
       SSL_select_next_proto(const_cast<unsigned char**>(chosen), bytes, list.data(),
@@ -84,6 +86,13 @@ SSL_CTX* TlsFiles::current() {
 WallTime TlsFiles::expires() {
   const X509* certificate = SSL_CTX_get0_certificate(context_.get());
   return certificate == nullptr ? WallTime::max() : expiry_of(certificate);
+}
+
+void TlsFiles::offer_also(SSL* ssl, std::string_view protocol) const {
+  std::vector<std::string> names = options_.protocols;
+  names.emplace_back(protocol);
+  const std::vector<unsigned char> list = wire_format(names);
+  SSL_set_alpn_protos(ssl, list.data(), static_cast<unsigned int>(list.size()));
 }
 
 std::string TlsFiles::trouble_with_dates(const SSL_CTX* context) const {

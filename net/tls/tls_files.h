@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <coracle/net/tls.h>
@@ -22,6 +23,9 @@ struct SslContextDeleter {
 };
 using UniqueSslContext = std::unique_ptr<SSL_CTX, SslContextDeleter>;
 
+// What the clients of Tls::urgent() offer.
+inline constexpr std::string_view kUrgentProtocol = "coracle-urgent";
+
 class TlsFiles {
  public:
   //   Throws     Error if a file is missing or unusable.
@@ -33,6 +37,8 @@ class TlsFiles {
   // per second.
   [[nodiscard]] SSL_CTX* current();
   [[nodiscard]] WallTime expires();
+  // Lets one client offer this protocol after those of the options.
+  void offer_also(SSL* ssl, std::string_view protocol) const;
 
  private:
   using Stamps = std::array<FileStamp, 3>;

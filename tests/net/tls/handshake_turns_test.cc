@@ -7,10 +7,12 @@
 #include <string>
 #include <vector>
 
+#include <coracle/net/core/back_end.h>
 #include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/run.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task_group.h>
+#include "tests/net/tls/tls_world.h"
 
 namespace coracle::net {
 namespace {
@@ -71,6 +73,42 @@ TEST(HandshakeTurns, ArePassedOnByThoseThatGiveUp) {
     }(steps, has_noticed));
     EXPECT_EQ(names_of(steps), "a");
   }
+}
+
+// The member's first message is in the middle of those of 20 clients.
+TEST(HandshakeTurns, GoToUrgentConnectionsFirst) {
+  TlsWorld net;
+  std::vector<int> order;
+  TlsOptions with_protocols = net.certificates.options("server");
+  with_protocols.protocols = {"echo"};
+  net.network.set_default_link({.latency = {1ms, 1ms, {}}, .bytes_per_second = 1'000'000});
+  net.b.start([&]() -> Task<> {
+    const Tls tls(with_protocols);
+    TcpListener listener = TcpListener::listen(net.at_b);
+    co_await task_group([&](TaskGroup& group) -> Task<> {
+      group.spawn("serve", [&] { return serve(listener, echo_back, {.encryption = &tls}); });
+      const auto busy = co_await BackEnd::current().handshake_turns().take(Step::answer);
+      co_await sleep_for(1s);
+    });
+  });
+  net.a.start([&]() -> Task<> {
+    const Tls tls(net.certificates.options());
+    const auto connect = [&](int number) -> Task<> {
+      const Encryption& encryption = number == 10 ? tls.urgent() : tls;
+      co_await sleep_for(number * 10ms);
+      TcpStream plain = co_await TcpStream::connect(net.at_b);
+      co_await encryption.connect(std::move(plain), "db.test");
+      order.push_back(number);
+    };
+    co_await task_group([&](TaskGroup& group) -> Task<> {
+      for (int number = 0; number <= 20; ++number) group.spawn("client", connect, number);
+      co_return;
+    });
+  });
+  net.world.run_for(5s);
+  net.b.crash();
+  ASSERT_EQ(order.size(), 21U);
+  EXPECT_EQ(order.front(), 10);
 }
 
 }  // namespace
