@@ -18,26 +18,33 @@ std::optional<Members::value_type> parse_member(std::string_view text) {
   return Members::value_type(id, *address);
 }
 
-}  // namespace
-
-std::optional<Members> parse_members(std::string_view text) {
-  Members members;
+// Returns    what is wrong with the list; empty if nothing is.
+std::string read_members(std::string_view text, Members& members) {
   for (;;) {
     const std::size_t comma = text.find(',');
     const auto member = parse_member(text.substr(0, comma));
-    if (!member || !members.insert(*member).second) return std::nullopt;
-    if (comma == std::string_view::npos) return members;
+    if (!member) return "is not of the form 1=127.0.0.1:7101,2=127.0.0.1:7102";
+    if (!members.insert(*member).second) {
+      return "has the id " + std::to_string(member->first) + " twice: each server needs its own";
+    }
+    if (comma == std::string_view::npos) return {};
     text.remove_prefix(comma + 1);
   }
 }
 
+}  // namespace
+
+std::optional<Members> parse_members(std::string_view text) {
+  Members members;
+  if (!read_members(text, members).empty()) return std::nullopt;
+  return members;
+}
+
 Members members_with(std::uint64_t id, const std::string& text) {
-  const std::optional<Members> members = parse_members(text);
-  if (!members) {
-    throw FlagError("--members",
-                    "`" + text + "` is not of the form 1=127.0.0.1:7101,2=127.0.0.1:7102");
-  }
-  if (id == 0 || members->contains(id)) return *members;
+  Members members;
+  const std::string mistake = read_members(text, members);
+  if (!mistake.empty()) throw FlagError("--members", "`" + text + "` " + mistake);
+  if (id == 0 || members.contains(id)) return members;
   throw FlagError("--id", std::to_string(id) + " is not among --members " + text);
 }
 
