@@ -71,6 +71,7 @@ coracle_library(raft
     state/state_voter.cc
     state/term_runs.cc
     transport/breakable_transport.cc
+    transport/large_packets.cc
     transport/rpc_transport.cc
     transport/wire.cc
   HEADERS
@@ -147,6 +148,7 @@ endif()
 # Simulated clusters, for tests: scripts, random faults and invariants.
 coracle_library(raft_sim
   SOURCES
+    sim/clones.cc
     sim/cluster.cc
     sim/disk_inspector.cc
     sim/handler_rules.cc
@@ -177,6 +179,7 @@ add_library(coracle_raft_scripts OBJECT
   sim/narrator.cc
   sim/notes.cc
   sim/random_script.cc
+  sim/random_script_text.cc
   sim/script/client_statements.cc
   sim/script/condition.cc
   sim/script/fault_statements.cc

@@ -14,6 +14,8 @@
 
 namespace coracle::raft {
 
+using PeerAddresses = std::map<ServerId, std::vector<std::string>>;
+
 // The server that a transport delivers requests to.
 class MessageHandler {
  public:
@@ -42,6 +44,9 @@ class MessageHandler {
   [[nodiscard]] virtual std::optional<HelloReply> refuse_copy(const Hello& /*request*/) {
     return std::nullopt;
   }
+  // Returns    this server, and the addresses where its peers expect it; nothing if it is not a
+  //            member yet. If another process refuses its `hello` there, this one is a copy.
+  [[nodiscard]] virtual PeerAddresses own_addresses() const { return {}; }
 
   // The connection on which a peer has sent its requests has ended; and nobody listens at the
   // address of a peer. Together they mean that its process has probably ended.
@@ -57,8 +62,6 @@ class MessageHandler {
  protected:
   ~MessageHandler() = default;
 };
-
-using PeerAddresses = std::map<ServerId, std::vector<std::string>>;
 
 // Why a server cannot be reached at an address.
 struct Unreachable {

@@ -71,6 +71,10 @@ std::string explain_fault(std::string_view statement,
   if (words[0] == "stop") {
     return raft::as_sentence(servers + (names.size() > 1 ? " are" : " is") + " told to stop.");
   }
+  if (words[0] == "clone") {
+    return names.size() > 1 ? "Images of " + servers + " are started on other machines."
+                            : "An image of " + servers + " is started on another machine.";
+  }
   if (words.size() < 3) return {};
   if (words[0] == "disk") return raft::as_sentence(of_disk(servers, words));
   if (words[0] == "clock") return raft::as_sentence(of_clock(servers, words[2]));

@@ -50,7 +50,12 @@ Task<RpcClient> RpcClient::connect(HostPort server, RpcClientOptions options) {
   if (options.encryption == nullptr) co_return RpcClient(*std::move(stream), options);
   auto encrypted = co_await try_for(deadline - now(),
                                     options.encryption->connect(*std::move(stream), server.host()));
-  if (!encrypted) throw TimedOut("encrypt the connection to", server.to_string());
+  if (!encrypted) {
+    throw TimedOut(
+        "encrypt the connection to",
+        server.to_string() +
+            " (it hangs or is overloaded, or the network drops large packets: check the MTU)");
+  }
   co_return RpcClient(*std::move(encrypted), options);
 }
 

@@ -141,7 +141,7 @@ void Datagrams::launch(Kernel& from, Kernel* to, const Datagram& datagram, bool 
   Path& path = fabric_.path(from, to);
   Counters& counters = fabric_.counters();
   if (!is_refusal) ++counters.datagrams_sent;
-  if (path.cut() || path.loses(fabric_.random())) {
+  if (path.cut() || path.loses(fabric_.random(), is_refusal ? 0 : datagram.bytes->size())) {
     ++(path.cut() ? counters.datagrams_cut : counters.datagrams_lost);
     trace_lost(&from, path.cut() ? "cut" : "loss", datagram);
     return;

@@ -99,7 +99,7 @@ bool Flow::send(Position begin, Position end, bool is_reset) {
   ++fabric.counters().segments_sent;
   if (!is_reset) sent_ = std::max(sent_, end);
   const bool cut = there_.cut();
-  if (cut || there_.loses(fabric.random())) {
+  if (cut || there_.loses(fabric.random(), bytes_between(begin, end))) {
     ++(cut ? fabric.counters().segments_cut : fabric.counters().segments_lost);
     trace_drop(cut ? "cut" : "loss", begin, end);
     is_reset ? other().suspect() : lose(begin);

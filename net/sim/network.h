@@ -49,6 +49,9 @@ struct Link {
   double duplication = 0;
   // The bandwidth: bytes wait until all earlier ones have been sent. 0 is unlimited.
   std::int64_t bytes_per_second = 0;
+  // Segments and datagrams with more bytes never arrive, as in a tunnel with a wrong MTU. 0 is
+  // unlimited.
+  std::size_t packet_bytes_max = 0;
 };
 
 // What happens to the lookups of a host.

@@ -30,7 +30,8 @@ class Path {
   }
 
   // Decide at random what happens to one segment.
-  [[nodiscard]] bool loses(Random& random) const {
+  [[nodiscard]] bool loses(Random& random, std::size_t bytes = 0) const {
+    if (link_->packet_bytes_max > 0 && bytes > link_->packet_bytes_max) return true;
     return link_->loss > 0 && random.chance(link_->loss);
   }
   [[nodiscard]] bool duplicates(Random& random) const {

@@ -190,6 +190,17 @@ void MemberChanges::update_peers() {
   node_.transport.set_peers(addresses_of_peers());
 }
 
+PeerAddresses MemberChanges::own_addresses() const {
+  const Member* const own = state_.members().find(state_.identity().self);
+  if (own == nullptr) return {};
+  std::vector<std::string> addresses = {own->address};
+  const auto given = started_with_.find(own->id);
+  if (given != started_with_.end() && given->second != own->address) {
+    addresses.push_back(given->second);
+  }
+  return {{own->id, std::move(addresses)}};
+}
+
 // The addresses that this server was started with come first: the whole cluster may have moved.
 PeerAddresses MemberChanges::addresses_of_peers() const {
   PeerAddresses peers;

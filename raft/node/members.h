@@ -28,6 +28,8 @@ class MemberChanges {
 
   // Tells the transport who the peers are, if that has changed.
   void update_peers();
+  // See MessageHandler.
+  [[nodiscard]] PeerAddresses own_addresses() const;
 
  private:
   [[nodiscard]] PeerAddresses addresses_of_peers() const;

@@ -222,6 +222,7 @@ class RaftCluster final : private WireObserver {
   [[nodiscard]] coracle::sim::Disk& disk(ServerId server) const { return host(server).disk(); }
 
  private:
+  friend class Clones;
   friend class SimulatedServer;
 
   [[nodiscard]] SimulatedServer& simulated(ServerId server) const;

@@ -6,11 +6,10 @@
 #include <array>
 #include <cmath>
 #include <initializer_list>
-#include <map>
 #include <utility>
 
-#include <coracle/net/stream.h>
 #include <coracle/raft/disk/hard_state.h>
+#include <coracle/raft/sim/random_script_text.h>
 #include <coracle/runtime/duration_text.h>
 #include <coracle/runtime/random.h>
 
@@ -23,7 +22,7 @@ constexpr std::array<std::string_view, kFaultKinds> kFaultNames = {
     "crash",    "machine",   "pause",   "clock",   "partition", "cut",      "connections",
     "links",    "messages",  "disk",    "flip",    "damage",    "lost",     "copy",
     "members",  "strangers", "clients", "stop",    "replace",   "transfer", "load",
-    "distance", "moment",    "behind",  "upgrade", "restore"};
+    "distance", "moment",    "behind",  "upgrade", "restore",   "clone"};
 
 // At any of these events a server may crash. Some are rare, so each is as likely as the others.
 constexpr std::array<std::string_view, 14> kMoments = {
@@ -32,24 +31,8 @@ constexpr std::array<std::string_view, 14> kMoments = {
     "changed_members",   "joined_cluster",  "took_snapshot",  "installed_snapshot",
     "restored_snapshot", "stepped_down"};
 
-// A program of this release, whose service has another behaviour than before.
-constexpr std::string_view kNewestProgram = " behaviour=2";
-
-constexpr Duration kSlowestWrite = 3ms;  // of a healthy simulated disk
-
 // How long a new cluster has until its members have met, whatever happens in the first tenth.
 constexpr Duration kFounding = 6s;
-
-// How long connections take to recover: TCP retransmits after roughly as long as the cable was cut;
-// or the transport gives the connection up after 2 s, and dials again within 2 s.
-constexpr Duration kReconnection = 4s;
-
-// Returns    "1,3": what scripts read as servers.
-std::string list_of(const std::vector<ServerId>& servers) {
-  return fmt::format("{}", fmt::join(servers, ","));
-}
-
-std::string milliseconds(Duration span) { return fmt::format("{}ms", span / 1ms); }
 
 double thousandths(std::uint64_t number) { return static_cast<double>(number) / 1000; }
 
@@ -105,6 +88,7 @@ class RandomScript::Planner {
   std::vector<Fault> draw_faults(Duration from) {
     std::vector<FaultKind> kinds(setup_.kinds.begin(), setup_.kinds.end());
     std::erase(kinds, FaultKind::restore);
+    std::erase(kinds, FaultKind::clone);
     std::vector<Fault> faults;
     if (kinds.empty()) return faults;
     const Duration pause_max = one_in(2) ? 2s : 8s;  // between faults: a busy run or a quieter one
@@ -120,6 +104,25 @@ class RandomScript::Planner {
       if (is_busy && fault_.lines.size() == 1) fault_.lines.clear();  // only the load
       if (!fault_.lines.empty()) faults.push_back(std::move(fault_));
       begin_ += span(0ms, pause_max);
+    }
+    return faults;
+  }
+
+  // Clones come in the middle of the other faults, but only of servers that keep running: a copy of
+  // one that has stopped is simply that server, moved to another machine.
+  std::vector<Fault> draw_clones(Duration from, const std::vector<Fault>& others) {
+    std::vector<Fault> faults;
+    for (begin_ = from + span(0ms, 20s); begin_ < setup_.time; begin_ += span(0ms, 40s)) {
+      std::vector<ServerId> servers = all();
+      if (one_in(2)) servers = {1 + random_.below(setup_.servers)};
+      std::erase_if(servers, [&](ServerId id) { return may_stop_soon(id, others); });
+      if (servers.empty()) continue;
+      fault_ = Fault{.kind = FaultKind::clone};
+      at_begin(fmt::format("try clone {}{}", list_of(servers), one_in(2) ? " apart" : ""));
+      faults.push_back(std::move(fault_));
+    }
+    if (setup_.servers > 1 && one_in(4)) {
+      faults.push_back({.kind = FaultKind::clone, .hides = 1 + random_.below(setup_.servers)});
     }
     return faults;
   }
@@ -177,6 +180,7 @@ class RandomScript::Planner {
   void draw(FaultKind kind) {
     switch (kind) {
       case FaultKind::pause:
+        fault_.pauses = server_;
         at_begin(fmt::format("pause {}", server_));
         return at_end(fmt::format("resume {}", server_));
       case FaultKind::clock: return draw_clock();
@@ -234,6 +238,17 @@ class RandomScript::Planner {
       default:
         if (may_lose_another()) draw_stop(kind);
     }
+  }
+
+  [[nodiscard]] bool may_stop_soon(ServerId server, const std::vector<Fault>& faults) const {
+    if (stopped_.contains(server) || replaced_.contains(server)) return true;
+    return std::ranges::any_of(faults, [&](const Fault& fault) {
+      const bool stops =
+          fault.pauses == server || std::ranges::count(fault.lines, server, &Line::starts) > 0;
+      if (!stops) return false;
+      const auto [first, last] = std::ranges::minmax_element(fault.lines, {}, &Line::at);
+      return first->at < begin_ + 1s && begin_ < last->at + 3s;  // an orderly stop takes 2 s
+    });
   }
 
   // A majority must stay whole.
@@ -531,131 +546,11 @@ RandomScript::RandomScript(const RandomSetup& setup)
   }
   const bool may_cut = setup.kinds.contains(FaultKind::cut) && options_.pre_vote;
   if (may_cut && servers_ > 2 && one_in(4)) cut_longer_ = planner.draw_partial_partition();
-}
-
-std::string RandomScript::text(const std::set<std::size_t>& without) const {
-  std::multimap<Duration, const Line*> lines;  // those of one time stay in their order
-  std::map<ServerId, Duration> stopped;
-  for (std::size_t i = 0; i < faults_.size(); ++i) {
-    if (without.contains(i)) continue;
-    const Fault& fault = faults_[i];
-    if (fault.stops != kNobody && fault.stops_at < time_) stopped[fault.stops] = fault.stops_at;
-    for (const Line& line : fault.lines) lines.emplace(line.at, &line);
+  if (setup.kinds.contains(FaultKind::clone)) {
+    const std::vector<Fault> clones = planner.draw_clones(is_new_ ? kFounding : 0ms, faults_);
+    faults_.insert(faults_.end() - (restore_.from == kNobody ? 0 : 1), clones.begin(),
+                   clones.end());
   }
-
-  const Timing& timing = options_.timing;
-  std::string text =
-      fmt::format("# Drawn from seed {}.\ncluster {} seed={}", seed_, servers_, seed_);
-  if (is_new_) text += " new";
-  if (release_ != kNewestRelease) text += fmt::format(" release={}", release_);
-  if (!options_.pre_vote) text += " plain";
-  if (options_.snapshot_log_bytes < Options().snapshot_log_bytes) {
-    text += fmt::format(" snapshot_bytes={}", options_.snapshot_log_bytes);
-  }
-  if (options_.replication.batch_bytes < Replication().batch_bytes) {
-    text += fmt::format(" batch_bytes={}", options_.replication.batch_bytes);
-  }
-  text += fmt::format(" timeout={} heartbeat={}\n",
-                      print_duration_range({timing.timeout_min, timing.timeout_max}),
-                      print_duration(timing.heartbeat));
-  if (release_ == 0) text += fmt::format("log {} 1,1,2\n", list_of(all_));
-  if (clients_ > 0) text += fmt::format("clients {} rate={}\n", clients_, operations_per_second_);
-  for (const auto& [at, line] : lines) {
-    const auto stop = stopped.find(line->starts);
-    if (at >= time_ || (stop != stopped.end() && at > stop->second)) continue;
-    text += fmt::format("at {} {}\n", milliseconds(at), line->text);
-  }
-
-  std::vector<ServerId> whole;
-  std::vector<ServerId> broken;
-  for (ServerId id = 1; id <= servers_; ++id) {
-    (stopped.contains(id) ? broken : whole).push_back(id);
-  }
-  const std::string all_whole = list_of(whole);
-  const std::string limit = print_duration(10 * timing.timeout_max + 10 * kSlowestWrite);
-  const std::string long_enough = print_duration(20 * timing.timeout_max);
-  text += fmt::format("at {} repair\n", print_duration(time_));
-  if (falls_silent_) text += "clients stop\n";
-  if (!broken.empty()) text += fmt::format("crash {}\n", list_of(broken));
-  // A server that is ending because of a fault may need this long, until its streams have lingered.
-  text += fmt::format("start {0}\nrun {1}\nstart {0}\nrun {2}\n", all_whole,
-                      print_duration(net::kLinger), print_duration(kReconnection));
-  if (!cut_longer_.empty() && broken.empty()) {  // else there might be no connected majority
-    for (const std::string& cables : cut_longer_) text += "cut " + cables + "\n";
-    for (int round = 0; round < 2; ++round) {
-      text += fmt::format("run until agreed on majority within {}\nrun {}\n", limit, long_enough);
-    }
-    text += fmt::format("heal\nrun {}\n", print_duration(kReconnection));
-  }
-  if (text.find("operator") != std::string::npos) text += "run until operator done within 60s\n";
-  text += fmt::format(
-      "run until agreed on {0} within {1}\nmark\nrun {2}\n"
-      "expect no event became_leader\nexpect agreed on {0}\n",
-      all_whole, limit, long_enough);
-  if (release_ != kNewestRelease && broken.empty()) text += upgrade_all(limit);
-  const bool restores =
-      restore_.from != kNobody && !without.contains(faults_.size() - 1) && broken.empty();
-  if (clients_ == 0) return text + (restores ? restore_all(limit) : "");
-  constexpr std::string_view kAnswers = "run until clients done within 15s\n";
-  if (falls_silent_) {
-    text += fmt::format("run until applied equal on {} within 5s\n", all_whole);
-  } else {
-    text += "clients stop\n";
-  }
-  text += fmt::format("{0}clients finish {1}\n{0}expect linearizable\n", kAnswers, all_whole);
-  return text + (restores ? restore_all(limit) : "");
-}
-
-// One server after the other gets the newest program. Then the cluster goes on.
-std::string RandomScript::upgrade_all(const std::string& limit) const {
-  std::string text;
-  for (const ServerId server : all_) {
-    text += fmt::format(
-        "program {0}{1}\nstop {0}\nrun until down {0} within 10s\nstart {0}\n"
-        "run until agreed on {2} within {3}\n",
-        server, kNewestProgram, list_of(all_), limit);
-  }
-  return text + fmt::format("run until on {}: release={} behaviour=2 within 10s\n", list_of(all_),
-                            kNewestRelease);
-}
-
-// A service has opened its session after the copy was made: the new cluster does not know it, and
-// must not mistake it for that of another client.
-std::string RandomScript::restore_all(const std::string& limit) const {
-  const auto agree = [&] {
-    return fmt::format("start {0}\nrun until agreed on {0} within {1}\n", list_of(all_), limit);
-  };
-  std::string text = "propose 1 before=1 as before\nrun until answer before is=done within 10s\n";
-  text += fmt::format("run until applied equal on {} within 10s\n", list_of(all_));
-  text += fmt::format("crash all\ndisk {} copied\n{}", restore_.from, agree());
-  text +=
-      "session 1 for 60s as old\nrun until answer old is=done within 10s\n"
-      "propose 1 lost=1 session=old number=1 as lost\nrun until answer lost is=done within 10s\n";
-  const ServerId later = restore_.from % servers_ + 1;
-  text += fmt::format("crash all\ndisk {} copied\nrestore {} from {}{}\n", later,
-                      list_of(restore_.servers), restore_.from,
-                      restore_.only_snapshot ? " snapshot" : "");
-  std::vector<ServerId> empty;
-  std::ranges::set_difference(all_, restore_.servers, std::back_inserter(empty));
-  for (const ServerId id : empty) text += fmt::format("disk {} lost\n", id);
-  const bool is_mixed =
-      restore_.other != kNobody && restore_.servers != std::vector{restore_.other};
-  if (is_mixed) {
-    text += fmt::format(
-        "restore {0} from {1}\nmark\nstart all\nrun 3s\n"
-        "expect no event founded_cluster\nexpect no event became_leader\n"
-        "crash {0}\ndisk {0} lost\n",
-        restore_.other, later);
-  }
-  text += agree();
-  text +=
-      "propose 1 new=1 session=old number=2 as late\nrun until answer late is=expired within 10s\n"
-      "session 1 for 60s as young\nrun until answer young is=done within 10s\n"
-      "propose 1 found+=1; session=young number=1 as young1\n"
-      "run until answer young1 is=done within 10s\n";
-  text += fmt::format("run until applied equal on {} within 10s\n", list_of(all_));
-  return text + fmt::format("expect map on {}: found=1; new=none lost=none{}\n", list_of(all_),
-                            restore_.only_snapshot ? "" : " before=1");
 }
 
 std::size_t servers_of_seed(std::uint64_t seed) { return 3 + 2 * (seed % 3); }

@@ -55,8 +55,9 @@ enum class FaultKind : std::uint8_t {
   behind,       // a server misses several snapshots, and perhaps crashes while it receives one
   upgrade,      // the data is from an earlier release; a server gets a newer program, or goes back
   restore,      // at the end the cluster is restored, while clients of the old one live on
+  clone,        // images of one server, or of all, are started while the originals run
 };
-inline constexpr std::size_t kFaultKinds = 26;
+inline constexpr std::size_t kFaultKinds = 27;
 
 // Returns    "crash,machine,...": the names of all kinds.
 [[nodiscard]] std::string all_fault_names();
@@ -104,6 +105,8 @@ class RandomScript {
     std::vector<Line> lines{};
     ServerId stops = kNobody;  // the server that this stops for good, from `stops_at` on
     Duration stops_at{};
+    ServerId pauses = kNobody;
+    ServerId hides = kNobody;  // after the repair, it gets a clone that cannot reach it
   };
 
   // How the cluster is restored.
@@ -127,7 +130,7 @@ class RandomScript {
   std::size_t clients_ = 0;
   double operations_per_second_ = 0;
   bool falls_silent_ = false;  // clients stop before the repair, so no write helps a stuck server
-  std::vector<Fault> faults_;  // in the order in which they begin, but a restore is the last
+  std::vector<Fault> faults_;  // in the order in which they begin; then clones, then a restore
   Restore restore_;
   // Cables that stay cut for a while after the repair; a majority of servers can reach each other.
   std::vector<std::string> cut_longer_;

@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <functional>
 #include <utility>
 #include <variant>
 
 #include <coracle/net/resolve.h>
 #include <coracle/net/serve.h>
+#include <coracle/raft/transport/large_packets.h>
 #include <coracle/raft/transport/wire.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/error.h>
@@ -38,6 +40,14 @@ constexpr std::string_view kNotIntroduced = "not_introduced";
 net::RpcError not_introduced() {
   return {std::string(kNotIntroduced),
           "only members of the cluster may call this: call hello first, on the newest connection"};
+}
+
+constexpr std::string_view kNoMembersCertificate = "its certificate is not for a member";
+
+// Unlike a peer that restarts, such a problem does not end by itself.
+bool is_about_certificates(const Error& error) {
+  return std::string_view(error.code().category().name()) == "tls" ||
+         std::string_view(error.what()).find(kNoMembersCertificate) != std::string_view::npos;
 }
 
 // Allows messages as large as a batch or the largest command, and at least RPC's default size.
@@ -78,11 +88,15 @@ struct RpcTransport::Link {
   }
 
   // Logs a problem once, until it changes or ends.
-  void report(std::string trouble) {
-    if (trouble == reported) return;
-    reported = std::move(trouble);
-    log_info("peer={} address={} event=unreachable reason={}", id, address().to_string(),
-             quote(reported));
+  void report(const Error& trouble) {
+    if (trouble.what() == reported) return;
+    reported = trouble.what();
+    constexpr std::string_view kLine = "peer={} address={} event=unreachable reason={}";
+    if (is_about_certificates(trouble)) {
+      log_warn(kLine, id, address().to_string(), quote(reported));
+    } else {
+      log_info(kLine, id, address().to_string(), quote(reported));
+    }
   }
 
   const ServerId id;
@@ -98,6 +112,7 @@ struct RpcTransport::Link {
   Condition redial;     // the peer has sent a hello: dial it at once
   coracle::Event dead;  // no reply for too long, or the peer knows a newer connection
   std::optional<TimePoint> unanswered_since;
+  bool fell_silent = false;  // the last connection did, and no attempt to connect has failed since
   std::string reported;
 };
 
@@ -167,10 +182,7 @@ Task<> RpcTransport::run(MessageHandler& handler) {
     ~AtEnd() { transport.running_ = nullptr; }
   } const at_end{*this};
   co_await task_group([this](TaskGroup& group) -> Task<> {
-    running_ = &group;
-    for (const auto& [id, link] : links_) {
-      group.spawn("peer-" + std::to_string(id), &RpcTransport::serve_link, this, link);
-    }
+    group.spawn("dial_peers", &RpcTransport::dial_peers, this, std::ref(group));
     const net::ServeOptions encrypted{.encryption = options_.encryption};
     const auto serve = [this](net::TcpStream client) { return serve_one(std::move(client)); };
     co_await net::serve(listener_, serve, encrypted);
@@ -218,6 +230,42 @@ Task<> RpcTransport::finish_requests(TimePoint deadline) {
 
 // ---- Our requests ----
 
+// A copy must end before it meets anybody: a peer that cannot ask the original at present would
+// take the copy for a restart, and refuse the original from then on. (D12)
+Task<> RpcTransport::dial_peers(TaskGroup& group) {
+  const PeerAddresses own = handler_->own_addresses();
+  for (const auto& [self, addresses] : own) {
+    for (const std::string& address : addresses) {
+      if (address == listener_.local_address().to_string()) continue;
+      const bool is_copy = co_await finds_original(self, address);
+      if (is_copy) co_return;
+    }
+  }
+  running_ = &group;
+  for (const auto& [id, link] : links_) {
+    group.spawn("peer-" + std::to_string(id), &RpcTransport::serve_link, this, link);
+  }
+}
+
+Task<bool> RpcTransport::finds_original(ServerId self, const std::string& address) {
+  const std::optional<net::HostPort> place = net::HostPort::parse(address);
+  if (!place) co_return false;
+  const Hello hello = handler_->make_hello(self);
+  const OnWire<const Hello&> sent{hello};
+  OnWire<HelloReply> reply;
+  try {
+    net::RpcClient client = co_await net::RpcClient::connect(*place, dial_options());
+    reply = co_await with_timeout(
+        kDialTimeout,
+        client.call<OnWire<HelloReply>>(method_for<Hello>(/*has_bare_names=*/false), sent));
+  } catch (const Error&) {
+    co_return false;  // nobody is there, or this very process
+  }
+  if (reply.message.welcome != Welcome::copy) co_return false;
+  co_await handler_->handle_hello_reply(hello, reply.message);
+  co_return true;
+}
+
 Task<> RpcTransport::serve_link(std::shared_ptr<Link> link) {
   co_await when_any(keep_connected(*link), link->removed.wait());
   link->client.reset();
@@ -234,10 +282,11 @@ Task<> RpcTransport::keep_connected(Link& link) {
     } catch (const Error& error) {
       was_connected = link.client != nullptr;
       link.client.reset();
-      link.report(error.what());
+      link.report(error);
       const bool is_refused = error.code() == std::errc::connection_refused;
       if (is_refused && link.answered == link.address()) handler_->connection_refused(link.id);
       if (!was_connected) ++link.turn;
+      if (!was_connected) link.fell_silent = false;
     } catch (...) {
       link.client.reset();  // canceled: the connection ends with the transport
       throw;
@@ -252,13 +301,29 @@ Task<> RpcTransport::keep_connected(Link& link) {
   }
 }
 
-Task<net::RpcClient> RpcTransport::dial(const Link& link) const {
+net::RpcClientOptions RpcTransport::dial_options() const {
   net::RpcClientOptions options;
   options.limits = limits_;
   options.call_timeout = kCallTimeout;
   options.connect_timeout = kDialTimeout;
-  options.encryption = options_.encryption;
-  return net::RpcClient::connect(link.address(), options);
+  if (options_.encryption != nullptr) options.encryption = &options_.encryption->urgent();
+  return options;
+}
+
+Task<net::RpcClient> RpcTransport::dial(const Link& link) const {
+  return net::RpcClient::connect(link.address(), dial_options());
+}
+
+// One connection got no more answers, but the next one works at once. (N5)
+Task<> RpcTransport::explain_silence(ServerId peer, net::HostPort address) {
+  const bool is_the_cause = co_await loses_large_packets(address, dial_options());
+  const std::uint64_t count = is_the_cause ? lost_packets_.count() : 0;
+  if (count == 0) co_return;
+  log_warn(
+      "peer={} address={} event=loses_large_packets count={} advice=\"small messages reach this "
+      "peer, but large ones do not: lower the MTU of both machines to that of the network or "
+      "tunnel between them, or let ICMP pass the firewall\"",
+      peer, address.to_string(), count);
 }
 
 // Connects and introduces this server. Never returns: when the connection ends, it throws an Error.
@@ -279,6 +344,9 @@ Task<> RpcTransport::connect_once(Link& link) {
   link.reported.clear();
   link.connected.notify_all();
   log_info("peer={} address={} event=connected", link.id, link.address().to_string());
+  if (std::exchange(link.fell_silent, false)) {
+    running_->spawn("large_packets", &RpcTransport::explain_silence, this, link.id, link.address());
+  }
   const auto ended = co_await when_any(client->closed(), link.dead.wait());
   const std::string why = ended.index == 0 ? *std::get<0>(ended.results) : "it no longer answers";
   throw Error(ECONNRESET, "connection to", link.address().to_string() + " (" + why + ")");
@@ -359,7 +427,7 @@ Task<std::optional<AnyReply>> RpcTransport::exchange(const Request& request, Tim
     reply = co_await try_for(deadline - now(), client->call<OnWire<typename Request::Reply>>(
                                                    method_for<Request>(link.has_bare_names), sent));
   } catch (const net::RpcError& refusal) {  // an answer, too
-    link.report(refusal.what());
+    link.report(refusal);
     link.unanswered_since.reset();
     if (refusal.fault().code == kNotIntroduced && client == link.client) link.dead.set();
     if (has_entries(request) && refusal.fault().code == net::kBadParams) {
@@ -378,6 +446,7 @@ Task<std::optional<AnyReply>> RpcTransport::exchange(const Request& request, Tim
     if (reply) {
       link.unanswered_since.reset();
     } else if (link.unanswered_since && now() - *link.unanswered_since > kSilenceMax) {
+      link.fell_silent = true;
       link.dead.set();
     }
   }
@@ -418,7 +487,8 @@ Task<HelloReply> RpcTransport::answer_hello(net::RpcPeer& connection, const Hell
   }
   if (const auto link = links_.find(id); link != links_.end()) link->second->redial.notify_all();
   const bool is_new = request.header.cluster == 0;  // and waits to be added
-  if (!reply && (is_new || !links_.contains(id))) throw not_a_member(id);
+  const bool seeks_original = id == request.header.to;
+  if (!reply && !seeks_original && (is_new || !links_.contains(id))) throw not_a_member(id);
   if (!reply) throw ignored(request.header);
   if (reply->welcome != Welcome::member) co_return std::move(*reply);
   const ServerId speaker = speaker_on(connection);
@@ -435,8 +505,8 @@ Task<HelloReply> RpcTransport::answer_hello(net::RpcPeer& connection, const Hell
 // Nobody becomes a member by saying so.
 void RpcTransport::check_certificate(const net::RpcPeer& caller) {
   if (options_.encryption == nullptr || caller.proves_name(options_.member_name)) return;
-  const std::string advice = "its certificate is not for a member: it must contain the DNS name " +
-                             std::string(options_.member_name);
+  const std::string advice = std::string(kNoMembersCertificate) +
+                             ": it must contain the DNS name " + std::string(options_.member_name);
   if (const std::uint64_t count = strangers_.count()) {
     log_warn("caller={} event=refused_stranger count={} reason=\"{}\"", caller.name(), count,
              advice);

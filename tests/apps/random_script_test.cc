@@ -128,7 +128,8 @@ TEST(RandomScripts, SayWhatTheirFaultsAre) {
                                                          {"behind", " bytes="},
                                                          {"connections", " -> "},
                                                          {"upgrade", "program "},
-                                                         {"restore", "restore "}};
+                                                         {"restore", "restore "},
+                                                         {"clone", "try clone "}};
   EXPECT_EQ(statements.size(), kFaultKinds);
   for (const auto& [kind, statement] : statements) {
     const RandomScript drawn(setup_of(2, 60s, *parse_fault_kinds(kind)));

@@ -96,7 +96,7 @@ TEST_F(EncryptedCluster, ServesOnlyClientsWithACertificate) {
 TEST_F(EncryptedCluster, AClientsCertificateDoesNotMakeAMember) {
   servers_[2].reset();
   std::vector<std::string> listen = addresses_;
-  const auto pretender = start("3", "client", listen, {});
+  const auto pretender = start("3", "client", listen, {"--log", "warn"});
   pretender->read_until("its certificate is not for a member");
   const Ended ended = as("client", {"set", "x", "2"});
   EXPECT_EQ(ended.status, 0) << ended.printed;
@@ -128,6 +128,12 @@ TEST(UnencryptedServer, ListensOnlyForItsOwnMachine) {
     Program allowed(open);
     allowed.read_until("event=insecure");
   }
+}
+
+TEST(UnencryptedServer, NamesAnIdThatItGetsTwice) {
+  const Ended refused = coracle({"serve", "--id", "1", "--data", "unused", "--members",
+                                 "1=127.0.0.1:1,2=127.0.0.1:2,2=127.0.0.1:3"});
+  EXPECT_NE(refused.printed.find("has the id 2 twice"), std::string::npos) << refused.printed;
 }
 
 }  // namespace

@@ -72,7 +72,7 @@ coracle_test(raft_sim_tests OPTIMIZED
   SOURCES
     sim/cluster_test.cc
     sim/determinism_test.cc
-    sim/history_test.cc
+    sim/history_test.cc sim/large_packets_test.cc
     sim/linearizability_property_test.cc
     sim/linearizability_test.cc
     sim/log_invariants_test.cc

@@ -24,6 +24,7 @@ constexpr std::string_view kUsage =
     "logs equal [on A,B]         the same entries, and the same commit index\n"
     "clients done                no client is waiting for an answer\n"
     "operator done               all operators have succeeded\n"
+    "clones done                 all clones have ended, and said that they are copies\n"
     "linearizable                one order explains all that clients saw; after `clients finish`\n"
     "[no] event NAME [on A,B] [peer=C] [term=] [for_term=] [votes=] [reason=] [after=] [before=] "
     "[times=]   (also by its earlier name: missed_vote is vote_denied, missed_pre_vote is "
@@ -248,10 +249,10 @@ Condition applied_equal(Words& words) {
               }};
 }
 
-// Of the clients, or of the operator.
+// Of the clients, the operators or the clones.
 template <std::string (ScenarioRun::*state)() const>
 Condition is_done(Words& words) {
-  if (!words.take("done")) words.fail("write `clients done` or `operator done`");
+  if (!words.take("done")) words.fail("write `clients done`, `operator done` or `clones done`");
   return {.text = {},
           .holds = [](const ScenarioRun& run) { return (run.*state)().empty(); },
           .found = [](const ScenarioRun& run) { return (run.*state)(); }};
@@ -287,6 +288,7 @@ Condition parse(Words& words) {
   if (words.take("applied")) return applied_equal(words);
   if (words.take("clients")) return is_done<&ScenarioRun::clients_state>(words);
   if (words.take("operator")) return is_done<&ScenarioRun::operator_state>(words);
+  if (words.take("clones")) return is_done<&ScenarioRun::clones_state>(words);
   if (words.take("linearizable")) return linearizable();
   if (words.take("down")) return is_up(words, false);
   if (words.take("one")) {

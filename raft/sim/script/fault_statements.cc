@@ -109,8 +109,10 @@ Action parse_link(Words& words) {
       const auto share = static_cast<double>(words.millionths_of(given->value)) / 1e6;
       if (share > 1) words.fail("a share must be at most 1");
       (given->name == "loss" ? link.loss : link.duplication) = share;
+    } else if (given->name == "mtu") {
+      link.packet_bytes_max = words.number_of(given->value);
     } else {
-      words.fail("a link can have latency=, loss= and duplication=");
+      words.fail("a link can have latency=, loss=, duplication= and mtu=");
     }
   }
   return [servers, link](ScenarioRun& run) {
@@ -169,6 +171,21 @@ Action parse_restart(Words& words) {
       demand(!run.cluster().host(id).running(), run.cluster().name(id) + " still runs");
       run.cluster().restart(id);
     }
+  };
+}
+
+Action parse_clone(Words& words) {
+  const std::vector<ServerId> servers = words.servers();
+  const CloneSetup setup{.have_own_addresses = words.take("apart"),
+                         .are_hidden = words.take("hidden")};
+  return [servers, setup](ScenarioRun& run) {
+    const RaftCluster& cluster = run.cluster();
+    for (const ServerId id : servers) {
+      const bool is_member = cluster.is_up(id) && cluster.state(id).is_voter() &&
+                             cluster.state(id).is_durable(cluster.state(id).known_change());
+      demand(is_member, cluster.name(id) + " is not a running member");
+    }
+    run.clone(servers, setup);
   };
 }
 
@@ -309,7 +326,7 @@ Action parse_restore(Words& words) {
   };
 }
 
-constexpr std::array<Statement, 20> kFaultStatements = {{
+constexpr std::array<Statement, 21> kFaultStatements = {{
     {"partition", "partition A | B,C", parse_partition},
     {"isolate", "isolate A,B", parse_isolate},
     {"cut", "cut A -> B,C   (one way) | cut A <-> B,C", parse_cut},
@@ -319,7 +336,7 @@ constexpr std::array<Statement, 20> kFaultStatements = {{
     {"heal", "heal   (reconnects all cables, and stops losing messages)", parse_heal},
     {"repair", "repair   (heals, repairs links, clocks and disks, and resumes paused servers)",
      parse_repair},
-    {"link", "link A,B,C [latency=1-5ms] [loss=0.1] [duplication=0.1]", parse_link},
+    {"link", "link A,B,C [latency=1-5ms] [loss=0.1] [duplication=0.1] [mtu=1400]", parse_link},
     {"strangers", "strangers on|off   (another cluster lists the address of our first server)",
      parse_strangers},
     {"crash",
@@ -330,6 +347,10 @@ constexpr std::array<Statement, 20> kFaultStatements = {{
      parse_each<&RaftCluster::spare>},
     {"stop", "stop A,B   (SIGTERM: a leader hands over first)", parse_each<&RaftCluster::stop>},
     {"restart", "restart A,B", parse_restart},
+    {"clone",
+     "clone A,B [apart] [hidden]   (images of them are started on other machines; apart: with each "
+     "other's addresses; hidden: none can reach its original)",
+     parse_clone},
     {"join", "join A,B   (their next start on a new directory waits until they are added)",
      parse_each<&RaftCluster::let_join>},
     {"pause", "pause A,B", parse_each<&RaftCluster::pause>},

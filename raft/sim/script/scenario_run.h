@@ -13,6 +13,7 @@
 #include <vector>
 
 #include <coracle/raft/client.h>
+#include <coracle/raft/sim/clones.h>
 #include <coracle/raft/sim/cluster.h>
 #include <coracle/raft/sim/script/script.h>
 #include <coracle/raft/sim/strangers.h>
@@ -82,6 +83,11 @@ class ScenarioRun final : private ClusterObserver {
 
   // Starts or stops two servers of another cluster that lists the address of one of ours.
   void set_strangers(bool on);
+  // See Clones.
+  void clone(const std::vector<ServerId>& servers, CloneSetup setup) {
+    clones_.start(*cluster_, servers, setup);
+  }
+  [[nodiscard]] std::string clones_state() const { return clones_.state(); }
 
   // Conditions on events and messages consider only what happens after this.
   void mark();
@@ -114,6 +120,7 @@ class ScenarioRun final : private ClusterObserver {
   coracle::sim::Host* clients_ = nullptr;  // the host that they run on
   std::vector<coracle::sim::Host*> operators_;
   std::optional<Strangers> strangers_;
+  Clones clones_;
   bool keeps_messages_ = true;
   std::vector<MessageRecord> messages_;
   TimePoint marked_at_{};

@@ -377,6 +377,14 @@ TEST(Dismissal, OfACopyWhoseOriginalRuns) {
   EXPECT_EQ(introduce(original, peer), Meeting::accepted);
 }
 
+// D12: a server that listens on 0.0.0.0 reaches itself at its own address.
+TEST(Dismissal, NotOfAServerThatFindsItself) {
+  Server server({.start = 5});
+  server.take_events();
+  EXPECT_FALSE(server.state.handle(server.state.compose_hello(1), at(1ms)));
+  EXPECT_TRUE(server.take_events().empty());
+}
+
 // D8: the copy has been started as often as the original, or more often.
 TEST(Dismissal, OfAnOldCopyIsNotForgotten) {
   Server peer({.id = 2,

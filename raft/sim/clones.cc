@@ -1,0 +1,85 @@
+#include <coracle/raft/sim/clones.h>
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <span>
+#include <string_view>
+
+#include <coracle/net/tcp.h>
+#include <coracle/raft/disk_storage.h>
+#include <coracle/raft/replicated_map.h>
+#include <coracle/raft/rpc_transport.h>
+#include <coracle/raft/sim/disk_inspector.h>
+#include <coracle/raft/sim/simulated_server.h>
+#include <coracle/runtime/error.h>
+
+namespace coracle::raft::sim {
+namespace {
+
+constexpr std::string_view kImage = "/image";
+
+// A map with the behaviour of the original's program.
+class ClonedMachine final : public StateMachine {
+ public:
+  explicit ClonedMachine(std::uint64_t behaviour) : behaviour_(behaviour) {}
+
+  Task<std::vector<SharedBytes>> apply(std::span<const Command> commands) override {
+    return map_.apply(commands);
+  }
+  Task<std::unique_ptr<StateImage>> image() override { return map_.image(); }
+  Task<> restore(SnapshotReader& in) override { return map_.restore(in); }
+  [[nodiscard]] std::uint64_t newest_behaviour() const override { return behaviour_; }
+
+ private:
+  ReplicatedMap map_;
+  std::uint64_t behaviour_;
+};
+
+Task<> serve_clone(coracle::sim::Host& host, ServerId self, Addresses members, Options options,
+                   std::uint64_t behaviour) {
+  DiskLogOptions small;
+  small.segment_bytes = kSegmentBytes;
+  small.release = options.newest_release;
+  DiskStorage storage = co_await DiskStorage::open(kImage, self, small);
+  RpcTransport transport(net::TcpListener::listen(net::sim::Network::address_of(host, kPort)));
+  ClonedMachine machine(behaviour);
+  Node node(storage, members, transport, machine, options);
+  co_await node.run();
+}
+
+}  // namespace
+
+void Clones::start(RaftCluster& cluster, const std::vector<ServerId>& servers, CloneSetup setup) {
+  std::map<ServerId, coracle::sim::Host*> made;
+  for (const ServerId id : servers) {
+    const std::string name =
+        "clone" + std::to_string(hosts_.size() + 1) + "-of-" + cluster.name(id);
+    made[id] = hosts_.emplace_back(&cluster.world().add_host(name));
+  }
+  for (const auto& [id, host] : made) {
+    const SimulatedServer& original = cluster.simulated(id);
+    copy_directory(original.host.disk(), original.directory, host->disk(), std::string(kImage));
+    if (setup.are_hidden) cluster.network().partition({host}, {&original.host});
+    Addresses members;
+    for (const auto& [member, address] : original.members) {
+      const bool is_clone = setup.have_own_addresses && made.contains(member);
+      members[member] = is_clone ? net::sim::Network::address_of(*made[member], kPort).to_string()
+                                 : address.to_string();
+    }
+    host->options().log_level = LogLevel::error;
+    host->start(serve_clone, std::ref(*host), id, members, cluster.state(id).options(),
+                cluster.state(id).knows().behaviour);
+  }
+}
+
+std::string Clones::state() const {
+  for (const coracle::sim::Host* const host : hosts_) {
+    if (host->running()) return host->name() + " still runs";
+    const std::string why = host->failure() == nullptr ? "" : describe_exception(host->failure());
+    if (why.find("this is a copy") == why.npos) return host->name() + " has ended: " + why;
+  }
+  return {};
+}
+
+}  // namespace coracle::raft::sim

@@ -1,0 +1,164 @@
+// Writes a random script: the faults that were drawn, and what must hold after the repair.
+#include <coracle/raft/sim/random_script_text.h>
+
+#include <spdlog/fmt/fmt.h>
+
+#include <algorithm>
+#include <iterator>
+#include <map>
+
+#include <coracle/net/stream.h>
+#include <coracle/raft/sim/random_script.h>
+#include <coracle/runtime/duration_text.h>
+
+namespace coracle::raft::sim {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Duration kSlowestWrite = 3ms;  // of a healthy simulated disk
+
+// How long connections take to recover: TCP retransmits after roughly as long as the cable was cut;
+// or the transport gives the connection up after 2 s, and dials again within 2 s.
+constexpr Duration kReconnection = 4s;
+
+}  // namespace
+
+std::string list_of(const std::vector<ServerId>& servers) {
+  return fmt::format("{}", fmt::join(servers, ","));
+}
+
+std::string milliseconds(Duration span) { return fmt::format("{}ms", span / 1ms); }
+
+std::string RandomScript::text(const std::set<std::size_t>& without) const {
+  std::multimap<Duration, const Line*> lines;  // those of one time stay in their order
+  std::map<ServerId, Duration> stopped;
+  ServerId hidden = kNobody;
+  for (std::size_t i = 0; i < faults_.size(); ++i) {
+    if (without.contains(i)) continue;
+    const Fault& fault = faults_[i];
+    if (fault.stops != kNobody && fault.stops_at < time_) stopped[fault.stops] = fault.stops_at;
+    if (fault.hides != kNobody) hidden = fault.hides;
+    for (const Line& line : fault.lines) lines.emplace(line.at, &line);
+  }
+
+  const Timing& timing = options_.timing;
+  std::string text =
+      fmt::format("# Drawn from seed {}.\ncluster {} seed={}", seed_, servers_, seed_);
+  if (is_new_) text += " new";
+  if (release_ != kNewestRelease) text += fmt::format(" release={}", release_);
+  if (!options_.pre_vote) text += " plain";
+  if (options_.snapshot_log_bytes < Options().snapshot_log_bytes) {
+    text += fmt::format(" snapshot_bytes={}", options_.snapshot_log_bytes);
+  }
+  if (options_.replication.batch_bytes < Replication().batch_bytes) {
+    text += fmt::format(" batch_bytes={}", options_.replication.batch_bytes);
+  }
+  text += fmt::format(" timeout={} heartbeat={}\n",
+                      print_duration_range({timing.timeout_min, timing.timeout_max}),
+                      print_duration(timing.heartbeat));
+  if (release_ == 0) text += fmt::format("log {} 1,1,2\n", list_of(all_));
+  if (clients_ > 0) text += fmt::format("clients {} rate={}\n", clients_, operations_per_second_);
+  for (const auto& [at, line] : lines) {
+    const auto stop = stopped.find(line->starts);
+    if (at >= time_ || (stop != stopped.end() && at > stop->second)) continue;
+    text += fmt::format("at {} {}\n", milliseconds(at), line->text);
+  }
+
+  std::vector<ServerId> whole;
+  std::vector<ServerId> broken;
+  for (ServerId id = 1; id <= servers_; ++id) {
+    (stopped.contains(id) ? broken : whole).push_back(id);
+  }
+  const std::string all_whole = list_of(whole);
+  const std::string limit = print_duration(10 * timing.timeout_max + 10 * kSlowestWrite);
+  const std::string long_enough = print_duration(20 * timing.timeout_max);
+  text += fmt::format("at {} repair\n", print_duration(time_));
+  if (falls_silent_) text += "clients stop\n";
+  if (!broken.empty()) text += fmt::format("crash {}\n", list_of(broken));
+  // A server that is ending because of a fault may need this long, until its streams have lingered.
+  text += fmt::format("start {0}\nrun {1}\nstart {0}\nrun {2}\n", all_whole,
+                      print_duration(net::kLinger), print_duration(kReconnection));
+  if (!cut_longer_.empty() && broken.empty()) {  // else there might be no connected majority
+    for (const std::string& cables : cut_longer_) text += "cut " + cables + "\n";
+    for (int round = 0; round < 2; ++round) {
+      text += fmt::format("run until agreed on majority within {}\nrun {}\n", limit, long_enough);
+    }
+    text += fmt::format("heal\nrun {}\n", print_duration(kReconnection));
+  }
+  if (text.find("operator") != std::string::npos) text += "run until operator done within 60s\n";
+  text += fmt::format(
+      "run until agreed on {0} within {1}\nmark\nrun {2}\n"
+      "expect no event became_leader\nexpect agreed on {0}\n",
+      all_whole, limit, long_enough);
+  if (hidden != kNobody && broken.empty()) text += fmt::format("clone {} hidden\n", hidden);
+  if (text.find("clone") != std::string::npos) {
+    text += fmt::format("run until clones done within 10s\nexpect agreed on {}\n", all_whole);
+  }
+  if (release_ != kNewestRelease && broken.empty()) text += upgrade_all(limit);
+  const bool restores =
+      restore_.from != kNobody && !without.contains(faults_.size() - 1) && broken.empty();
+  if (clients_ == 0) return text + (restores ? restore_all(limit) : "");
+  constexpr std::string_view kAnswers = "run until clients done within 15s\n";
+  if (falls_silent_) {
+    text += fmt::format("run until applied equal on {} within 5s\n", all_whole);
+  } else {
+    text += "clients stop\n";
+  }
+  text += fmt::format("{0}clients finish {1}\n{0}expect linearizable\n", kAnswers, all_whole);
+  return text + (restores ? restore_all(limit) : "");
+}
+
+// One server after the other gets the newest program. Then the cluster goes on.
+std::string RandomScript::upgrade_all(const std::string& limit) const {
+  std::string text;
+  for (const ServerId server : all_) {
+    text += fmt::format(
+        "program {0}{1}\nstop {0}\nrun until down {0} within 10s\nstart {0}\n"
+        "run until agreed on {2} within {3}\n",
+        server, kNewestProgram, list_of(all_), limit);
+  }
+  return text + fmt::format("run until on {}: release={} behaviour=2 within 10s\n", list_of(all_),
+                            kNewestRelease);
+}
+
+// A service has opened its session after the copy was made: the new cluster does not know it, and
+// must not mistake it for that of another client.
+std::string RandomScript::restore_all(const std::string& limit) const {
+  const auto agree = [&] {
+    return fmt::format("start {0}\nrun until agreed on {0} within {1}\n", list_of(all_), limit);
+  };
+  std::string text = "propose 1 before=1 as before\nrun until answer before is=done within 10s\n";
+  text += fmt::format("run until applied equal on {} within 10s\n", list_of(all_));
+  text += fmt::format("crash all\ndisk {} copied\n{}", restore_.from, agree());
+  text +=
+      "session 1 for 60s as old\nrun until answer old is=done within 10s\n"
+      "propose 1 lost=1 session=old number=1 as lost\nrun until answer lost is=done within 10s\n";
+  const ServerId later = restore_.from % servers_ + 1;
+  text += fmt::format("crash all\ndisk {} copied\nrestore {} from {}{}\n", later,
+                      list_of(restore_.servers), restore_.from,
+                      restore_.only_snapshot ? " snapshot" : "");
+  std::vector<ServerId> empty;
+  std::ranges::set_difference(all_, restore_.servers, std::back_inserter(empty));
+  for (const ServerId id : empty) text += fmt::format("disk {} lost\n", id);
+  const bool is_mixed =
+      restore_.other != kNobody && restore_.servers != std::vector{restore_.other};
+  if (is_mixed) {
+    text += fmt::format(
+        "restore {0} from {1}\nmark\nstart all\nrun 3s\n"
+        "expect no event founded_cluster\nexpect no event became_leader\n"
+        "crash {0}\ndisk {0} lost\n",
+        restore_.other, later);
+  }
+  text += agree();
+  text +=
+      "propose 1 new=1 session=old number=2 as late\nrun until answer late is=expired within 10s\n"
+      "session 1 for 60s as young\nrun until answer young is=done within 10s\n"
+      "propose 1 found+=1; session=young number=1 as young1\n"
+      "run until answer young1 is=done within 10s\n";
+  text += fmt::format("run until applied equal on {} within 10s\n", list_of(all_));
+  return text + fmt::format("expect map on {}: found=1; new=none lost=none{}\n", list_of(all_),
+                            restore_.only_snapshot ? "" : " before=1");
+}
+
+}  // namespace coracle::raft::sim
