@@ -59,7 +59,7 @@ class RpcPeer {
   [[nodiscard]] virtual std::string add_unread(std::size_t /*bytes*/) { return {}; }
   virtual void remove_unread(std::size_t /*bytes*/) {}
   // One of its calls has been answered or canceled.
-  virtual void call_ended() = 0;
+  virtual void call_ended(std::size_t bytes) = 0;
   // Counts a log line about this client. Only some of them are written (runtime/log_throttle.h),
   // because there may be many.
   //   Returns    the count if this line should be written, else 0.

@@ -73,7 +73,9 @@ struct TlsOptions {
 //
 // Certificates are renewed by replacing the files: each new connection uses the present ones, and
 // those that exist continue. If the new files are unusable (perhaps the key is still missing), or
-// not valid now although the old ones are, those remain in use, and a warning is logged.
+// not valid now although the old ones are, those remain in use, and a warning is logged. With both
+// `server_name` and `clients_need_certificates`, the same holds for a certificate that peers with
+// these options would refuse.
 //
 // Sessions are not resumed, so that each connection checks the certificates. A certificate counts
 // as expired according to wall_time_now().

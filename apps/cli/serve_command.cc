@@ -1,9 +1,13 @@
+#include <csignal>
 #include <iostream>
 #include <memory>
 #include <optional>
 #include <string>
 
+#include <coracle/runtime/log.h>
 #include <coracle/runtime/run.h>
+#include <coracle/runtime/signals.h>
+#include <coracle/runtime/task_group.h>
 #include "apps/cli/commands.h"
 #include "apps/cli/flags/members_flag.h"
 #include "apps/cli/flags/timing_flags.h"
@@ -64,6 +68,22 @@ LogLevel log_level_of(const ServeFlags& flags) {
   return flags.log == "warn" ? LogLevel::warn : LogLevel::info;
 }
 
+// Tools that renew certificates send SIGHUP, because other servers need that.
+Task<> ignore_hangups() {
+  Signals hangups({SIGHUP});
+  for (;;) {
+    static_cast<void>(co_await hangups.next());
+    log_info("event=ignored_hangup note=\"new certificates are used without a signal\"");
+  }
+}
+
+Task<> serve_until_stopped(MapServerSetup setup) {
+  co_await task_group([&](TaskGroup& group) -> Task<> {
+    if (setup.encryption != nullptr) group.spawn("hangups", ignore_hangups);
+    co_await run_map_server(setup);
+  });
+}
+
 }  // namespace
 
 void add_serve(Flags& program) {
@@ -117,7 +137,7 @@ void add_serve(Flags& program) {
     }
     RunOptions options;
     options.log_level = log_level_of(*flags);
-    run(run_map_server(setup_of(*flags)), options);
+    run(serve_until_stopped(setup_of(*flags)), options);
     return 0;
   });
 }

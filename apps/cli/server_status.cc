@@ -5,6 +5,7 @@
 #include <sstream>
 #include <utility>
 
+#include <coracle/raft/client_service.h>
 #include <coracle/runtime/dump_tasks.h>
 #include <coracle/runtime/timeout.h>
 #include "apps/page/json.h"
@@ -24,7 +25,14 @@ Task<> ask_to_read(net::HostPort server, const net::Encryption* encryption) {
   net::RpcClientOptions options;
   options.encryption = encryption;
   net::RpcClient client = co_await net::RpcClient::connect(server, options);
-  co_await client.call_reserved("read_barrier");
+  try {
+    co_await client.call_reserved("read_barrier");
+  } catch (const net::RpcError& refusal) {
+    if (refusal.fault().code != raft::kNotLeader || !refusal.fault().text.empty()) throw;
+    throw net::RpcError(
+        {.code = refusal.fault().code, .text = "it knows of no leader: do most servers run?"},
+        server.to_string());
+  }
 }
 
 }  // namespace

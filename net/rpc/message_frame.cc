@@ -10,7 +10,9 @@ bool begins_well(std::span<const std::byte> bytes, Malformation& malformation) {
   ValueHeader head;
   if (read_head(bytes, head) != HeadStatus::whole) return true;  // left to the scanner
   if (head.type == ValueType::array && (head.number == 3 || head.number == 4)) return true;
-  malformation = {0, "a message is an array of 3 or 4 elements, got " + head.describe()};
+  constexpr std::byte kTlsHandshake{22};
+  const char* const hint = bytes.front() == kTlsHandshake ? " (does the peer use TLS?)" : "";
+  malformation = {0, "a message is an array of 3 or 4 elements, got " + head.describe() + hint};
   return false;
 }
 

@@ -66,6 +66,18 @@ bool RpcConnection::is_behind() const {
   return has_failed_ || unread_.bytes() > StreamCore::kHighWaterBytes;
 }
 
+// Each connection may go on with one call, so that no client can make the others wait.
+bool RpcConnection::runs_too_much() const {
+  return running_bytes_ > StreamCore::kHighWaterBytes && !is_trusted_ &&
+         server_.running_bytes_ > server_.options_.running_bytes_max;
+}
+
+void RpcConnection::call_ended(std::size_t bytes) {
+  running_bytes_ -= bytes;
+  server_.running_bytes_ -= bytes;
+  call_ended_.notify_all();
+}
+
 Task<> RpcConnection::read_calls(TaskGroup& group) {
   struct End {
     TaskGroup*& group;
@@ -98,9 +110,12 @@ Task<> RpcConnection::read_calls(TaskGroup& group) {
     if (is_behind()) co_await caught_up();
     // Also stop reading while too many of its calls are in progress.
     Semaphore::Permit permit = co_await permits_.acquire();
+    running_bytes_ += message.params.size();
+    server_.running_bytes_ += message.params.size();
     RpcReply reply(*this, message, std::move(permit));
     std::optional<PooledBuffer> refusal = server_.start(group, reply, message);
     if (refusal) co_await reply.send(*std::move(refusal));
+    while (!refusal && runs_too_much()) co_await call_ended_.wait();
   }
 }
 

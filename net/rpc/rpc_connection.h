@@ -12,6 +12,7 @@
 #include <coracle/net/rpc_peer.h>
 #include <coracle/net/rpc_server.h>
 #include <coracle/net/stream.h>
+#include <coracle/runtime/condition.h>
 #include <coracle/runtime/log_throttle.h>
 #include <coracle/runtime/semaphore.h>
 #include <coracle/runtime/task_group.h>
@@ -32,8 +33,11 @@ class RpcConnection final : public RpcPeer {
   [[nodiscard]] std::string add_unread(std::size_t bytes) override;
   void remove_unread(std::size_t bytes) override;
   [[nodiscard]] bool is_behind() const override;
-  void trust() override { partial_.exempt(); }
-  void call_ended() override {}
+  void trust() override {
+    partial_.exempt();
+    is_trusted_ = true;
+  }
+  void call_ended(std::size_t bytes) override;
   [[nodiscard]] std::uint64_t count_complaint() override { return complaints_.count(); }
 
   // Reads calls and starts them in `group`, until the client has finished sending or a message is
@@ -46,6 +50,7 @@ class RpcConnection final : public RpcPeer {
   [[nodiscard]] Task<> refuse_and_finish(std::uint32_t request);
   void ignore(const RpcMessage& message);
   void give_up_silent();
+  [[nodiscard]] bool runs_too_much() const;
 
   RpcServer& server_;
   const Duration silence_max_;
@@ -56,7 +61,10 @@ class RpcConnection final : public RpcPeer {
   MessageReader reader_;
   MessageWriter writer_;
   bool has_failed_ = false;
+  bool is_trusted_ = false;
   Semaphore permits_;
+  std::size_t running_bytes_ = 0;
+  Condition call_ended_;
   std::uint64_t calls_ = 0;
   LogThrottle complaints_;
 };

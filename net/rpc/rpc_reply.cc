@@ -35,11 +35,11 @@ class Unread {
 }  // namespace
 
 RpcReply::RpcReply(RpcPeer& peer, const RpcMessage& call, Semaphore::Permit permit)
-    : peer_(&peer), method_(call.method), permit_(std::move(permit)) {
+    : peer_(&peer, {call.params.size()}), method_(call.method), permit_(std::move(permit)) {
   if (call.kind == MessageKind::request) id_ = call.id;
 }
 
-void RpcReply::EndCall::operator()(RpcPeer* peer) const { peer->call_ended(); }
+void RpcReply::EndCall::operator()(RpcPeer* peer) const { peer->call_ended(bytes); }
 
 PooledBuffer RpcReply::begin() const { return peer_->take_buffer(); }
 

@@ -3,11 +3,13 @@
 #include <openssl/asn1.h>
 #include <openssl/bio.h>
 #include <openssl/x509_vfy.h>
+#include <openssl/x509v3.h>
 
 #include <chrono>
 #include <ctime>
 #include <memory>
 
+#include <coracle/runtime/check.h>
 #include <coracle/runtime/quote.h>
 
 namespace coracle::net {
@@ -44,6 +46,14 @@ std::string trouble_with_dates_of(const X509* certificate) {
   if (time < begin) return "it is not valid until " + print_wall_time(begin);
   const WallTime end = expiry_of(certificate);
   return time < end ? "" : "it was valid until " + print_wall_time(end);
+}
+
+bool demand_name(X509_VERIFY_PARAM* rules, const std::string& name) {
+  if (X509_VERIFY_PARAM_set1_ip_asc(rules, name.c_str()) == 1) return false;
+  X509_VERIFY_PARAM_set_hostflags(rules, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
+  CORACLE_CHECK(X509_VERIFY_PARAM_set1_host(rules, name.c_str(), 0) == 1,
+                "OpenSSL must accept the server's name");
+  return true;
 }
 
 TlsError reason_of(long verdict) {

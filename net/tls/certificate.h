@@ -17,6 +17,10 @@ namespace coracle::net {
 // Returns    why it is not valid now, as far as its dates are concerned; empty if it is.
 [[nodiscard]] std::string trouble_with_dates_of(const X509* certificate);
 
+// Accepts only certificates for this DNS name or IP address.
+//   Returns    whether it is a DNS name.
+bool demand_name(X509_VERIFY_PARAM* rules, const std::string& name);
+
 // Translates the result of a verification, one of OpenSSL's X509_V_ERR values.
 [[nodiscard]] TlsError reason_of(long verdict);
 // Returns    `certificate "CN=client-1", valid until 2026-01-02T00:00:00Z: certificate revoked`.

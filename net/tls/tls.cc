@@ -43,10 +43,7 @@ void check_against(SSL* ssl, const std::string& name) {
   X509_VERIFY_PARAM* rules = SSL_get0_param(ssl);
   const auto seconds = std::chrono::floor<std::chrono::seconds>(wall_time_now());
   X509_VERIFY_PARAM_set_time(rules, seconds.time_since_epoch().count());
-  if (name.empty()) return;
-  if (X509_VERIFY_PARAM_set1_ip_asc(rules, name.c_str()) == 1) return;
-  SSL_set_hostflags(ssl, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
-  CORACLE_CHECK(SSL_set1_host(ssl, name.c_str()) == 1, "OpenSSL must accept the server's name");
+  if (name.empty() || !demand_name(rules, name)) return;
   // SSL_set_tlsext_host_name() is a macro with a C cast.
   SSL_ctrl(ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name,
            const_cast<char*>(name.c_str()));

@@ -221,7 +221,10 @@ bool TlsCore::continue_handshake() {
     const bool waits = SSL_get_error(ssl_.get(), result) == SSL_ERROR_WANT_READ;
     if (waits && !has_ended_below_) return false;
     if (!waits) fail_from_openssl();
-    if (waits && error_below_ == 0) fail(TlsError::cut_off, {});
+    const bool got_nothing =
+        SSL_is_server(ssl_.get()) == 0 && BIO_number_read(SSL_get_rbio(ssl_.get())) == 0;
+    if (waits && error_below_ == 0)
+      fail(TlsError::cut_off, got_nothing ? "does the server use TLS?" : "");
   }
   return true;
 }

@@ -1,7 +1,9 @@
 #include <coracle/net/tls/tls_files.h>
 
 #include <openssl/err.h>
+#include <openssl/x509v3.h>
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -49,6 +51,52 @@ int choose_protocol(SSL* /*ssl*/, const unsigned char** chosen, unsigned char* b
   return outcome == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_ALERT_FATAL;
 }
 
+// An authority that was extended with the same key may be listed twice.
+WallTime last_expiry_of(const X509* authority, const X509_STORE* store) {
+  WallTime last = expiry_of(authority);
+  const STACK_OF(X509_OBJECT)* trusted = X509_STORE_get0_objects(store);
+  for (int i = 0; i < sk_X509_OBJECT_num(trusted); ++i) {
+    const X509* other = X509_OBJECT_get0_X509(sk_X509_OBJECT_value(trusted, i));
+    const bool is_same = other != nullptr && X509_subject_name_cmp(other, authority) == 0 &&
+                         EVP_PKEY_eq(X509_get0_pubkey(other), X509_get0_pubkey(authority)) == 1;
+    if (is_same) last = std::max(last, expiry_of(other));
+  }
+  return last;
+}
+
+// What a peer with the same authorities finds out about our own certificate, apart from its dates.
+struct OwnChain {
+  int verdict = X509_V_OK;
+  WallTime expires = WallTime::max();  // the first certificate of the chain to do so
+};
+
+OwnChain check_own_chain(SSL_CTX* context, int purpose, const std::string& name) {
+  X509* own = SSL_CTX_get0_certificate(context);
+  if (own == nullptr) return {};
+  STACK_OF(X509)* sent = nullptr;
+  SSL_CTX_ctrl(context, SSL_CTRL_GET_CHAIN_CERTS, 0, static_cast<void*>(&sent));
+  const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> check(X509_STORE_CTX_new(),
+                                                                              X509_STORE_CTX_free);
+  CORACLE_CHECK(
+      check != nullptr &&
+          X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(context), own, sent) == 1,
+      "OpenSSL must have memory");
+  X509_VERIFY_PARAM* rules = X509_STORE_CTX_get0_param(check.get());
+  X509_VERIFY_PARAM_set_flags(rules, X509_V_FLAG_NO_CHECK_TIME);
+  X509_VERIFY_PARAM_set_purpose(rules, purpose);
+  if (!name.empty()) demand_name(rules, name);
+  X509_verify_cert(check.get());
+  ERR_clear_error();
+  OwnChain found{.verdict = X509_STORE_CTX_get_error(check.get()), .expires = expiry_of(own)};
+  const STACK_OF(X509)* chain = X509_STORE_CTX_get0_chain(check.get());
+  for (int i = 1; i < sk_X509_num(chain); ++i) {
+    const X509* issuer = sk_X509_value(chain, i);
+    found.expires =
+        std::min(found.expires, last_expiry_of(issuer, SSL_CTX_get_cert_store(context)));
+  }
+  return found;
+}
+
 }  // namespace
 
 TlsFiles::TlsFiles(const TlsOptions& options)
@@ -65,7 +113,8 @@ SSL_CTX* TlsFiles::current() {
   if (present == stamps_) return context_.get();
   try {
     UniqueSslContext next = load();
-    const std::string trouble = trouble_with_dates(next.get());
+    std::string trouble = trouble_with_dates(next.get());
+    if (trouble.empty()) trouble = trouble_with_peers(next.get());
     if (!trouble.empty() && trouble_with_dates(context_.get()).empty()) {
       throw Error(TlsError::wrong_file, "use", trouble);
     }
@@ -84,8 +133,23 @@ SSL_CTX* TlsFiles::current() {
 }
 
 WallTime TlsFiles::expires() {
-  const X509* certificate = SSL_CTX_get0_certificate(context_.get());
-  return certificate == nullptr ? WallTime::max() : expiry_of(certificate);
+  return check_own_chain(context_.get(), X509_PURPOSE_ANY, {}).expires;
+}
+
+// Only in a group whose programs all have the same options is it known what peers will accept.
+std::string TlsFiles::trouble_with_peers(SSL_CTX* next) const {
+  if (!options_.clients_need_certificates || options_.server_name.empty()) return {};
+  for (const int purpose : {X509_PURPOSE_SSL_SERVER, X509_PURPOSE_SSL_CLIENT}) {
+    const bool is_server = purpose == X509_PURPOSE_SSL_SERVER;
+    const std::string name = is_server ? options_.server_name : "";
+    const int verdict = check_own_chain(next, purpose, name).verdict;
+    if (verdict == X509_V_OK || check_own_chain(context_.get(), purpose, name).verdict != X509_V_OK)
+      continue;
+    return options_.certificate + " (peers with " + options_.authorities + " would refuse it for " +
+           (is_server ? "the server " + name : "a client") + ": " +
+           X509_verify_cert_error_string(verdict) + ")";
+  }
+  return {};
 }
 
 void TlsFiles::offer_also(SSL* ssl, std::string_view protocol) const {

@@ -47,6 +47,9 @@ class TlsFiles {
   [[nodiscard]] UniqueSslContext load() const;
   // Returns    which file has nothing that is valid at present, and why; empty if all have.
   [[nodiscard]] std::string trouble_with_dates(const SSL_CTX* context) const;
+  // Returns    why peers would refuse it where they accept the present one; empty if they would
+  // not.
+  [[nodiscard]] std::string trouble_with_peers(SSL_CTX* next) const;
   void load_certificate(SSL_CTX* context) const;
   void load_authorities(SSL_CTX* context) const;
 

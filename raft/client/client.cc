@@ -82,12 +82,12 @@ class Operation {
   // An attempt failed: what a server says explains more than another one's silence after it. The
   // last attempt has only the time that is left: so its timeout explains less than what came
   // before.
-  void failed(std::string why) {
-    const bool was_cut_short = now() >= deadline_ && !trouble_.empty();
-    if (!refused_ && !was_cut_short) trouble_ = std::move(why);
-  }
-  void refused(std::string why) {
-    refused_ = true;
+  enum class Reason : std::uint8_t { no_answer, no_leader, refusal };
+  void failed(std::string why, Reason reason = Reason::no_answer) {
+    const bool was_cut_short =
+        reason == Reason::no_answer && now() >= deadline_ && !trouble_.empty();
+    if (reason < reason_ || was_cut_short) return;
+    reason_ = reason;
     trouble_ = std::move(why);
   }
   void failed_with(const Operation& other) { trouble_ = other.trouble_; }
@@ -107,7 +107,9 @@ class Operation {
     if (may_have_effect) {
       throw OutcomeUnknown(name_, "(it may have taken effect, or may still do so" + last + ")");
     }
-    throw TimedOut(name_, (writes_ ? "(nothing was done" : "(no leader answered") + last + ")");
+    const char* const outcome =
+        reason_ == Reason::refusal ? "(not done in time" : "(no leader answered";
+    throw TimedOut(name_, (writes_ ? "(nothing was done" : outcome) + last + ")");
   }
 
   bool may_have_effect = false;  // an attempt to write got no answer
@@ -120,7 +122,7 @@ class Operation {
   const std::string name_;
   const TimePoint deadline_;
   std::string trouble_;
-  bool refused_ = false;
+  Reason reason_ = Reason::no_answer;
   int in_a_row_ = 0;
 };
 
@@ -236,6 +238,7 @@ class Client::Core {
       } else {
         co_await with_deadline(until, call.send(*client, once));
       }
+      was_served_ = true;
       co_return true;
     } catch (const net::RpcError& refusal) {
       operation.silent_in_a_row = 0;
@@ -248,7 +251,11 @@ class Client::Core {
         if (operation.writes()) operation.may_have_effect = true;
         if (server.client == client) server.client.reset();  // it may be dead without an error
       }
-      operation.failed(error.what());
+      const bool was_turned_away = client != nullptr &&
+                                   error.code() == std::errc::connection_reset &&
+                                   options_.encryption == nullptr && !was_served_;
+      operation.failed(std::string(error.what()) +
+                       (was_turned_away ? "; does the server need TLS?" : ""));
       operation.goes_on_at_once = now() < until;
       operation.silent_in_a_row = now() < until ? 0 : operation.silent_in_a_row + 1;
       servers_.leave(server);
@@ -288,13 +295,17 @@ class Client::Core {
     if (!fault.text.empty()) {
       answer += ": " + fault.text;
     } else if (fault.code == kNotLeader) {
-      answer += " (it knows of no leader: do most servers run?)";
+      answer +=
+          " (it knows of no leader: do most servers run? Start them; if they are lost for good, "
+          "see raft/restoring.md)";
     }
-    fault.code == kNotLeader ? operation.failed(answer) : operation.refused(answer);
+    using enum Operation::Reason;
     if (fault.code == kNotLeader) {
+      operation.failed(answer, fault.text.empty() ? no_leader : no_answer);
       operation.goes_on_at_once = servers_.follow(server, fault.text);
       return;
     }
+    operation.failed(answer, refusal);
     if (fault.code == kSessionExpired && operation.writes()) {
       operation.expired = true;
       return;
@@ -330,6 +341,7 @@ class Client::Core {
   std::shared_ptr<Session> session_;
   Mutex opening_;
   bool has_sent_write_ = false;
+  bool was_served_ = false;
   std::string delayed_by_;
   const KnownServer* served_by_ = nullptr;
   TimePoint learned_at_{};

@@ -149,27 +149,51 @@ void MemberChanges::add_learner(ServerId id, const std::string& address) {
 
 Task<> MemberChanges::remove(ServerId id) {
   for (;;) {
+    const std::vector<ServerId> connected = co_await connected_peers();
     node_.demand_leadership(kRemove);
     const bool is_member = state_.members().find(id) != nullptr;
     if (!is_member && state_.members_are_committed()) co_return;
-    if (is_member && id == state_.identity().self) {
-      if (state_.configuration().voters().size() == 1) {
-        throw Error(EINVAL, kRemove, "(the last voter cannot be removed)");
-      }
+    const bool is_self = is_member && id == state_.identity().self;
+    if (is_self && state_.configuration().voters().size() == 1) {
+      throw Error(EINVAL, kRemove, "(the last voter cannot be removed)");
+    }
+    if (is_self && can_do_without(id, connected)) {
       const ServerId successor = co_await hand_over_.transfer(kNobody);
       throw NotLeader(kRemove, successor);
     }
-    if (is_member && state_.may_change_members()) {
-      Membership next = state_.members().without(id);
-      if (!state_.majority_answers(next, now())) {
-        throw Error(EAGAIN, kRemove,
-                    "(without it, most of the voters would be down: " +
-                        print_ids(next.configuration().voters()) + "; start them first)");
-      }
-      change_members(std::move(next));
+    if (is_member && !is_self && state_.may_change_members() && can_do_without(id, connected)) {
+      change_members(state_.members().without(id));
     }
-    co_await node_.changed.wait();
+    co_await node_.changed.wait_until(deadline_after(now(), state_.options().timing.heartbeat));
   }
+}
+
+Task<std::vector<ServerId>> MemberChanges::connected_peers() {
+  const std::vector<ServerId> peers = state_.peers();
+  std::vector<ServerId> connected;
+  for (const ServerId peer : peers) {
+    const bool is_connected = co_await node_.transport.connected(peer, now());
+    if (is_connected) connected.push_back(peer);
+  }
+  co_return connected;
+}
+
+// To have been heard is not enough: a process may just have ended, and a new leader counts all
+// servers as heard. (M10)
+bool MemberChanges::can_do_without(ServerId id, std::vector<ServerId> alive) const {
+  const Membership next = state_.members().without(id);
+  const Configuration voters = next.configuration();
+  if (!state_.majority_answers(next, now())) {
+    throw Error(EAGAIN, kRemove,
+                "(without it, most of the voters would be down: " + print_ids(voters.voters()) +
+                    "; start them first)");
+  }
+  std::erase_if(alive, [&](ServerId peer) {
+    return !state_.has_heard(peer, state_.options().timing.timeout_max, now()) ||
+           state_.progress(peer).matched() == 0;
+  });
+  alive.push_back(state_.identity().self);
+  return voters.has_majority(alive);
 }
 
 void MemberChanges::change_members(Membership next) {

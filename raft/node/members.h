@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <tuple>
+#include <vector>
 
 #include <coracle/raft/membership.h>
 #include <coracle/raft/node/core.h>
@@ -43,6 +44,11 @@ class MemberChanges {
                                 const std::optional<Unreachable>& trouble) const;
   void move(Member member, const std::string& address, const std::optional<Unreachable>& trouble);
   void add_learner(ServerId id, const std::string& address);
+  [[nodiscard]] Task<std::vector<ServerId>> connected_peers();
+  // Returns    whether a majority of the other voters is among `alive`, and has answered this
+  // leader.
+  //   Throws     Error if most of them are down.
+  [[nodiscard]] bool can_do_without(ServerId id, std::vector<ServerId> alive) const;
   void change_members(Membership next);
 
   NodeCore& node_;

@@ -85,6 +85,7 @@ TEST_F(EncryptedCluster, ServesOnlyClientsWithACertificate) {
   EXPECT_EQ(ended.printed, "1\n");
   ended = as("", {"get", "x", "--timeout", "1s"});
   EXPECT_NE(ended.status, 0) << ended.printed;
+  EXPECT_NE(ended.printed.find("does the server need TLS?"), std::string::npos) << ended.printed;
   ended = coracle({"certificates", folder("foreign"), "--client", "client"});
   ended = as("../foreign/client", {"get", "x", "--timeout", "1s"});
   EXPECT_NE(ended.status, 0) << ended.printed;
@@ -105,6 +106,8 @@ TEST_F(EncryptedCluster, AClientsCertificateDoesNotMakeAMember) {
 // The new files are used without a restart, by clients as well as by members that reconnect.
 TEST_F(EncryptedCluster, RenewsItsCertificatesWhileItRuns) {
   renew();
+  servers_[0]->send(SIGHUP);
+  servers_[0]->read_until("event=ignored_hangup");
   for (int i = 0; i < 3; ++i) {
     servers_[2] = start("3", "server", addresses_, {});
     servers_[2]->read_until("event=connected");

@@ -36,6 +36,7 @@ coracle_test(net_tests
     sim/faults_test.cc
     sim/metrics_test.cc
     sim/network_test.cc
+    sim/rpc_overload_test.cc
     sim/rpc_udp_test.cc
     sim/silent_clients_test.cc
     sim/sweep_test.cc

@@ -152,5 +152,27 @@ TEST(TlsRenewal, EvenTheAuthorityCanBeReplaced) {
   EXPECT_EQ(run.bad, 0) << run.logged;
 }
 
+TEST(TlsRenewal, MembersKeepCertificatesThatTheirPeersAccept) {
+  for (const std::string mistake : {"purpose", "mismatch", "issuer"}) {
+    TlsWorld run;
+    TlsOptions member = run.certificates.options("server");
+    member.clients_need_certificates = true;
+    member.server_name = "db.test";
+    EXPECT_EQ(run.say(run.certificates.options("client"), member).answer, "hello");
+    Certificates foreign("another authority");
+    Certificates& issuer = mistake == "issuer" ? foreign : run.certificates;
+    issuer.issue("next", {.subject = "next",
+                          .names = {mistake == "mismatch" ? "other.test" : "db.test"},
+                          .for_clients = mistake != "purpose",
+                          .from = kLongAgo,
+                          .until = kFarAway});
+    write_file(member.key, contents_of(issuer.path("next.key")));
+    write_file(member.certificate, contents_of(issuer.path("next.crt")));
+    EXPECT_EQ(run.say(run.certificates.options("client")).answer, "hello");
+    EXPECT_NE(run.logged.find("certificates_not_renewed"), std::string::npos) << run.logged;
+    EXPECT_NE(run.logged.find(mistake), std::string::npos) << run.logged;
+  }
+}
+
 }  // namespace
 }  // namespace coracle::net
