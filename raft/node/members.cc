@@ -36,6 +36,7 @@ Task<> MemberChanges::add(ServerId id, std::string address) {
                 "(it needs an id above 0, and an address of at most " +
                     std::to_string(kAddressBytesMax) + " bytes)");
   }
+  if (state_.members().find(id) != nullptr) co_await confirm_members(kAdd);
   try {
     co_await begin_to_add(id, address);
   } catch (const Error&) {
@@ -56,6 +57,13 @@ Task<> MemberChanges::add(ServerId id, std::string address) {
     }
     co_await node_.changed.wait_until(deadline_after(now(), kAbandonedAfter));
   }
+}
+
+// To say that there is nothing to change is a read: a leader that was deposed without noticing
+// would answer from old members. (M5, R1)
+Task<> MemberChanges::confirm_members(std::string_view operation) {
+  node_.demand_leadership(operation);
+  co_await clients_.read_barrier();
 }
 
 bool MemberChanges::is_abandoned(const Member& member) const {
@@ -148,6 +156,7 @@ void MemberChanges::add_learner(ServerId id, const std::string& address) {
 }
 
 Task<> MemberChanges::remove(ServerId id) {
+  if (state_.members().find(id) == nullptr) co_await confirm_members(kRemove);
   for (;;) {
     const std::vector<ServerId> connected = co_await connected_peers();
     node_.demand_leadership(kRemove);

@@ -5,10 +5,12 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <tuple>
 #include <vector>
 
 #include <coracle/raft/membership.h>
+#include <coracle/raft/node/clients.h>
 #include <coracle/raft/node/core.h>
 #include <coracle/raft/node/transfer.h>
 #include <coracle/runtime/error.h>
@@ -20,8 +22,13 @@ namespace coracle::raft {
 class MemberChanges {
  public:
   // `started_with`: the members that this server was started with.
-  MemberChanges(NodeCore& node, const Addresses& started_with, HandOver& hand_over)
-      : node_(node), state_(node.state), started_with_(started_with), hand_over_(hand_over) {}
+  MemberChanges(NodeCore& node, const Addresses& started_with, HandOver& hand_over,
+                Clients& clients)
+      : node_(node),
+        state_(node.state),
+        started_with_(started_with),
+        hand_over_(hand_over),
+        clients_(clients) {}
 
   // See Node::add_server() and Node::remove_server().
   [[nodiscard]] Task<> add(ServerId id, std::string address);
@@ -34,6 +41,7 @@ class MemberChanges {
 
  private:
   [[nodiscard]] PeerAddresses addresses_of_peers() const;
+  [[nodiscard]] Task<> confirm_members(std::string_view operation);
   [[nodiscard]] Task<> begin_to_add(ServerId id, const std::string& address);
   // Connects to a server that is not a member yet; to nobody with an empty list.
   void look_for(Addresses newcomer);
@@ -55,6 +63,7 @@ class MemberChanges {
   State& state_;
   const Addresses started_with_;
   HandOver& hand_over_;
+  Clients& clients_;
   Mutex adding_;        // one at a time
   Addresses newcomer_;  // the address of a server that is being added
   // What update_peers() depends on, when it was last called.

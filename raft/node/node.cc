@@ -18,7 +18,7 @@ Node::Node(Storage& storage, const Addresses& members, Transport& transport, Sta
            const Options& options, EventSink observer, TimeoutSource timeouts)
     : core_(storage, members, transport, machine, options, std::move(observer), std::move(timeouts),
             [this] { state_changed(); }),
-      members_(core_, members, hand_over_) {
+      members_(core_, members, hand_over_, clients_) {
   for (const Member& member : state_.members().members) {
     const auto given = members.find(member.id);
     if (given == members.end() || given->second == member.address) continue;
