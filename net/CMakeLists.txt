@@ -16,6 +16,7 @@ coracle_library(net
     core/statistics.cc
     core/stream.cc
     core/stream_core.cc
+    core/stream_file.cc
     core/tcp.cc
     core/tcp_core.cc
     core/udp.cc
@@ -45,6 +46,7 @@ coracle_library(net
     rpc/rpc_reply.cc
     rpc/rpc_server.cc
     uv/lookup_threads.cc
+    uv/page_cache.cc
     uv/uv_connect.cc
     uv/uv_listener.cc
     uv/uv_net.cc
@@ -145,12 +147,17 @@ if(DEFINED CORACLE_DEPENDENCY_llhttp)
     SOURCES
       http/http_client_connection.cc
       http/http_connection.cc
+      http/http_connection_end.cc
+      http/http_connection_sending.cc
       http/http_date.cc
       http/http_grammar.cc
       http/http_parser.cc
+      http/http_preconditions.cc
       http/http_range.cc
       http/http_reader.cc
+      http/http_repair.cc
       http/http_routes.cc
+      http/http_upload.cc
       http/http_url.cc
       http/http_client.cc
       http/http_files.cc

@@ -7,6 +7,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -36,10 +37,18 @@ struct HttpClientOptions {
   // The longest response that send() returns, and the longest headers.
   std::size_t body_bytes_max = std::size_t{16} << 20;
   std::size_t head_bytes_max = std::size_t{64} << 10;
-  // How many unused connections to keep for the next requests, and for how long. Keep this time
-  // shorter than that of the servers: 75 s for HttpServer.
-  std::size_t idle_connections_max = 8;
+  // How many unused connections to keep for the next requests, to all servers together, and for how
+  // long. A shorter `Keep-Alive: timeout` of the server comes first.
+  std::size_t idle_connections_max = 1024;
   TimeSpan idle_max = std::chrono::seconds(30);
+  // An older connection gets no further request. The next one looks up the name again.
+  TimeSpan age_max = std::chrono::minutes(1);
+  // Whether the lines of a response may end with LF alone, as those of small devices do.
+  bool accepts_bare_line_feeds = true;
+  // An https response with neither a length nor chunks ends with its connection. Whether that is an
+  // Error without the end mark of TLS. Many servers do not send the mark, and curl does not ask for
+  // it; but without it, whoever can end the connection can shorten such a response unnoticed.
+  bool needs_end_mark = false;
 };
 
 // Provides the body of a request while it is sent: puts the next bytes into the buffer, and returns
@@ -57,7 +66,7 @@ class HttpClientRequest {
       : method_(std::move(method)), url_(std::move(url)), body_(std::move(body)) {}
 
   // See HttpHeaderList. The client itself sets Host, unless you do, and Content-Length,
-  // Transfer-Encoding and Connection, where it ignores yours.
+  // Transfer-Encoding and Connection, where it ignores yours (but see set_body()).
   //   Returns    this request.
   //   Throws     Error if the header is not valid.
   HttpClientRequest& set_header(std::string_view name, std::string_view value) {
@@ -65,10 +74,12 @@ class HttpClientRequest {
     return *this;
   }
 
-  // Sends a body that need not be in memory as a whole, in chunks. Such a request is never sent
-  // again automatically.
+  // Sends a body that need not be in memory as a whole. If its `length` is known, here or by a
+  // Content-Length header, the source must provide that much. If not, it is sent in chunks, which
+  // some servers refuse. Such a request is never sent again automatically.
   //   Returns    this request.
-  HttpClientRequest& set_body(HttpBodySource source) {
+  HttpClientRequest& set_body(HttpBodySource source, std::optional<std::uint64_t> length = {}) {
+    if (length) headers_.set("Content-Length", std::to_string(*length));
     source_ = std::move(source);
     return *this;
   }
@@ -128,7 +139,8 @@ class HttpDownload {
 // any other, and `header("Location")` says where to go next.
 //
 // URLs: `http://host:port/path?query`, `https://...`, and `http+unix://%2Frun%2Fa.sock/path` for a
-// Unix socket, whose path is percent-encoded.
+// Unix socket, whose path is percent-encoded. `http://user:password@host/` is sent as an
+// Authorization header.
 class HttpClient {
  public:
   explicit HttpClient(const HttpClientOptions& options = {});
@@ -141,8 +153,8 @@ class HttpClient {
   //   Throws     Error if the URL is malformed, the server cannot be reached, breaks the protocol,
   //              or sends more than `body_bytes_max`; TimedOut. The request may have been carried
   //              out. If a connection that was used before turns out to be closed, the request is
-  //              sent again on a new one, but only if its method is safe to repeat (idempotent):
-  //              not POST or PATCH.
+  //              sent once more on a new one, but only if its method is safe to repeat
+  //              (idempotent): not POST or PATCH.
   //   Canceled   closes its connection.
   //   Borrows    this client until it returns.
   [[nodiscard]] Task<HttpResponse> send(HttpClientRequest request);
@@ -151,7 +163,8 @@ class HttpClient {
   [[nodiscard]] Task<HttpResponse> post(std::string url, std::string body, std::string type);
 
   // Sends a request, and waits only for the headers of the response: for bodies that are large, or
-  // that never end.
+  // that never end. The whole request has been sent by then, unless the server refuses it early, or
+  // answers with megabytes while it still reads: then HttpDownload::read() sends the rest.
   //   Returns    the response, whose body can be read.
   //   Throws, Canceled, Borrows   as send().
   [[nodiscard]] Task<HttpDownload> open(HttpClientRequest request);
@@ -159,8 +172,8 @@ class HttpClient {
  private:
   friend class HttpDownload;
 
-  [[nodiscard]] Task<HttpDownload> begin(const HttpClientRequest& request);
-  [[nodiscard]] Task<HttpResponse> send_and_receive(const HttpClientRequest& request);
+  [[nodiscard]] Task<HttpDownload> begin(HttpClientRequest given);
+  [[nodiscard]] Task<HttpResponse> send_and_receive(HttpClientRequest request);
   [[nodiscard]] Task<std::unique_ptr<HttpClientConnection>> connect(const HttpUrl& url);
   [[nodiscard]] Task<std::unique_ptr<HttpClientConnection>> take_idle(const HttpUrl& url);
   void keep(std::unique_ptr<HttpClientConnection> connection);

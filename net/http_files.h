@@ -19,8 +19,8 @@ namespace coracle::net {
 // itself may be a link.) Neither do files and directories whose names begin with a dot, such as
 // `.git`.
 //
-// Clients can ask for a part of a file (Range), and only for a file that has changed since their
-// last request (If-None-Match, If-Modified-Since). A large file is never in memory as a whole.
+// Clients can ask for a part of a file (Range, If-Range), and for a certain version or any other
+// one (see HttpRequest::check_preconditions()). A large file is never in memory as a whole.
 class HttpFiles {
  public:
   explicit HttpFiles(std::string directory) : directory_(std::move(directory)) {}

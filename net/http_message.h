@@ -103,7 +103,8 @@ class HttpResponse {
   //   Throws     Error if the status is not 200 to 599.
   HttpResponse& set_status(int status);
   // See HttpHeaderList. The server itself sets Date, Content-Length, Transfer-Encoding and
-  // Connection, and ignores yours. Without a Content-Type, a body is `text/plain; charset=utf-8`.
+  // Connection, and ignores yours, except for the length in an empty answer to HEAD. Without a
+  // Content-Type, a body is `text/plain; charset=utf-8`.
   //   Returns    this response.
   //   Throws     Error if the header is not valid.
   HttpResponse& set_header(std::string_view name, std::string_view value) {

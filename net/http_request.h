@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <span>
 #include <string>
@@ -10,7 +11,11 @@
 #include <vector>
 
 #include <coracle/net/http_message.h>
+#include <coracle/runtime/event.h>
+#include <coracle/runtime/file.h>
 #include <coracle/runtime/task.h>
+#include <coracle/runtime/time.h>
+#include <coracle/runtime/wall_time.h>
 
 namespace coracle::net {
 
@@ -27,6 +32,11 @@ class HttpRequest {
   [[nodiscard]] std::string_view method() const { return method_; }
   // Returns    the path and the query as they were sent: `/hello/J%C3%BCrgen?loud=1`.
   [[nodiscard]] std::string_view target() const { return target_; }
+  // Returns    the path of its route as it was registered, `/hello/{name}`; empty if it has none.
+  //            Decide about permissions by this: the same target can be written in many ways.
+  [[nodiscard]] std::string_view route() const { return route_; }
+  // Returns    when its headers had arrived.
+  [[nodiscard]] TimePoint arrived() const { return arrived_; }
 
   // Returns    the decoded part of the path that stands for `{name}` in the route: `Jürgen`. Can
   //            contain any byte.
@@ -46,6 +56,20 @@ class HttpRequest {
 
   // Returns    the client's address, for logs: `10.0.0.7:51234`. Behind a proxy, the proxy's.
   [[nodiscard]] const std::string& peer_name() const;
+  // What the client's certificate says: as in Stream.
+  [[nodiscard]] bool proves_name(std::string_view name) const;
+  [[nodiscard]] std::string peer_subject() const;
+
+  // Returns    what is set when the server begins to stop, so that a long poll can answer at once.
+  //            The server does not end an event stream whose handler has asked for this.
+  [[nodiscard]] Event& stopping();
+
+  // Compares If-Match, If-Unmodified-Since, If-None-Match and If-Modified-Since with the present
+  // version of what is asked for. `tag`: its ETag, with the quotes; empty if it does not exist.
+  //   Returns    true to go on; false if the client has this version: answer with 304 then.
+  //   Throws     HttpError(412) if the request was meant for another version.
+  [[nodiscard]] bool check_preconditions(std::string_view tag,
+                                         std::optional<WallTime> modified = {}) const;
 
   // Reads the whole body.
   //   Returns    what was not read before; empty if the request has no body.
@@ -75,6 +99,8 @@ class HttpRequest {
   HttpConnection& connection_;
   std::string_view method_;
   std::string_view target_;
+  std::string_view route_;
+  TimePoint arrived_{};
   HttpHeaders headers_;
   const std::vector<std::string>* names_ = nullptr;  // of the parameters of the route
   std::vector<std::string_view> values_;             // as they were sent
@@ -101,6 +127,7 @@ class HttpResponseStream {
   //   Requires   that nothing was written yet.
   void set_status(int status);
   void set_header(std::string_view name, std::string_view value);
+  void add_header(std::string_view name, std::string_view value);
 
   // Sends a part of the body. Waits while the client does not read, so that memory stays bounded.
   //   Returns    once the stream has accepted all of it.
@@ -110,10 +137,14 @@ class HttpResponseStream {
   //   Borrows    `part` until it returns.
   //   Requires   no other write in progress.
   [[nodiscard]] Task<> write(std::string_view part);
+  // The same for `bytes` bytes of a file. With a Content-Length, see Stream::write_file().
+  //   Throws     also Error if the file cannot be read, or is shorter.
+  [[nodiscard]] Task<> write_file(File& file, std::uint64_t offset, std::uint64_t bytes);
 
   // Sends a server-sent event (`new EventSource(url)` in a browser). The first one sets the headers
-  // for it. While the handler waits for the next one, the server sends a comment every 15 s, and
-  // cancels the handler when the client has gone.
+  // for it. While the handler waits for the next one, the server sends a comment every 15 s. A
+  // server that stops cancels the handler of a GET and ends the response, and browsers connect
+  // again.
   //   `data`     any text; each of its lines becomes a `data:` line.
   //   `event`    the type of the event; `message` if empty.
   //   `id`       what the browser sends as `Last-Event-ID` when it connects again.

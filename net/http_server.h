@@ -11,7 +11,9 @@
 #include <concepts>
 #include <cstddef>
 #include <functional>
+#include <list>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -46,8 +48,14 @@ struct HttpServerOptions {
   TimeSpan silence_max = std::chrono::seconds(30);
   // The most bytes of bodies that are in memory because clients have not finished sending or
   // reading them, over all connections. Beyond that, the client that holds the most loses its
-  // connection. Every connection takes up to 300 KB more; an idle one, 9 KB.
+  // connection. Every connection takes up to 500 KB more; an idle one, 10 KB.
   std::size_t held_bytes_max = std::size_t{64} << 20;
+  // How long a handler may go on after its client has left; then it is canceled. Duration::max():
+  // until it ends.
+  TimeSpan after_leaving_max = std::chrono::seconds(1);
+  // When the server stops: how long an idle connection stays open, for a request that is on its
+  // way, and how long an event stream goes on.
+  TimeSpan after_stopping_max = std::chrono::seconds(1);
 };
 
 // A handler with a complete response: takes an HttpRequest&, and returns an HttpResponse (or a
@@ -63,6 +71,14 @@ concept HttpStreamer = std::is_invocable_r_v<Task<>, Handler&, HttpRequest&, Htt
 
 template <class Handler>
 concept HttpHandler = HttpResponder<Handler> || HttpStreamer<Handler>;
+
+// Takes an HttpRequest&, and returns a std::optional<HttpResponse>, or a Task of that.
+template <class Filter>
+concept HttpFilter =
+    std::is_invocable_r_v<Task<std::optional<HttpResponse>>, Filter&, HttpRequest&> ||
+    std::is_invocable_r_v<std::optional<HttpResponse>, Filter&, HttpRequest&>;
+
+using HttpResponseHook = std::function<void(const HttpRequest& request, HttpResponse& response)>;
 
 // The pages of a service. Owns no connections: each call of serve() handles one, and any number may
 // run at the same time. Belongs to one loop.
@@ -118,8 +134,23 @@ class HttpServer : public ConnectionServer {
     handle("DELETE", path, std::move(handler));
   }
 
+  // Adds a function that sees each request before its handler, also one without a route. If it
+  // returns a response or throws, that is the answer, and later ones are not called.
+  template <HttpFilter Filter>
+  void on_request(Filter filter) {
+    if constexpr (std::is_invocable_r_v<std::optional<HttpResponse>, Filter&, HttpRequest&>) {
+      filters_.emplace_back(Plain<Filter, std::optional<HttpResponse>>{std::move(filter)});
+    } else {
+      filters_.emplace_back(std::move(filter));
+    }
+  }
+  // Adds a function that sees each response before it is sent, and may change it: also the errors
+  // of the server itself, and the headers of a response in parts. For a malformed request, method
+  // and target are empty. If it throws, the answer is 500.
+  void on_response(HttpResponseHook hook) { response_hooks_.push_back(std::move(hook)); }
+
   // Serves one connection, until the client or the server closes it. Once `stopping` is set, it
-  // answers only the request that has arrived, and closes the connection. The other forms of
+  // answers only one more request, and closes the connection. The other forms of
   // serve(), for a whole listener too, are in serve.h.
   //   Returns    when it is closed.
   //   Throws     Error when it broke.
@@ -127,6 +158,11 @@ class HttpServer : public ConnectionServer {
   //   Borrows    this server and `stopping` until serve() has ended.
   [[nodiscard]] Task<> serve(Stream stream, Event& stopping) override;
   using ConnectionServer::serve;
+  template <AnyListener ListenerType>
+  [[nodiscard]] Task<> serve(ListenerType& listener, ServeOptions options = {}) {
+    options.drains_queue = true;
+    return ConnectionServer::serve(listener, options);
+  }
 
  private:
   friend class HttpConnection;
@@ -140,10 +176,10 @@ class HttpServer : public ConnectionServer {
   };
 
   // Makes a coroutine of a handler that is a plain function.
-  template <class Handler>
+  template <class Handler, class Result = HttpResponse>
   struct Plain {
     Handler handler;
-    Task<HttpResponse> operator()(HttpRequest& request) { co_return handler(request); }
+    Task<Result> operator()(HttpRequest& request) { co_return handler(request); }
   };
 
   void add(std::string_view method, std::string_view path, Action action);
@@ -153,6 +189,8 @@ class HttpServer : public ConnectionServer {
   HttpServerOptions options_;
   HeldBytes held_;
   std::unique_ptr<HttpRoutes> routes_;
+  std::list<std::function<Task<std::optional<HttpResponse>>(HttpRequest&)>> filters_;
+  std::list<HttpResponseHook> response_hooks_;
   LogThrottle refused_;  // malformed requests
   LogThrottle failed_;   // handlers that threw
   std::string date_;

@@ -33,6 +33,21 @@ class Listener {
   // Returns    its address or path, for logs: `10.0.0.7:7000`.
   [[nodiscard]] const std::string& name() const { return core().name(); }
 
+  // Mechanism, for a server that stops. Until the next accept(), attempts to connect get no answer.
+  // Their kernels repeat them, and so reach the next server.
+  //   Returns    false if this kind of socket cannot do that.
+  [[nodiscard]] bool hold_back() { return core().hold_back(); }
+  // After that, with `reuse_port`: the other listeners get all new clients. The queue is lost.
+  //   Returns    false without `reuse_port`.
+  [[nodiscard]] bool leave_shared_port() { return core().leave_shared_port(); }
+  // Returns    whether a task waits in accept(); then the two above must not be called.
+  [[nodiscard]] bool is_accepting() const { return core().is_accepting(); }
+  // Returns    a connection that is in the kernel's queue now; else a stream that is not connected.
+  [[nodiscard]] Stream accept_queued() {
+    AcceptOperation<Stream> attempt(core());
+    return core().accept_queued(attempt) ? attempt.take() : Stream();
+  }
+
  protected:
   explicit Listener(std::unique_ptr<ListenerCore> core) : core_(std::move(core)) {}
 

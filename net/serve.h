@@ -29,6 +29,11 @@ struct ServeOptions {
   // its connection. true: serve(), which cancels all connections and throws it. For programs that
   // would rather restart than continue after a bug.
   bool stop_on_bugs = false;
+  // With `drain`: connections in the kernel's queue are served, too, because their clients may have
+  // sent a request. Later attempts to connect over TCP get no answer, until the listener is
+  // destroyed or accepts again; with `reuse_port` they go to the other listeners. HttpServer always
+  // sets this.
+  bool drains_queue = false;
 };
 
 // TcpListener, UnixListener, ...: its member type `Connection` is what its accept() returns.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <span>
 #include <string>
 #include <string_view>
@@ -67,6 +68,18 @@ class Stream {
     return WriteOperation(core(), std::as_bytes(std::span(text)));
   }
 
+  // Writes the next piece of a file: at most `bytes` bytes from `offset`. Without encryption, the
+  // kernel sends what it has in its cache by itself (sendfile).
+  //   Returns    how many bytes were accepted; 0 at the end of the file.
+  //   Throws     as write(), and as File::read_at().
+  //   Canceled   throws; the piece may have been accepted.
+  //   Borrows    `file` until it returns.
+  //   Requires   no other file in progress.
+  [[nodiscard]] Task<std::size_t> write_file(File& file, std::uint64_t offset,
+                                             std::uint64_t bytes) {
+    return core().write_file(file, offset, bytes);
+  }
+
   // Sends all unsent bytes, then the end of the stream (the peer's read returns 0). Reads continue.
   //   Returns    once the peer's machine has acknowledged everything.
   //   Throws     Error when the connection breaks before that.
@@ -104,6 +117,14 @@ class Stream {
   //            false without encryption, and if nobody asked for its certificate.
   [[nodiscard]] bool proves_name(std::string_view name) const { return core().proves_name(name); }
 
+  // Returns    whom the peer's certificate was issued for, as a text such as
+  //            `CN=client-1,O=example`; empty if it has sent none.
+  [[nodiscard]] std::string peer_subject() const { return core().peer_subject(); }
+
+  // An encrypted stream that ends between two records counts as finished from now on, also without
+  // the end mark of TLS (see TlsStream). Many servers do not send it.
+  void accept_end_without_mark() { core().accept_end_without_mark(); }
+
   // Returns    how many accepted bytes the kernel has not taken yet.
   [[nodiscard]] std::size_t unsent_bytes() const { return core().unsent_bytes(); }
 
@@ -112,6 +133,11 @@ class Stream {
   //            slowly it reads. 0 once the connection is broken. For a Unix socket: how many bytes
   //            the kernel has not taken.
   [[nodiscard]] std::size_t unacknowledged_bytes() { return core().unacknowledged_bytes(); }
+
+  // Mechanism: sets `event` when the peer has finished sending or the connection broke, even if
+  // nobody reads then. Works until 64 KiB are unread: call it again when they have been read.
+  //   Borrows    `event` until this is called with nullptr, which must be before the stream ends.
+  void report_end_to(Event* event) { core().transport().report_end_to(event); }
 
   // Mechanism: gives the connection to a protocol above it (StreamLayer in core/stream_core.h).
   //   Requires   no operation in progress. Afterwards the stream is as if moved from.

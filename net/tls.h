@@ -53,8 +53,9 @@ struct TlsOptions {
   // server needs both; a client, if its servers demand it.
   std::string certificate{};
   std::string key{};
-  // The certificates of the authorities that may have issued the peer's certificate. Empty: those
-  // that this machine's administrator trusts (for Debian, the package ca-certificates).
+  // The certificates of the authorities that may have issued the peer's certificate; an
+  // intermediate one is enough. Empty: those that this machine's administrator trusts (for Debian,
+  // the package ca-certificates).
   std::string authorities{};
   // Servers: each client must have a certificate from one of the `authorities`, which must be set.
   bool clients_need_certificates = false;
@@ -66,6 +67,9 @@ struct TlsOptions {
   std::vector<std::string> protocols{};
   // How long the handshake may take.
   TimeSpan handshake_timeout = std::chrono::seconds(10);
+  // Clients: a certificate without DNS names may prove the common name (CN) in its subject. Only
+  // for old servers: the certificates of clients have common names, too. (RFC 9110, section 4.3.4)
+  bool accepts_common_name = false;
 };
 
 // The certificates and rules of a server, of a client, or of a program that is both. May be used by
@@ -123,9 +127,6 @@ class TlsStream final : public Stream {
   [[nodiscard]] std::string protocol() const;
   // Returns    `TLSv1.3` or `TLSv1.2`.
   [[nodiscard]] std::string version() const;
-  // Returns    whom the peer's certificate was issued for, as a text such as
-  //            `CN=client-1,O=example`; empty if it has sent none.
-  [[nodiscard]] std::string peer_subject() const;
 
  private:
   friend class Tls;

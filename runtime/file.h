@@ -76,6 +76,8 @@ class File {
 
   // Returns    the path it was opened with.
   [[nodiscard]] const std::string& path() const { return path_; }
+  // Mechanism: the number by which the loop's back end knows it.
+  [[nodiscard]] int descriptor() const { return descriptor_; }
 
  private:
   class Use;

@@ -12,6 +12,7 @@ namespace coracle::net {
 
 bool PendingAccept::try_complete() {
   listener_->home_.check("the listener", listener_->name());
+  if (std::exchange(listener_->holds_back_, false)) listener_->ignore_new_clients(false);
   return listener_->first_ == nullptr && listener_->has_turn() && listener_->accept_into(*this);
 }
 
@@ -35,6 +36,11 @@ void PendingAccept::on_tear_down() {
 ListenerCore::~ListenerCore() {
   CORACLE_CHECK(first_ == nullptr,
                 "a listener must not be destroyed while an accept is in progress");
+}
+
+bool ListenerCore::leave_shared_port() {
+  if (std::exchange(watching_, false)) watch(false);
+  return stop_sharing();
 }
 
 // Limits the accepts per pass. After that the fiber waits until the socket is reported again;

@@ -59,6 +59,14 @@ class ListenerCore {
 
   [[nodiscard]] const std::string& name() const { return name_; }
 
+  // As in Listener.
+  [[nodiscard]] bool is_accepting() const { return first_ != nullptr; }
+  [[nodiscard]] bool leave_shared_port();
+  [[nodiscard]] bool hold_back() { return holds_back_ = holds_back_ || ignore_new_clients(true); }
+  [[nodiscard]] bool accept_queued(PendingAccept& waiter) {
+    return accept_into(waiter) && waiter.core_ != nullptr;
+  }
+
  protected:
   // Sets the address or path it listens on, for logs and errors. Must be called before any accept.
   void set_name(std::string name) { name_ = std::move(name); }
@@ -70,6 +78,10 @@ class ListenerCore {
   [[nodiscard]] virtual StreamCore* try_accept(int& error) = 0;
   // Starts, or stops, calling connection_ready().
   virtual void watch(bool on) = 0;
+  // Starts, or stops, dropping attempts to connect. Returns false if it cannot.
+  virtual bool ignore_new_clients(bool /*on*/) { return false; }
+  // Stops listening until ignore_new_clients(false), if others may listen at the same address.
+  virtual bool stop_sharing() { return false; }
 
  private:
   friend class PendingAccept;
@@ -85,6 +97,7 @@ class ListenerCore {
   PendingAccept* first_ = nullptr;
   PendingAccept* last_ = nullptr;
   bool watching_ = false;
+  bool holds_back_ = false;
   std::uint32_t pass_ = 0;
   int accepted_in_pass_ = 0;
 };

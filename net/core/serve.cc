@@ -1,5 +1,6 @@
 #include <coracle/net/serve.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <memory>
 #include <string>
@@ -21,6 +22,8 @@ namespace {
 
 // How long to wait when no connection can be accepted.
 constexpr Duration kPause = std::chrono::milliseconds(20);
+// How long most clients need to connect.
+constexpr Duration kRoundTrip = std::chrono::milliseconds(100);
 
 class Server {
  public:
@@ -67,6 +70,7 @@ class Server {
     connections_ = &connections;
     co_await accepting_ended_.wait();
     const TimePoint deadline = deadline_after(now(), options_.drain);
+    if (options_.drains_queue) co_await drain_queue(deadline);
     while (open_ > 0 && now() < deadline) co_await none_open_.wait_until(deadline);
     connections.cancel();
   }
@@ -75,11 +79,30 @@ class Server {
     const EndOfAccepting end{accepting_ended_};
     for (;;) {
       Stream stream = co_await accept_one();
-      ++open_;
-      const std::string name = stream.peer_name();
-      connections_->adopt(spawned::TaskChild<std::tuple<Connection>>::make(
-          {*connections_, name}, Connection{{this, {}}, std::move(stream)}));
+      begin(std::move(stream));
     }
+  }
+
+  // If clients have just connected, others may be in the middle of it.
+  Task<> drain_queue(TimePoint deadline) {
+    while (now() < deadline && !listener_.is_accepting()) {  // another server may use it, too
+      const bool holds_back = listener_.hold_back();
+      for (Stream next = listener_.accept_queued(); next.connected();
+           next = listener_.accept_queued()) {
+        begin(std::move(next));
+      }
+      if (!holds_back) co_return;
+      if (now() >= quiet_at_ && (listener_.leave_shared_port() || open_ == 0)) co_return;
+      co_await none_open_.wait_until(std::min(deadline, deadline_after(now(), kPause)));
+    }
+  }
+
+  void begin(Stream stream) {
+    ++open_;
+    if (options_.drains_queue) quiet_at_ = deadline_after(now(), kRoundTrip);
+    const std::string name = stream.peer_name();
+    connections_->adopt(spawned::TaskChild<std::tuple<Connection>>::make(
+        {*connections_, name}, Connection{{this, {}}, std::move(stream)}));
   }
 
   Task<Stream> accept_one() {
@@ -157,6 +180,7 @@ class Server {
   ServeOptions options_;
   TaskGroup* connections_ = nullptr;
   std::size_t open_ = 0;
+  TimePoint quiet_at_{};  // unless another client connects
   Event accepting_ended_;
   Condition none_open_;
   LogThrottle pauses_;    // with too many clients, each one that leaves ends a pause

@@ -11,6 +11,7 @@
 #include <coracle/runtime/core/back_end.h>
 #include <coracle/runtime/core/home.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/event.h>
 
 namespace coracle::net {
 namespace {
@@ -131,11 +132,21 @@ void StreamCore::ended(int error) {
   stop_reading();
   if (layer_ != nullptr) {
     layer_->ended_below(error);
-    return;
+  } else if (reader_ != nullptr) {
+    complete_read(0);
   }
-  if (reader_ != nullptr) complete_read(0);
+  if (end_ != nullptr) end_->set();
   if (linger_ != nullptr && (error != 0 || sending_ == Sending::shut_down))
     close_now(/*with_reset=*/false);
+}
+
+void StreamCore::report_end_to(Event* event) {
+  end_ = event;
+  if (end_ == nullptr) return;
+  if (read_ended_ || read_error_ != 0) return end_->set();
+  const bool has_room =
+      layer_ != nullptr ? !layer_->buffer_for_below().empty() : read_ahead_ == nullptr;
+  if (has_room && !std::exchange(reading_, true)) start_reading();
 }
 
 void StreamCore::stop_receiving() {
@@ -339,6 +350,7 @@ void StreamCore::fail_sending(int error) {
     }
   }
   if (finisher_ != nullptr) finisher_->end();
+  if (room_for_file_ != nullptr) room_for_file_->set();
   if (linger_ != nullptr) close_now(/*with_reset=*/false);
 }
 
@@ -453,7 +465,8 @@ void StreamCore::release() {
   const bool has_writers =
       outgoing_ != nullptr &&
       std::ranges::any_of(outgoing_->unsent, [](const Unsent& u) { return u.writer != nullptr; });
-  const bool idle = reader_ == nullptr && finisher_ == nullptr && !has_writers;
+  const bool idle =
+      reader_ == nullptr && finisher_ == nullptr && room_for_file_ == nullptr && !has_writers;
   CORACLE_CHECK(idle || loop_.tearing_down(),
                 "a stream must not be destroyed while an operation is in progress");
   const bool broken = write_error_ != 0 || read_error_ != 0;

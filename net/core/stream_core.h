@@ -14,7 +14,13 @@
 
 #include <coracle/runtime/core/leaf.h>
 #include <coracle/runtime/core/timer_heap.h>
+#include <coracle/runtime/task.h>
 #include <coracle/runtime/time.h>
+
+namespace coracle {
+class Event;
+class File;
+}  // namespace coracle
 
 namespace coracle::net {
 
@@ -113,6 +119,11 @@ class StreamCore {
   [[nodiscard]] virtual StreamCore& transport() { return *this; }
   // As Stream::proves_name().
   [[nodiscard]] virtual bool proves_name(std::string_view /*name*/) const { return false; }
+  // As in Stream.
+  [[nodiscard]] virtual std::string peer_subject() const { return {}; }
+  virtual void accept_end_without_mark() {}
+  void report_end_to(Event* event);
+  [[nodiscard]] Task<std::size_t> write_file(File& file, std::uint64_t offset, std::uint64_t bytes);
   void stop_sending(int error) {
     if (write_error_ == 0) fail_sending(error);
   }
@@ -149,6 +160,9 @@ class StreamCore {
   void flushed(int error);
   // shut_down() has finished.
   void shut_down_done(int error);
+  // The kernel has room, and nothing is in flush().
+  //   Returns    whether a file has waited for that.
+  bool has_room_for_file();
 
   // --- implemented by the back end ----------------------------------------------------------
   virtual void start_reading() = 0;
@@ -170,6 +184,15 @@ class StreamCore {
   [[nodiscard]] virtual bool must_send_end() const { return false; }
   // How many accepted bytes the back end itself has buffered.
   [[nodiscard]] virtual std::size_t buffered_below() const { return 0; }
+  // For a back end whose kernel can send files: asks for a call of has_room_for_file().
+  //   Returns    false if it cannot.
+  [[nodiscard]] virtual bool await_room_for_file() { return false; }
+  // Has the kernel send a part of a file, unless that would wait for a disk.
+  //   Returns    how many bytes it took; 0 for any kind of failure.
+  virtual std::size_t try_write_file(int /*file*/, std::uint64_t /*offset*/,
+                                     std::size_t /*bytes*/) {
+    return 0;
+  }
 
   // For a back end that stops reading when a read has got its bytes: the next one starts it again.
   void reading_stopped() { reading_ = false; }
@@ -272,6 +295,8 @@ class StreamCore {
 
   std::string name_;
   FinishOperation* finisher_ = nullptr;
+  Event* end_ = nullptr;            // see report_end_to()
+  Event* room_for_file_ = nullptr;  // while a file waits
   Duration linger_max_;
   std::unique_ptr<Linger> linger_;  // set once the Stream was destroyed
 };

@@ -70,7 +70,7 @@ HttpClient::HttpClient(const HttpClientOptions& options) : options_(options) {}
 HttpClient::~HttpClient() = default;
 
 Task<HttpResponse> HttpClient::send(HttpClientRequest request) {
-  co_return co_await with_timeout(options_.timeout, send_and_receive(request));
+  co_return co_await with_timeout(options_.timeout, send_and_receive(std::move(request)));
 }
 
 Task<HttpResponse> HttpClient::get(std::string url) {
@@ -84,30 +84,41 @@ Task<HttpResponse> HttpClient::post(std::string url, std::string body, std::stri
 }
 
 Task<HttpDownload> HttpClient::open(HttpClientRequest request) {
-  co_return co_await with_timeout(options_.timeout, begin(request));
+  co_return co_await with_timeout(options_.timeout, begin(std::move(request)));
 }
 
-Task<HttpResponse> HttpClient::send_and_receive(const HttpClientRequest& request) {
-  HttpDownload download = co_await begin(request);
+Task<HttpResponse> HttpClient::send_and_receive(HttpClientRequest request) {
+  HttpDownload download = co_await begin(std::move(request));
   co_return co_await download.read_all(options_.body_bytes_max);
 }
 
-Task<HttpDownload> HttpClient::begin(const HttpClientRequest& request) {
-  if (!is_token(request.method())) throw Error(EINVAL, "request", quote(request.method()));
-  const HttpUrl url = parse_http_url(request.url());
-  for (;;) {
-    std::unique_ptr<HttpClientConnection> connection = co_await take_idle(url);
-    const bool was_used = connection != nullptr;
-    if (!was_used) connection = co_await connect(url);
+// The server may close a connection at the moment when it is used again, with a 408 or without a
+// word. The second attempt takes a new one: the request itself may be what ends connections.
+Task<HttpDownload> HttpClient::begin(HttpClientRequest given) {
+  if (!is_token(given.method())) throw Error(EINVAL, "request", quote(given.method()));
+  const HttpUrl url = parse_http_url(given.url());
+  const bool may_repeat = is_idempotent(given.method()) && !given.body_source();
+  const auto request = std::make_shared<const HttpClientRequest>(std::move(given));
+  std::unique_ptr<HttpClientConnection> connection = co_await take_idle(url);
+  if (connection != nullptr) {
     try {
-      co_await connection->exchange(request, url.target);
-      co_return HttpDownload(*this, std::move(connection));
+      co_await connection->exchange(request, url);
+      const bool was_closing = connection->head().status == 408 && !connection->head().keeps_alive;
+      if (!was_closing || !may_repeat) co_return HttpDownload(*this, std::move(connection));
     } catch (const Error&) {
-      // The server may have closed the connection at the moment when it was used again.
-      const bool may_repeat = was_used && !connection->has_answered() && !request.body_source();
-      if (!may_repeat || !is_idempotent(request.method())) throw;
+      if (!may_repeat || connection->has_answered()) throw;
     }
   }
+  for (connection.reset(); connection == nullptr;) {
+    try {
+      connection = co_await connect(url);
+    } catch (const Error& error) {
+      if (error.code() != std::errc::too_many_files_open || idle_.empty()) throw;
+      idle_.clear();
+    }
+  }
+  co_await connection->exchange(request, url);
+  co_return HttpDownload(*this, std::move(connection));
 }
 
 Task<std::unique_ptr<HttpClientConnection>> HttpClient::connect(const HttpUrl& url) {
@@ -123,15 +134,14 @@ Task<std::unique_ptr<HttpClientConnection>> HttpClient::connect(const HttpUrl& u
   }
   if (url.is_secure) {
     stream = co_await options_.encryption->connect(std::move(stream), url.server.host());
+    if (!options_.needs_end_mark) stream.accept_end_without_mark();
   }
   co_return std::make_unique<HttpClientConnection>(url, std::move(stream), options_);
 }
 
 // Returns nullptr if there is no connection to this server that can be used again.
 Task<std::unique_ptr<HttpClientConnection>> HttpClient::take_idle(const HttpUrl& url) {
-  std::erase_if(idle_, [&](const auto& connection) {
-    return deadline_after(connection->idle_since(), options_.idle_max) <= now();
-  });
+  std::erase_if(idle_, [time = now()](const auto& each) { return !each->is_usable(time); });
   for (;;) {
     const auto found = std::find_if(idle_.rbegin(), idle_.rend(), [&](const auto& connection) {
       return connection->url().has_same_origin(url);
@@ -145,7 +155,7 @@ Task<std::unique_ptr<HttpClientConnection>> HttpClient::take_idle(const HttpUrl&
 }
 
 void HttpClient::keep(std::unique_ptr<HttpClientConnection> connection) {
-  connection->set_idle();
+  connection->set_idle(options_);
   idle_.push_back(std::move(connection));
   if (idle_.size() > options_.idle_connections_max) idle_.erase(idle_.begin());
 }

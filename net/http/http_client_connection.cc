@@ -1,13 +1,13 @@
 #include <coracle/net/http/http_client_connection.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
+#include <chrono>
 #include <exception>
 #include <optional>
 #include <system_error>
 #include <utility>
-
-#include <spdlog/fmt/fmt.h>
 
 #include <coracle/net/buffered_reader.h>
 #include <coracle/net/http/http_grammar.h>
@@ -17,76 +17,132 @@
 namespace coracle::net {
 namespace {
 
-// A body up to this size is sent together with the headers.
-constexpr std::size_t kSmallBytes = std::size_t{32} << 10;
+// How much of a response is kept while the request is still being sent.
+constexpr std::size_t kEarlyBytesMax = std::size_t{8} << 20;
+constexpr std::size_t kLaterBytesMax = std::size_t{1} << 20;  // for one read
 
-std::string print_head(const HttpClientRequest& request, std::string_view target,
-                       std::string_view authority) {
-  std::string text = request.method();
-  text.append(" ").append(target).append(" HTTP/1.1\r\n");
-  if (!request.headers().find("Host")) text.append("Host: ").append(authority).append("\r\n");
-  for (const HttpHeader& header : request.headers()) {
-    if (is_framing_header(header.name)) continue;
-    text.append(header.name).append(": ").append(header.value).append("\r\n");
+// Reads `Keep-Alive: timeout=5, max=100`. The request must arrive before that time is over.
+Duration patience_of_server(HttpHeaders headers) {
+  constexpr std::uint64_t kSecondsMax = 1'000'000;
+  for (std::string_view list = headers.find("Keep-Alive").value_or(""); !list.empty();) {
+    const std::string_view element = take_element(list);
+    const std::size_t equals = element.find('=');
+    if (!equals_ignoring_case(trim_blanks(element.substr(0, equals)), "timeout")) continue;
+    const std::optional<std::uint64_t> seconds =
+        parse_decimal(trim_blanks(element.substr(equals + 1)));
+    if (!seconds) continue;
+    const Duration timeout = std::chrono::seconds(std::min(*seconds, kSecondsMax));
+    return std::max(timeout - std::chrono::seconds(1), timeout / 2);
   }
-  const std::string& method = request.method();
-  if (request.body_source()) {
-    text.append("Transfer-Encoding: chunked\r\n");
-  } else if (!request.body().empty() || method == "POST" || method == "PUT" || method == "PATCH") {
-    text.append("Content-Length: ").append(std::to_string(request.body().size())).append("\r\n");
-  }
-  return text.append("\r\n");
+  return Duration::max();
 }
 
 }  // namespace
 
-// A server may answer and close the connection before it has read the whole body, for example
-// because it is too long: then the response says more than the failure to write. So this returns
-// the failure; nullptr if there is none.
-Task<std::exception_ptr> HttpClientConnection::write(std::string_view text) {
-  try {
-    co_await stream_.write(text);
-  } catch (const Error&) {
-    co_return std::current_exception();
-  }
-  co_return nullptr;
+HttpClientConnection::HttpClientConnection(HttpUrl url, Stream stream,
+                                           const HttpClientOptions& options)
+    : url_(std::move(url)),
+      stream_(std::move(stream)),
+      reader_(HttpSide::client, options.head_bytes_max) {
+  if (options.accepts_bare_line_feeds) reader_.accept_bare_line_feeds();
+  stream_.report_end_to(&server_finished_);
 }
 
-Task<std::exception_ptr> HttpClientConnection::send(const HttpClientRequest& request,
-                                                    std::string_view target) {
-  std::string text = print_head(request, target, url_.authority);
-  const std::string& body = request.body();
-  const bool has_source = static_cast<bool>(request.body_source());
-  const bool is_small = !has_source && body.size() <= kSmallBytes;
-  if (is_small) text += body;
-  std::exception_ptr failure = co_await write(text);
-  if (!is_small && !has_source && failure == nullptr) failure = co_await write(body);
-  std::string part(has_source ? kSmallBytes : 0, '\0');
-  for (std::size_t bytes = part.size(); bytes > 0 && failure == nullptr;) {
-    bytes = co_await request.body_source()(std::as_writable_bytes(std::span(part)));
-    text = fmt::format("{:x}\r\n", bytes);  // 0 is the end
-    text.append(part, 0, bytes).append("\r\n");
-    failure = co_await write(text);
-  }
-  co_return failure;
+HttpClientConnection::~HttpClientConnection() {
+  stream_.report_end_to(nullptr);
+  if (sending_ != Sending::done) stream_.set_linger(Duration::zero());  // nobody needs the rest
 }
 
-Task<> HttpClientConnection::exchange(const HttpClientRequest& request, std::string_view target) {
+bool HttpClientConnection::can_continue() {
+  return sending_ == Sending::done && head_.keeps_alive && reader_.skip_body();
+}
+
+void HttpClientConnection::set_idle(const HttpClientOptions& options) {
+  const Duration idle_max = std::min<Duration>(options.idle_max, patience_of_server(head_.headers));
+  usable_until_ = std::min(deadline_after(received_at_, idle_max),
+                           deadline_after(connected_at_, options.age_max));
+  upload_.reset();
+  early_ = std::vector<std::byte>();
+  early_read_ = 0;
+}
+
+// --- sending -----------------------------------------------------------------------------------
+
+Task<> HttpClientConnection::exchange(std::shared_ptr<const HttpClientRequest> request,
+                                      const HttpUrl& url) {
+  head_ = HttpHead();
   has_answered_ = false;
-  const std::exception_ptr failure = co_await send(request, target);
-  const bool is_head = request.method() == "HEAD";
-  for (;;) {
-    const HttpReader::Progress progress = reader_.read_head(head_, is_head);
+  wants_no_body_ = request->method() == "HEAD";
+  upload_.emplace(std::move(request), url);
+  co_await upload_->prepare();
+  co_await send_piece();
+  if (sending_ < Sending::done) co_await send_and_listen(kEarlyBytesMax);
+  co_await read_head();
+}
+
+// A server may answer before it has read everything, and read no more until its answer is taken.
+Task<> HttpClientConnection::send_and_listen(std::size_t enough) {
+  sending_ = Sending::writes;
+  co_await task_group([&](TaskGroup& both) -> Task<> {
+    both.spawn("early response", &HttpClientConnection::listen, this, std::ref(both), enough);
+    return send_pieces(both);
+  });
+}
+
+Task<> HttpClientConnection::send_pieces(TaskGroup& both) {
+  while (sending_ == Sending::writes) {
+    sending_ = Sending::prepares;
+    co_await upload_->prepare();
+    if (sending_ == Sending::prepares) co_await send_piece();
+  }
+  both.cancel();
+}
+
+// A write is accepted even if it is canceled. If it fails, the response may say more: for example
+// that the body is too long.
+Task<> HttpClientConnection::send_piece() {
+  const std::string_view piece = upload_->take();
+  sending_ = upload_->is_done() ? Sending::done : Sending::writes;
+  try {
+    co_await stream_.write(piece);
+  } catch (const Error&) {
+    write_failure_ = std::current_exception();
+    sending_ = Sending::given_up;
+  }
+}
+
+// A server that has agreed at once still gets the whole body, unless it closes the connection.
+Task<> HttpClientConnection::listen(TaskGroup& both, std::size_t enough) {
+  co_await read_head();
+  std::vector<std::byte> part(StreamCore::kReadBufferBytes);
+  while (early_.size() < enough) {
+    const std::size_t bytes = co_await read_body(part);
+    early_.insert(early_.end(), part.data(), part.data() + bytes);
+    if (bytes > 0) continue;
+    if (head_.status < 300) co_await server_finished_.wait();
+    sending_ = Sending::given_up;
+    break;
+  }
+  if (sending_ != Sending::prepares) both.cancel();
+  sending_ = std::max(sending_, Sending::pauses);
+}
+
+// --- receiving ---------------------------------------------------------------------------------
+
+// Others, such as `100 Continue`, come before the response.
+Task<> HttpClientConnection::read_head() {
+  while (head_.status < 200) {
+    const HttpReader::Progress progress = reader_.read_head(head_, wants_no_body_);
     if (progress == HttpReader::Progress::refused) throw_malformed();
     if (progress == HttpReader::Progress::partial) {
       bool has_more = false;
       try {
         has_more = co_await receive();
       } catch (const Error&) {
-        if (failure == nullptr) throw;
+        if (write_failure_ == nullptr) throw;
       }
       if (has_more) continue;
-      if (failure != nullptr) std::rethrow_exception(failure);
+      if (write_failure_ != nullptr) std::rethrow_exception(write_failure_);
       if (reader_.has_begun()) throw Error(FramingError::ended_inside, "read", stream_.peer_name());
       throw Error(ECONNRESET, "read", stream_.peer_name());
     }
@@ -94,12 +150,23 @@ Task<> HttpClientConnection::exchange(const HttpClientRequest& request, std::str
       throw Error(std::make_error_code(std::errc::protocol_error), "read",
                   stream_.peer_name() + " (it switched to another protocol)");
     }
-    if (head_.status >= 200) break;  // others, such as `100 Continue`, come before the response
   }
-  if (failure != nullptr) head_.keeps_alive = false;
 }
 
 Task<std::size_t> HttpClientConnection::read(std::span<std::byte> into) {
+  if (early_.empty() && sending_ < Sending::done) co_await send_and_listen(kLaterBytesMax);
+  const std::size_t bytes = std::min(into.size(), early_.size() - early_read_);
+  if (bytes == 0) co_return co_await read_body(into);
+  std::copy_n(early_.data() + early_read_, bytes, into.data());
+  early_read_ += bytes;
+  if (early_read_ == early_.size()) {
+    early_.clear();
+    early_read_ = 0;
+  }
+  co_return bytes;
+}
+
+Task<std::size_t> HttpClientConnection::read_body(std::span<std::byte> into) {
   for (;;) {
     std::size_t bytes = 0;
     const HttpReader::Progress progress = reader_.read_body(into, bytes);
@@ -116,6 +183,7 @@ Task<std::size_t> HttpClientConnection::read(std::span<std::byte> into) {
 Task<bool> HttpClientConnection::receive() {
   const std::size_t bytes = co_await stream_.read(reader_.room());
   reader_.received(bytes);
+  received_at_ = now();
   has_answered_ = has_answered_ || bytes > 0;
   co_return bytes > 0;
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -29,17 +30,29 @@ class HttpConnection {
   [[nodiscard]] Task<> run();
 
   [[nodiscard]] const std::string& peer_name() const { return stream_.peer_name(); }
+  [[nodiscard]] const Stream& stream() const { return stream_; }
 
   // For HttpRequest:
   [[nodiscard]] Task<std::size_t> read_body(std::span<std::byte> into);
   [[nodiscard]] Task<std::string> read_whole_body();
+  [[nodiscard]] Event& leave_stopping_to_handler() {
+    handler_sees_stop_ = true;
+    return stopping_;
+  }
 
   // For HttpResponseStream: sends the next part, and before the first one the head.
-  [[nodiscard]] Task<> write_part(const HttpResponse& head, std::string_view part);
+  [[nodiscard]] Task<> write_part(HttpResponse& head, std::string_view part);
+  [[nodiscard]] Task<> write_file(HttpResponse& head, File& file, std::uint64_t offset,
+                                  std::uint64_t bytes);
   [[nodiscard]] Task<> write_event(HttpResponse& head, std::string_view event);
   [[nodiscard]] bool has_begun_response() const { return progress_ != Sending::nothing; }
 
  private:
+  class SlowReader;
+
+  // The slowest client that may send or read a body: 1,000 bytes per second.
+  static constexpr Duration kTimePerByte = std::chrono::milliseconds(1);
+
   // What has been sent of the current response.
   enum class Sending : std::uint8_t {
     nothing,
@@ -49,8 +62,13 @@ class HttpConnection {
     head_only,    // the answer to HEAD
   };
 
-  // What the server is doing. Comments between events may come only while it answers.
-  enum class Step : std::uint8_t { waits_for_request, reads_head, answers, writes_event, finishes };
+  // What the server is doing.
+  enum class Step : std::uint8_t {
+    waits_for_request,  // since before the server began to stop
+    reads_head,
+    answers,  // the handler runs
+    finishes,
+  };
 
   // What follows the current response. It can only get worse.
   enum class Next : std::uint8_t {
@@ -63,29 +81,43 @@ class HttpConnection {
   void expect(Next next) { next_ = std::max(next_, next); }
 
   [[nodiscard]] Task<> answer_requests();
-  [[nodiscard]] Task<> close_when_idle();
-  [[nodiscard]] Task<> drop_rest();
   [[nodiscard]] Task<bool> read_head();
   [[nodiscard]] Task<> refuse(int status, std::string_view reason);
+  void begin_request();
   [[nodiscard]] Task<> answer();
+  [[nodiscard]] Task<bool> passes_filters(HttpResponse& refusal);
   [[nodiscard]] HttpResponse describe_missing_page(const std::string& allowed) const;
   [[nodiscard]] HttpResponse describe_failure(std::string_view why);
   void report_failure(std::string_view why);
 
-  [[nodiscard]] Task<> send(const HttpResponse& response);
+  // http_connection_end.cc:
+  [[nodiscard]] Task<> watch_server();
+  [[nodiscard]] Task<> watch_client();
+  [[nodiscard]] Task<bool> may_still_read(std::uint64_t quiet_looks);
+  [[nodiscard]] bool may_end_anywhere() const;
+  [[nodiscard]] Task<> close();
+  [[nodiscard]] Task<> drop_rest();
+
+  // http_connection_sending.cc:
+  [[nodiscard]] Task<> send(HttpResponse& response);
   void append_head(const HttpResponse& response, std::optional<std::uint64_t> length);
   [[nodiscard]] Task<> write(std::string_view text);
-  void begin_stream(const HttpResponse& head);
+  void begin_stream(HttpResponse& head);
+  [[noreturn]] void fail_writing(const SlowReader& reader);
   [[nodiscard]] Task<> finish_stream();
+  [[nodiscard]] Task<> deliver_rest();
   [[nodiscard]] Task<> send_comments();
+  [[nodiscard]] std::string_view comment() const;
 
   [[nodiscard]] Task<> receive_body();
+  void count_arrival(std::size_t bytes, TimePoint waited_since);
   [[noreturn]] void throw_too_large() const;
 
   HttpServer& server_;
   const HttpServerOptions& options_;
   Stream stream_;
   Event& stopping_;
+  Event client_finished_;  // sending; it may have left
   TaskGroup* group_ = nullptr;
   HeldBytes::Share held_;
   HttpReader reader_;
@@ -98,8 +130,14 @@ class HttpConnection {
   Sending progress_ = Sending::nothing;
   std::uint64_t left_ = 0;
   std::string out_;
+  std::size_t sent_ahead_ = 0;  // bytes of the next status line
+  std::uint64_t writes_ = 0;
+  bool is_writing_ = false;
+  bool is_event_stream_ = false;
+  bool sends_comments_ = false;
+  bool handler_sees_stop_ = false;
 
-  Step step_ = Step::answers;
+  Step step_ = Step::reads_head;
   Next next_ = Next::request;
 };
 

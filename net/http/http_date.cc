@@ -1,5 +1,6 @@
 #include <coracle/net/http/http_date.h>
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 
@@ -13,6 +14,19 @@ namespace {
 constexpr std::array<std::string_view, 7> kDays = {"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
 constexpr std::array<std::string_view, 12> kMonths = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
                                                       "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
+
+// Returns    any of the three formats as the usual one, without checking it.
+std::string in_usual_format(std::string_view text) {
+  if (text.size() == std::string_view("Sun Nov  6 08:49:37 1994").size() && text[3] == ' ') {
+    return fmt::format("{}, {}{} {} {} {} GMT", text.substr(0, 3), text[8] == ' ' ? '0' : text[8],
+                       text[9], text.substr(4, 3), text.substr(20), text.substr(11, 8));
+  }
+  const std::string_view rest = text.substr(std::min(text.find("day, "), text.size()));
+  if (rest.size() != std::string_view("day, 06-Nov-94 08:49:37 GMT").size())
+    return std::string(text);
+  return fmt::format("{}, {} {} {}{}", text.substr(0, 3), rest.substr(5, 2), rest.substr(8, 3),
+                     rest[12] < '7' ? 20 : 19, rest.substr(12));
+}
 
 }  // namespace
 
@@ -28,6 +42,8 @@ std::string print_http_date(std::chrono::sys_seconds time) {
 }
 
 std::optional<std::chrono::sys_seconds> parse_http_date(std::string_view text) {
+  const std::string usual = in_usual_format(text);
+  text = usual;
   // `Sun, 06 Nov 1994 08:49:37 GMT`: reads the same time as RFC 3339 has it, and compares.
   constexpr std::size_t kSize = std::string_view("Sun, 06 Nov 1994 08:49:37 GMT").size();
   if (text.size() != kSize) return std::nullopt;

@@ -7,7 +7,6 @@
 #include <optional>
 #include <string_view>
 #include <system_error>
-#include <vector>
 
 #include <spdlog/fmt/fmt.h>
 
@@ -19,8 +18,6 @@
 
 namespace coracle::net {
 namespace {
-
-constexpr std::size_t kFilePartBytes = std::size_t{32} << 10;
 
 struct FileType {
   std::string_view ending;
@@ -53,8 +50,10 @@ constexpr std::array kFileTypes = std::to_array<FileType>({
 });
 
 std::string_view type_of(std::string_view path) {
-  const auto found = std::ranges::find_if(
-      kFileTypes, [path](const FileType& type) { return path.ends_with(type.ending); });
+  const std::string_view ending = path.substr(std::min(path.rfind('.'), path.size()));
+  const auto found = std::ranges::find_if(kFileTypes, [ending](const FileType& type) {
+    return equals_ignoring_case(ending, type.ending);
+  });
   return found == kFileTypes.end() ? "application/octet-stream" : found->type;
 }
 
@@ -90,17 +89,13 @@ Task<File> open_file(const std::string& directory, std::string path) {
   throw_not_found();
 }
 
-// Returns whether `tag` is in the list of an If-None-Match header.
-bool has_tag(std::string_view list, std::string_view tag) {
-  return list == "*" || list.find(tag) != list.npos;
-}
-
-// Returns whether the client has this version of the file. (RFC 9110, section 13.2.2)
-bool is_known(const HttpRequest& request, std::string_view tag, std::chrono::sys_seconds time) {
-  if (const auto tags = request.header("If-None-Match")) return has_tag(*tags, tag);
-  const auto since = request.header("If-Modified-Since");
-  const auto known = since ? parse_http_date(*since) : std::nullopt;
-  return known && time <= *known;
+// Returns whether a part would fit to what the client has. (RFC 9110, sections 13.1.5 and 14.2)
+bool may_get_a_part(const HttpRequest& request, std::string_view tag,
+                    std::chrono::sys_seconds time) {
+  if (request.method() != "GET") return false;
+  const std::optional<std::string_view> version = request.header("If-Range");
+  if (!version || *version == tag) return true;
+  return parse_http_date(*version) == time && time + std::chrono::seconds(1) <= wall_time_now();
 }
 
 }  // namespace
@@ -114,15 +109,16 @@ Task<> HttpFiles::operator()(HttpRequest& request, HttpResponseStream& response)
   const auto time = std::chrono::floor<std::chrono::seconds>(modified);
   const std::string tag = fmt::format("\"{:x}-{:x}\"", modified.time_since_epoch().count(), size);
   response.set_header("ETag", tag);
-  response.set_header("Last-Modified", print_http_date(time));
-  if (is_known(request, tag, time)) {
+  // A date in the future would hide all changes until then. (RFC 9110, section 8.8.2.1)
+  const auto present = std::chrono::floor<std::chrono::seconds>(wall_time_now());
+  response.set_header("Last-Modified", print_http_date(std::min(time, present)));
+  if (!request.check_preconditions(tag, modified)) {
     response.set_status(304);
     co_return;
   }
   HttpRange part{.begin = 0, .end = size};
   const auto asked = request.header("Range");
-  const auto version = request.header("If-Range");  // only if the client has this version
-  if (asked && (!version || *version == tag)) {
+  if (asked && may_get_a_part(request, tag, time)) {
     if (const std::optional<HttpRange> range = parse_http_range(*asked, size)) {
       part = *range;
       const bool is_empty = part.begin == part.end;
@@ -136,15 +132,8 @@ Task<> HttpFiles::operator()(HttpRequest& request, HttpResponseStream& response)
   response.set_header("Content-Type", type_of(path));
   response.set_header("X-Content-Type-Options", "nosniff");
   response.set_header("Content-Length", std::to_string(part.end - part.begin));
-  std::vector<char> buffer(std::min<std::uint64_t>(kFilePartBytes, part.end - part.begin));
-  while (part.begin < part.end) {
-    const std::size_t wanted = std::min<std::uint64_t>(buffer.size(), part.end - part.begin);
-    const std::size_t bytes =
-        co_await file.read_at(std::as_writable_bytes(std::span(buffer).first(wanted)), part.begin);
-    if (bytes == 0) break;  // somebody has cut the file; the server breaks the connection
-    co_await response.write(std::string_view(buffer.data(), bytes));
-    part.begin += bytes;
-  }
+  if (request.method() != "HEAD")
+    co_await response.write_file(file, part.begin, part.end - part.begin);
 }
 
 }  // namespace coracle::net

@@ -1,7 +1,9 @@
 #include <coracle/net/http/http_grammar.h>
 
 #include <algorithm>
+#include <charconv>
 #include <cstddef>
+#include <system_error>
 
 namespace coracle::net {
 namespace {
@@ -49,6 +51,31 @@ bool is_framing_header(std::string_view name) {
     if (equals_ignoring_case(name, framing)) return true;
   }
   return false;
+}
+
+std::string_view trim_blanks(std::string_view text) {
+  const auto is_blank = [](char c) { return c == ' ' || c == '\t'; };
+  while (!text.empty() && is_blank(text.front())) text.remove_prefix(1);
+  while (!text.empty() && is_blank(text.back())) text.remove_suffix(1);
+  return text;
+}
+
+std::string_view take_element(std::string_view& list) {
+  std::size_t end = 0;
+  for (bool is_quoted = false; end < list.size() && (is_quoted || list[end] != ','); ++end) {
+    if (list[end] == '"') is_quoted = !is_quoted;
+  }
+  const std::string_view element = trim_blanks(list.substr(0, end));
+  list.remove_prefix(std::min(end + 1, list.size()));
+  return element;
+}
+
+std::optional<std::uint64_t> parse_decimal(std::string_view text) {
+  std::uint64_t number = 0;
+  const char* end = text.data() + text.size();
+  const auto [rest, error] = std::from_chars(text.data(), end, number);
+  if (error != std::errc() || rest != end) return std::nullopt;
+  return number;
 }
 
 std::optional<std::string> decode_percent(std::string_view text, bool is_query) {

@@ -2,6 +2,7 @@
 // and RFC 3986, section 2.1)
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -31,6 +32,16 @@ namespace coracle::net {
 // Returns    whether this header says how the message is sent: only the code that sends it can
 // know.
 [[nodiscard]] bool is_framing_header(std::string_view name);
+
+// Returns    the text without spaces and tabs at both ends.
+[[nodiscard]] std::string_view trim_blanks(std::string_view text);
+
+// Removes the first element of a list such as `a, "b,c"`, and its comma.
+//   Returns    the element, which may be empty.
+std::string_view take_element(std::string_view& list);
+
+// Returns    nullopt unless all of `text` is a decimal number that fits.
+[[nodiscard]] std::optional<std::uint64_t> parse_decimal(std::string_view text);
 
 // Decodes `%41` to `A`, and, in a query, `+` to a space.
 //   Returns    the text; nullopt if a `%` is not followed by two hexadecimal digits.

@@ -24,10 +24,7 @@ void HttpHeaders::Iterator::next() {
   if (colon == rest_.npos) return;
   const std::size_t end = std::min(rest_.find('\r', colon), rest_.size());
   header_.name = rest_.substr(0, colon);
-  std::string_view value = rest_.substr(colon + 1, end - colon - 1);
-  value.remove_prefix(std::min(value.find_first_not_of(" \t"), value.size()));
-  value.remove_suffix(value.size() - (value.find_last_not_of(" \t") + 1));
-  header_.value = value;
+  header_.value = trim_blanks(rest_.substr(colon + 1, end - colon - 1));
   rest_.remove_prefix(std::min(end + 2, rest_.size()));
 }
 

@@ -1,6 +1,10 @@
 #include <coracle/net/http/http_parser.h>
 
+#include <algorithm>
+#include <array>
 #include <cstring>
+#include <string_view>
+#include <utility>
 
 #include <llhttp.h>
 
@@ -13,13 +17,27 @@ struct HttpParser::State {
   bool is_complete = false;
   bool keeps_alive = false;
   char* front = nullptr;  // where the next bytes of the body go
+  // For parse_tolerantly():
+  std::uint64_t left_of_chunk = 0;
+  char previous = 0;  // the last byte between two chunks
 
   static State& of(const llhttp_t* parser) { return *static_cast<State*>(parser->data); }
 
   static int on_headers_complete(llhttp_t* parser) {
     State& state = of(parser);
-    state.keeps_alive = llhttp_should_keep_alive(parser) != 0;
-    return state.has_no_body ? 1 : 0;
+    // Whatever their headers say (RFC 9112, section 6.3); llhttp knows this only since 9.1. But
+    // some servers that announce a body with 204 also send it.
+    const int status = parser->status_code;
+    const bool is_empty = state.has_no_body || status / 100 == 1 || status == 204 || status == 304;
+    const bool is_doubtful =
+        status == 204 && (parser->content_length > 0 || (parser->flags & F_CHUNKED) != 0);
+    if (is_empty) parser->flags |= F_SKIPBODY;
+    state.keeps_alive = llhttp_should_keep_alive(parser) != 0 && !is_doubtful;
+    return is_empty ? 1 : 0;
+  }
+  static int on_chunk_header(llhttp_t* parser) {
+    of(parser).left_of_chunk = parser->content_length;
+    return 0;
   }
   static int on_body(llhttp_t* parser, const char* bytes, std::size_t size) {
     State& state = of(parser);
@@ -37,6 +55,7 @@ struct HttpParser::State {
       llhttp_settings_t made;
       llhttp_settings_init(&made);
       made.on_headers_complete = on_headers_complete;
+      made.on_chunk_header = on_chunk_header;
       made.on_body = on_body;
       made.on_message_complete = on_message_complete;
       return made;
@@ -60,10 +79,42 @@ void HttpParser::begin(bool has_no_body) {
 
 HttpParser::Parsed HttpParser::parse(std::span<char> bytes) {
   state_->front = bytes.data();
+  Parsed parsed = execute(bytes);
+  parsed.body = static_cast<std::size_t>(state_->front - bytes.data());
+  return parsed;
+}
+
+// Between the data of two chunks it goes byte by byte, adds the CR that is missing, and drops
+// blanks at the end of a line.
+HttpParser::Parsed HttpParser::parse_tolerantly(std::span<char> bytes) {
+  State& state = *state_;
+  if ((state.parser.flags & F_CHUNKED) == 0) return parse(bytes);
+  state.front = bytes.data();
+  Parsed parsed;
+  while (parsed.used < bytes.size() && parsed.failure == Failure::none && !state.is_complete) {
+    const std::size_t data =
+        std::min<std::uint64_t>(state.left_of_chunk, bytes.size() - parsed.used);
+    state.left_of_chunk -= data;
+    std::string_view next(bytes.data() + parsed.used, std::max<std::size_t>(data, 1));
+    parsed.used += next.size();
+    const char previous = std::exchange(state.previous, data == 0 ? next.front() : '\0');
+    if (state.previous == ' ') continue;
+    const std::array<char, 2> with_blank = {' ', state.previous};
+    if (state.previous == '\n' && previous != '\r') {
+      next = "\r\n";
+    } else if (previous == ' ' && state.previous != '\r') {
+      next = {with_blank.data(), with_blank.size()};
+    }
+    parsed.failure = execute(next).failure;
+  }
+  parsed.body = static_cast<std::size_t>(state.front - bytes.data());
+  return parsed;
+}
+
+HttpParser::Parsed HttpParser::execute(std::span<const char> bytes) {
   const llhttp_errno_t error = llhttp_execute(&state_->parser, bytes.data(), bytes.size());
   Parsed parsed;
   parsed.used = bytes.size();
-  parsed.body = static_cast<std::size_t>(state_->front - bytes.data());
   if (state_->is_complete) {
     parsed.used = static_cast<std::size_t>(llhttp_get_error_pos(&state_->parser) - bytes.data());
   } else if (error != HPE_OK) {

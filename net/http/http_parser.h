@@ -39,6 +39,9 @@ class HttpParser {
   // of `bytes`, without the chunk headers between them. Does not change a head.
   [[nodiscard]] Parsed parse(std::span<char> bytes);
 
+  // The same for a body whose chunks may have lines that end with LF alone.
+  [[nodiscard]] Parsed parse_tolerantly(std::span<char> bytes);
+
   // The connection has ended.
   //   Returns    false if that was in the middle of the message.
   [[nodiscard]] bool finish();
@@ -54,6 +57,8 @@ class HttpParser {
 
  private:
   struct State;
+
+  [[nodiscard]] Parsed execute(std::span<const char> bytes);
 
   std::unique_ptr<State> state_;
 };

@@ -1,11 +1,12 @@
 #include <coracle/net/http/http_reader.h>
 
 #include <algorithm>
-#include <charconv>
+#include <array>
 #include <cstring>
 #include <utility>
 
 #include <coracle/net/http/http_grammar.h>
+#include <coracle/net/http/http_repair.h>
 
 namespace coracle::net {
 namespace {
@@ -63,16 +64,18 @@ HttpReader::Progress HttpReader::read_head(HttpHead& head, bool has_no_body) {
 
 // Looks for the empty line after the headers, and checks how the lines before it end. Where servers
 // and proxies disagree on the end of a line, they can be made to disagree on the end of a request:
-// so only CR LF counts, and a header is one line. (RFC 9112, sections 2.2 and 5.2)
+// so there only CR LF counts, and a header is one line. (RFC 9112, sections 2.2 and 5.2)
 HttpReader::Progress HttpReader::find_end() {
   for (;;) {
     const std::string_view line(buffer_.get() + begin_ + line_, end_ - begin_ - line_);
     if (line.empty()) return Progress::partial;
-    const std::size_t end = std::min(line.find('\r'), line.size());
+    const std::size_t end =
+        std::min(accepts_line_feeds_ ? line.find_first_of("\r\n") : line.find('\r'), line.size());
     if (!check_line(line, end)) return Progress::refused;
-    if (end + 1 >= line.size()) return Progress::partial;
+    const std::size_t next = end + (line.substr(end).starts_with('\n') ? 1 : 2);
+    if (next > line.size()) return Progress::partial;
     const bool is_first = line_ == 0;
-    line_ += end + 2;
+    line_ += next;
     if (end > 0) continue;
     if (!is_first) break;
     begin_ += std::exchange(line_, 0);  // empty lines before a message are skipped
@@ -86,7 +89,7 @@ HttpReader::Progress HttpReader::find_end() {
 bool HttpReader::check_line(std::string_view line, std::size_t end) {
   const bool is_first = line_ == 0;
   if (is_first && end > 0 && !is_letter(line[0])) return refuse(400, "this is not HTTP");
-  if (!is_first && (line[0] == ' ' || line[0] == '\t')) {
+  if (side_ == HttpSide::server && !is_first && (line[0] == ' ' || line[0] == '\t')) {
     return refuse(400, "a header must not continue on the next line");
   }
   const std::size_t longest = head_bytes_max_ - std::min(head_bytes_max_, line_ + 1);
@@ -97,7 +100,7 @@ bool HttpReader::check_line(std::string_view line, std::size_t end) {
     if (is_first && side_ == HttpSide::server) return refuse(414, "the request line is too long");
     return refuse(431, "the headers are too long");
   }
-  if (end + 1 < line.size() && line[end + 1] != '\n') {
+  if (end + 1 < line.size() && line[end] == '\r' && line[end + 1] != '\n') {
     return refuse(400, "a line must end with CR LF");
   }
   return true;
@@ -105,28 +108,32 @@ bool HttpReader::check_line(std::string_view line, std::size_t end) {
 
 HttpReader::Progress HttpReader::parse_head(HttpHead& head, bool has_no_body) {
   head = HttpHead();
-  const std::span<char> bytes(buffer_.get() + begin_, head_bytes_);
+  std::span<char> bytes(buffer_.get() + begin_, head_bytes_);
+  if (side_ == HttpSide::client) {
+    kept_head_ = repair_response_head({bytes.data(), bytes.size()});
+    bytes = kept_head_;
+  }
   std::string_view text(bytes.data(), bytes.size());
   const std::size_t line_bytes = text.find('\r');
   if (side_ == HttpSide::server && !read_request_line(text.substr(0, line_bytes), head)) {
     return Progress::refused;
   }
   parser_.begin(has_no_body);
-  const HttpParser::Parsed parsed = parser_.parse(bytes);
-  if (parsed.failure == HttpParser::Failure::method) {
+  const HttpParser::Failure failure =
+      side_ == HttpSide::server ? parse_request(bytes, head.method) : parser_.parse(bytes).failure;
+  if (failure == HttpParser::Failure::method) {
     static_cast<void>(refuse(501, "this method is not supported"));
     return Progress::refused;
   }
-  if (parsed.failure != HttpParser::Failure::none) {
+  if (failure != HttpParser::Failure::none) {
     static_cast<void>(refuse(400, parser_.reason()));
     return Progress::refused;
   }
   if (!parser_.is_complete()) {  // the body needs the buffer
-    kept_head_.assign(text);
-    text = kept_head_;
     begin_ += std::exchange(head_bytes_, 0);
     body_begin_ = body_end_ = begin_;
     if (side_ == HttpSide::server) {
+      text = kept_head_.assign(text);
       static_cast<void>(read_request_line(text.substr(0, line_bytes), head));
     }
   }
@@ -134,6 +141,19 @@ HttpReader::Progress HttpReader::parse_head(HttpHead& head, bool has_no_body) {
   head.keeps_alive = parser_.keeps_alive();
   head.status = parser_.status();
   return read_headers(head) ? Progress::complete : Progress::refused;
+}
+
+// llhttp has a fixed list of methods. It parses any other one as if it were PUT.
+HttpParser::Failure HttpReader::parse_request(std::span<char> bytes, std::string_view method) {
+  const HttpParser::Failure failure = parser_.parse(bytes).failure;
+  if (failure == HttpParser::Failure::none || methods_ == nullptr ||
+      std::ranges::count(*methods_, method) == 0) {
+    return failure;
+  }
+  std::array<char, 3> known = {'P', 'U', 'T'};
+  parser_.begin(/*has_no_body=*/false);
+  static_cast<void>(parser_.parse(known));
+  return parser_.parse(bytes.subspan(method.size())).failure;
 }
 
 // `GET /path HTTP/1.1`
@@ -181,12 +201,8 @@ bool HttpReader::read_headers(HttpHead& head) {
       case 14: {
         if (!equals_ignoring_case(header.name, "content-length")) break;
         if (head.content_length) return refuse(400, "there must be only one Content-Length header");
-        std::uint64_t length = 0;
-        const char* end = header.value.data() + header.value.size();
-        const auto [rest, error] = std::from_chars(header.value.data(), end, length);
-        if (error != std::errc() || rest != end)
-          return refuse(400, "Content-Length must be a number");
-        head.content_length = length;
+        head.content_length = parse_decimal(header.value);
+        if (!head.content_length) return refuse(400, "Content-Length must be a number");
         break;
       }
       case 17:
@@ -205,12 +221,12 @@ bool HttpReader::read_headers(HttpHead& head) {
   if (side_ == HttpSide::client) return true;
   if (!host && !head.is_http_1_0) return refuse(400, "there must be a Host header");
   if (host && !is_host(*host)) return refuse(400, "the Host header is malformed");
-  return read_target(head, host.value_or(""));
+  return read_target(head);
 }
 
 // Accepts `/path` and, for OPTIONS, `*`. Of `http://host/path`, which only proxies need but every
-// server must accept, keeps the path. (RFC 9112, section 3.2)
-bool HttpReader::read_target(HttpHead& head, std::string_view host) {
+// server must accept, keeps the path and the host. (RFC 9112, section 3.2)
+bool HttpReader::read_target(HttpHead& head) {
   constexpr std::string_view kScheme = "http://";
   constexpr std::string_view kSecureScheme = "https://";
   if (head.target.find_first_of("#\\\"<> ") != head.target.npos) {
@@ -226,13 +242,26 @@ bool HttpReader::read_target(HttpHead& head, std::string_view host) {
   }
   const std::string_view rest = head.target.substr(scheme.size());
   const std::size_t slash = std::min(rest.find_first_of("/?"), rest.size());
-  if (!equals_ignoring_case(rest.substr(0, slash), host)) {
-    return refuse(400, "the Host header must be the host of the URL");
-  }
-  head.target = rest.substr(slash);
-  if (head.target.starts_with('?')) return refuse(400, "the path must begin with a slash");
-  if (head.target.empty()) head.target = "/";
+  if (slash == 0 || !is_host(rest.substr(0, slash)))
+    return refuse(400, "the host of the URL is malformed");
+  replace_host(head, rest.substr(0, slash), rest.substr(slash));
   return true;
+}
+
+// The host of the URL counts, so handlers must not see another one. (RFC 9112, section 3.2.2)
+void HttpReader::replace_host(HttpHead& head, std::string_view host, std::string_view path) {
+  std::string text(head.method);
+  text.append(path.starts_with('/') ? "" : "/").append(path);
+  const std::size_t line_bytes = text.size();
+  text.append("Host: ").append(host).append("\r\n");
+  for (const HttpHeader& header : head.headers) {
+    if (equals_ignoring_case(header.name, "Host")) continue;
+    text.append(header.name).append(": ").append(header.value).append("\r\n");
+  }
+  const std::string_view kept = kept_head_ = std::move(text);
+  head.method = kept.substr(0, head.method.size());
+  head.target = kept.substr(head.method.size(), line_bytes - head.method.size());
+  head.headers = HttpHeaders(kept.substr(line_bytes));
 }
 
 HttpReader::Progress HttpReader::read_body(std::span<std::byte> into, std::size_t& bytes) {
@@ -250,7 +279,9 @@ HttpReader::Progress HttpReader::read_body(std::span<std::byte> into, std::size_
 }
 
 bool HttpReader::decode_body() {
-  const HttpParser::Parsed parsed = parser_.parse({buffer_.get() + begin_, end_ - begin_});
+  const std::span<char> bytes(buffer_.get() + begin_, end_ - begin_);
+  const HttpParser::Parsed parsed =
+      accepts_line_feeds_ ? parser_.parse_tolerantly(bytes) : parser_.parse(bytes);
   body_begin_ = begin_;
   body_end_ = begin_ + parsed.body;
   begin_ += parsed.used;

@@ -9,6 +9,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <coracle/net/http/http_parser.h>
 #include <coracle/net/http_message.h>
@@ -31,6 +32,11 @@ class HttpReader {
  public:
   // Refuses messages whose line and headers have more than `head_bytes_max` bytes.
   HttpReader(HttpSide side, std::size_t head_bytes_max);
+
+  // For a client: lines may end with LF alone.
+  void accept_bare_line_feeds() { accepts_line_feeds_ = true; }
+  // For a server: requests may have these methods, besides the usual ones. Borrows the list.
+  void accept_methods(const std::vector<std::string>& methods) { methods_ = &methods; }
 
   enum class Progress : std::uint8_t {
     partial,  // not all has arrived: put the next bytes of the connection into room()
@@ -71,12 +77,16 @@ class HttpReader {
   [[nodiscard]] Progress parse_head(HttpHead& head, bool has_no_body);
   [[nodiscard]] bool read_request_line(std::string_view line, HttpHead& head);
   [[nodiscard]] bool read_headers(HttpHead& head);
-  [[nodiscard]] bool read_target(HttpHead& head, std::string_view host);
+  [[nodiscard]] bool read_target(HttpHead& head);
+  void replace_host(HttpHead& head, std::string_view host, std::string_view path);
+  [[nodiscard]] HttpParser::Failure parse_request(std::span<char> bytes, std::string_view method);
   [[nodiscard]] bool decode_body();
   [[nodiscard]] bool refuse(int status, std::string_view reason);
 
   HttpSide side_;
   std::size_t head_bytes_max_;
+  bool accepts_line_feeds_ = false;
+  const std::vector<std::string>* methods_ = nullptr;
   HttpParser parser_;
 
   // [begin_, end_) was not parsed yet; or it begins with the `head_bytes_` of a message without a
@@ -89,7 +99,7 @@ class HttpReader {
   std::size_t line_ = 0;        // from begin_: the first line whose end has not arrived
   std::size_t body_begin_ = 0;  // [body_begin_, body_end_) is decoded
   std::size_t body_end_ = 0;
-  std::string kept_head_;  // of a message with a body, which needs the buffer
+  std::string kept_head_;  // of a message with a body, which needs the buffer; or a changed one
 
   int status_ = 0;
   std::string_view reason_;

@@ -20,9 +20,10 @@ std::string decode(std::string_view text, bool is_query) {
 }  // namespace
 
 std::string HttpRequest::parameter(std::string_view name) const {
-  const auto found = std::ranges::find(*names_, name);
-  if (found == names_->end()) throw Error(EINVAL, "find the parameter of the route", name);
-  return decode(values_.at(static_cast<std::size_t>(found - names_->begin())), /*is_query=*/false);
+  for (std::size_t i = 0; names_ != nullptr && i < names_->size(); ++i) {
+    if ((*names_)[i] == name) return decode(values_.at(i), /*is_query=*/false);
+  }
+  throw Error(EINVAL, "find the parameter of the route", name);
 }
 
 std::optional<std::string> HttpRequest::query(std::string_view name) const {
@@ -40,6 +41,14 @@ std::optional<std::string> HttpRequest::query(std::string_view name) const {
 
 const std::string& HttpRequest::peer_name() const { return connection_.peer_name(); }
 
+bool HttpRequest::proves_name(std::string_view name) const {
+  return connection_.stream().proves_name(name);
+}
+
+std::string HttpRequest::peer_subject() const { return connection_.stream().peer_subject(); }
+
+Event& HttpRequest::stopping() { return connection_.leave_stopping_to_handler(); }
+
 Task<std::string> HttpRequest::body() { return connection_.read_whole_body(); }
 
 Task<std::size_t> HttpRequest::read(std::span<std::byte> into) {
@@ -55,6 +64,15 @@ void HttpResponseStream::set_status(int status) {
 void HttpResponseStream::set_header(std::string_view name, std::string_view value) {
   CORACLE_CHECK(!connection_.has_begun_response(), "a header must be set before the first write");
   head_.set_header(name, value);
+}
+
+void HttpResponseStream::add_header(std::string_view name, std::string_view value) {
+  CORACLE_CHECK(!connection_.has_begun_response(), "a header must be set before the first write");
+  head_.add_header(name, value);
+}
+
+Task<> HttpResponseStream::write_file(File& file, std::uint64_t offset, std::uint64_t bytes) {
+  return connection_.write_file(head_, file, offset, bytes);
 }
 
 Task<> HttpResponseStream::write(std::string_view part) {

@@ -52,6 +52,7 @@ void HttpRoutes::add(std::string_view method, std::string_view path, Action acti
       std::ranges::find(node->handlers, method, &Handler::method) == node->handlers.end();
   CORACLE_CHECK(is_new, "a route must not be registered already");
   node->handlers.push_back(std::move(handler));
+  if (std::ranges::count(methods_, method) == 0) methods_.emplace_back(method);
 }
 
 template <class Visit>
@@ -95,6 +96,7 @@ const HttpRoutes::Action* HttpRoutes::find(HttpRequest& request, std::string& al
   });
   if (found != nullptr) {
     request.names_ = &found->names;
+    request.route_ = std::string_view(found->action.route).substr(found->method.size() + 1);
     return &found->action;
   }
   allowed = allowed_methods(path.substr(1));

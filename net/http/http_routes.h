@@ -28,6 +28,9 @@ class HttpRoutes {
   //   Throws     HttpError(400) if the path is not encoded correctly.
   [[nodiscard]] const Action* find(HttpRequest& request, std::string& allowed) const;
 
+  // Returns    the methods of all routes.
+  [[nodiscard]] const std::vector<std::string>& methods() const { return methods_; }
+
  private:
   struct Handler {
     std::string method;
@@ -54,6 +57,7 @@ class HttpRoutes {
   [[nodiscard]] std::string allowed_methods(std::string_view path) const;
 
   Node root_;
+  std::vector<std::string> methods_;
 };
 
 }  // namespace coracle::net

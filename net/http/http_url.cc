@@ -20,11 +20,40 @@ bool starts_with(std::string_view url, std::string_view scheme) {
   return equals_ignoring_case(url.substr(0, scheme.size()), scheme);
 }
 
+// The URL is malformed, so a password may contain anything, and end at any `@`.
+std::string without_secrets(std::string_view url) {
+  const std::size_t colon = std::min(url.find(':'), url.size());
+  const std::size_t begin = url.substr(colon).starts_with("://") ? colon + 3 : 0;
+  const std::size_t query = std::min(url.find_first_of("?#"), url.size());
+  const std::size_t at = url.rfind('@');
+  std::string shown(url.substr(0, query));
+  if (at != url.npos && begin <= std::min(at, query)) shown.replace(begin, at - begin, "...");
+  return query < url.size() ? shown + "?..." : shown;
+}
+
+// RFC 4648, section 4. OpenSSL has it, but programs without TLS do not link that.
+std::string to_base64(std::string_view text) {
+  constexpr std::string_view kDigits =
+      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+  std::string encoded;
+  for (std::size_t at = 0; at < text.size(); at += 3) {
+    const std::string_view group = text.substr(at, 3);
+    std::size_t bits = 0;
+    for (std::size_t i = 0; i < 3; ++i) {
+      bits = bits << 8U | (i < group.size() ? static_cast<unsigned char>(group[i]) : 0U);
+    }
+    for (std::size_t i = 0; i < 4; ++i) {
+      encoded += i <= group.size() ? kDigits[bits >> (18 - 6 * i) & 63U] : '=';
+    }
+  }
+  return encoded;
+}
+
 }  // namespace
 
 HttpUrl parse_http_url(std::string_view url) {
   const auto refuse = [&](std::string_view why) {
-    return Error(EINVAL, "parse URL", quote(url).append(": ").append(why));
+    return Error(EINVAL, "parse URL", quote(without_secrets(url)).append(": ").append(why));
   };
   HttpUrl parsed;
   parsed.is_secure = starts_with(url, kSecureScheme);
@@ -39,7 +68,17 @@ HttpUrl parse_http_url(std::string_view url) {
   std::string_view rest = url.substr(url.find("//") + 2);
   rest = rest.substr(0, rest.find('#'));
   const std::size_t end = std::min(rest.find_first_of("/?"), rest.size());
-  const std::string_view authority = rest.substr(0, end);
+  std::string_view authority = rest.substr(0, end);
+  // The name of a socket may contain an `@`, but a password follows a colon.
+  const std::size_t at = authority.rfind('@');
+  if (at != authority.npos &&
+      (!has_socket || authority.find(':') < std::min(at, authority.find('%')))) {
+    std::optional<std::string> user = decode_percent(authority.substr(0, at));
+    if (!user) throw refuse("a % in the user or the password must be written as %25");
+    if (user->find(':') == user->npos) *user += ':';
+    parsed.authorization = "Basic " + to_base64(*user);
+    authority.remove_prefix(at + 1);
+  }
   parsed.target = rest.substr(end);
   if (!parsed.target.starts_with('/')) parsed.target.insert(0, "/");
   if (has_socket) {

@@ -12,8 +12,9 @@ struct HttpUrl {
   bool is_secure = false;  // https
   std::string socket;      // the path of a Unix socket, or empty
   HostPort server{std::string(), 0};
-  std::string authority;  // the value of the Host header: without the usual port
-  std::string target;     // `/path?query`
+  std::string authority;      // the value of the Host header: without the usual port
+  std::string target;         // `/path?query`
+  std::string authorization;  // the header for `user:password@`; empty without them
 
   // Returns    whether requests to both may use the same connection.
   [[nodiscard]] bool has_same_origin(const HttpUrl& other) const {
@@ -23,8 +24,8 @@ struct HttpUrl {
 
 // Parses `http://host:port/path?query`, `https://...`, or `http+unix://%2Frun%2Fa.sock/path`. Drops
 // a fragment.
-//   Throws     Error if the URL is malformed, or contains a user name, or characters that must be
-//              percent-encoded.
+//   Throws     Error if the URL is malformed, or contains characters that must be percent-encoded.
+//              The text has neither its password nor its query.
 [[nodiscard]] HttpUrl parse_http_url(std::string_view url);
 
 }  // namespace coracle::net

@@ -31,6 +31,11 @@ class SimTcpListener final : public SimListener {
     return new SimTcp(net(), end);
   }
 
+  bool ignore_new_clients(bool on) override {
+    port_.ignore_new(on);
+    return true;
+  }
+
   PortListener port_;
 };
 

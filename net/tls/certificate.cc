@@ -48,9 +48,10 @@ std::string trouble_with_dates_of(const X509* certificate) {
   return time < end ? "" : "it was valid until " + print_wall_time(end);
 }
 
-bool demand_name(X509_VERIFY_PARAM* rules, const std::string& name) {
+bool demand_name(X509_VERIFY_PARAM* rules, const std::string& name, bool accepts_common_name) {
   if (X509_VERIFY_PARAM_set1_ip_asc(rules, name.c_str()) == 1) return false;
-  X509_VERIFY_PARAM_set_hostflags(rules, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
+  const unsigned int subject = accepts_common_name ? 0 : X509_CHECK_FLAG_NEVER_CHECK_SUBJECT;
+  X509_VERIFY_PARAM_set_hostflags(rules, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS | subject);
   CORACLE_CHECK(X509_VERIFY_PARAM_set1_host(rules, name.c_str(), 0) == 1,
                 "OpenSSL must accept the server's name");
   return true;

@@ -19,7 +19,8 @@ namespace coracle::net {
 
 // Accepts only certificates for this DNS name or IP address.
 //   Returns    whether it is a DNS name.
-bool demand_name(X509_VERIFY_PARAM* rules, const std::string& name);
+bool demand_name(X509_VERIFY_PARAM* rules, const std::string& name,
+                 bool accepts_common_name = false);
 
 // Translates the result of a verification, one of OpenSSL's X509_V_ERR values.
 [[nodiscard]] TlsError reason_of(long verdict);

@@ -78,6 +78,24 @@ void add_extension(X509* certificate, X509* issuer, int kind, const std::string&
   expect(extension != nullptr && X509_add_ext(certificate, extension.get(), -1) == 1);
 }
 
+// Cuts it after 64 characters, not bytes. (RFC 5280, appendix A.1)
+std::string as_common_name(const std::string& subject) {
+  constexpr int kCharactersMax = 64;
+  int characters = 0;
+  const auto end = std::ranges::find_if(subject, [&](char byte) {
+    const bool begins_character = (static_cast<unsigned char>(byte) & 0xc0U) != 0x80U;
+    return begins_character && ++characters > kCharactersMax;
+  });
+  return {subject.begin(), end};
+}
+
+// Without a digest, OpenSSL takes the one that suits the key: SHA-256, or none for Ed25519.
+void sign(X509* certificate, EVP_PKEY* key) {
+  if (X509_sign(certificate, key, nullptr) > 0) return;
+  ERR_clear_error();
+  throw Error(TlsError::wrong_file, "issue a certificate", "(the authority's key cannot sign)");
+}
+
 // A certificate without extensions, not signed yet.
 UniqueCertificate draft(EVP_PKEY* key, const std::string& subject, WallTime from, WallTime until) {
   UniqueCertificate certificate(X509_new());
@@ -90,8 +108,7 @@ UniqueCertificate draft(EVP_PKEY* key, const std::string& subject, WallTime from
   expect(BN_to_ASN1_INTEGER(number.get(), X509_get_serialNumber(certificate.get())) != nullptr);
   set_times(certificate.get(), from, until);
   X509_NAME* name = X509_get_subject_name(certificate.get());
-  constexpr std::size_t kLongestName = 64;  // of a common name (RFC 5280, appendix A.1)
-  const std::string shown = subject.substr(0, kLongestName);
+  const std::string shown = as_common_name(subject);
   if (X509_NAME_add_entry_by_NID(name, NID_commonName, MBSTRING_UTF8,
                                  reinterpret_cast<const unsigned char*>(shown.data()),
                                  static_cast<int>(shown.size()), -1, 0) != 1) {
@@ -141,7 +158,7 @@ CertificateAuthority CertificateAuthority::create(const std::string& subject, Wa
   add_extension(raw, raw, NID_basic_constraints, "critical,CA:TRUE,pathlen:0");
   add_extension(raw, raw, NID_key_usage, "critical,keyCertSign,cRLSign");
   add_extension(raw, raw, NID_subject_key_identifier, "hash");
-  expect(X509_sign(raw, key.get(), EVP_sha256()) != 0);
+  sign(raw, key.get());
   IssuedCertificate own{.certificate = to_pem(raw), .key = to_pem(key.get())};
   return CertificateAuthority(
       std::make_unique<State>(std::move(certificate), std::move(key), std::move(own)));
@@ -191,7 +208,7 @@ IssuedCertificate CertificateAuthority::issue(const CertificateRequest& request)
     names += (names.empty() ? "" : ",") + alternative_name(name);
   }
   if (!names.empty()) add_extension(raw, issuer, NID_subject_alt_name, names);
-  expect(X509_sign(raw, state_->key.get(), EVP_sha256()) != 0);
+  sign(raw, state_->key.get());
   return {.certificate = to_pem(raw), .key = to_pem(key.get())};
 }
 

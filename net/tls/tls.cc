@@ -39,14 +39,14 @@ class TlsCategory final : public std::error_category {
 };
 
 // A certificate is valid or not at the loop's time, which a simulation sets.
-void check_against(SSL* ssl, const std::string& name) {
+void check_against(SSL* ssl, std::string name, bool accepts_common_name = false) {
   X509_VERIFY_PARAM* rules = SSL_get0_param(ssl);
   const auto seconds = std::chrono::floor<std::chrono::seconds>(wall_time_now());
   X509_VERIFY_PARAM_set_time(rules, seconds.time_since_epoch().count());
-  if (name.empty() || !demand_name(rules, name)) return;
+  if (name.size() > 1 && name.ends_with('.')) name.pop_back();  // RFC 6066, section 3
+  if (name.empty() || !demand_name(rules, name, accepts_common_name)) return;
   // SSL_set_tlsext_host_name() is a macro with a C cast.
-  SSL_ctrl(ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name,
-           const_cast<char*>(name.c_str()));
+  SSL_ctrl(ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, name.data());
 }
 
 }  // namespace
@@ -104,7 +104,7 @@ Task<Stream> Tls::shake_hands(Stream plain, std::optional<std::string> server,
     if (is_urgent) files_->offer_also(ssl.get(), kUrgentProtocol);
     SSL_set_connect_state(ssl.get());
     SSL_set_verify(ssl.get(), SSL_VERIFY_PEER, nullptr);
-    check_against(ssl.get(), name);
+    check_against(ssl.get(), name, options_.accepts_common_name);
   } else {
     SSL_set_accept_state(ssl.get());
     constexpr int kDemand = SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
@@ -137,10 +137,5 @@ std::string TlsStream::protocol() const {
 }
 
 std::string TlsStream::version() const { return SSL_get_version(tls().ssl()); }
-
-std::string TlsStream::peer_subject() const {
-  const X509* certificate = SSL_get0_peer_certificate(tls().ssl());
-  return certificate == nullptr ? std::string() : subject_of(certificate);
-}
 
 }  // namespace coracle::net

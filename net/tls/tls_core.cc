@@ -166,6 +166,11 @@ bool TlsCore::proves_name(std::string_view name) const {
          X509_check_host(certificate, name.data(), name.size(), kExactly, nullptr) == 1;
 }
 
+std::string TlsCore::peer_subject() const {
+  const X509* certificate = SSL_get0_peer_certificate(ssl_.get());
+  return certificate == nullptr ? std::string() : subject_of(certificate);
+}
+
 // --- the handshake -----------------------------------------------------------------------------
 
 // The steps of all connections take turns, because each computes for long.
@@ -282,10 +287,16 @@ void TlsCore::decrypt() {
   if (result != 1) end_reading(result);
 }
 
+bool TlsCore::is_between_records() const {
+  constexpr std::string_view kReadsHeader = "RH";
+  return SSL_has_pending(ssl_.get()) == 0 && SSL_rstate_string(ssl_.get()) == kReadsHeader;
+}
+
 void TlsCore::end_reading(int result) {
   switch (SSL_get_error(ssl_.get(), result)) {
     case SSL_ERROR_WANT_READ:
       if (!has_ended_below_) return;
+      if (!needs_end_mark_ && is_between_records()) return ended(error_below_);
       ended(error_below_ != 0 ? error_below_ : fail(TlsError::cut_off, {}));
       return;
     case SSL_ERROR_ZERO_RETURN: ended(0); return;

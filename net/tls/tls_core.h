@@ -37,6 +37,8 @@ class TlsCore final : public StreamCore, private StreamLayer {
 
   [[nodiscard]] SSL* ssl() const { return ssl_.get(); }
   [[nodiscard]] bool proves_name(std::string_view name) const override;
+  [[nodiscard]] std::string peer_subject() const override;
+  void accept_end_without_mark() override { needs_end_mark_ = false; }
   [[nodiscard]] StreamCore& transport() override { return below().transport(); }
   void set_user_timeout(Duration span) override { below().set_user_timeout(span); }
 
@@ -73,6 +75,7 @@ class TlsCore final : public StreamCore, private StreamLayer {
   void keep_input();
   // What a failed call of OpenSSL means for reading: nothing yet, or the end.
   void end_reading(int result);
+  [[nodiscard]] bool is_between_records() const;
   // Remembers why TLS has failed.
   //   Returns    the errno value that stands for it.
   int fail(TlsError reason, std::string details);
@@ -83,6 +86,7 @@ class TlsCore final : public StreamCore, private StreamLayer {
   Event has_news_;             // for the handshake
   bool is_up_ = false;         // the handshake has succeeded
   bool is_lingering_ = false;  // whatever arrives is dropped
+  bool needs_end_mark_ = true;
   TlsError reason_{};
   std::string details_;
   std::string refused_certificate_;

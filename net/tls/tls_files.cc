@@ -227,6 +227,7 @@ void TlsFiles::load_authorities(SSL_CTX* context) const {
   if (SSL_CTX_load_verify_file(context, authorities.c_str()) != 1) {
     throw_unusable(authorities, "it must contain certificates in PEM format");
   }
+  X509_STORE_set_flags(SSL_CTX_get_cert_store(context), X509_V_FLAG_PARTIAL_CHAIN);
   // Servers send these names, so that clients can choose a suitable certificate.
   SSL_CTX_set_client_CA_list(context, SSL_load_client_CA_file(authorities.c_str()));
 }

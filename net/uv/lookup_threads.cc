@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <clocale>
 #include <cstring>
 #include <thread>
 #include <utility>
@@ -109,6 +110,9 @@ void LookupThreads::forked() {
 }
 
 void LookupThreads::work() {
+  // AI_IDN converts from the thread's locale, and names are UTF-8 whatever the program has set.
+  static auto* const utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
+  if (utf8 != nullptr) uselocale(utf8);
   std::unique_lock lock(mutex_);
   for (;;) {
     const auto question = std::ranges::find(questions_, false, &Question::begun);

@@ -20,6 +20,7 @@ class UvListener : public ListenerCore, private coracle::uv::PollSink {
 
  protected:
   [[nodiscard]] UvNet& net() const { return net_; }
+  [[nodiscard]] int descriptor() const { return socket_.descriptor(); }
 
  private:
   // Makes the stream for an accepted socket.

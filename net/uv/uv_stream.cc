@@ -1,10 +1,12 @@
 #include <coracle/net/uv/uv_stream.h>
 
+#include <sys/sendfile.h>
 #include <sys/socket.h>
 
 #include <cerrno>
 #include <iterator>
 
+#include <coracle/net/uv/page_cache.h>
 #include <coracle/runtime/core/loop.h>
 
 namespace coracle::net::uv {
@@ -84,6 +86,7 @@ void UvStream::flush(std::span<const std::byte> /*bytes: in_flush()*/) {
 void UvStream::flush_more() {
   const std::span<const std::byte> rest = in_flush().subspan(taken_);
   if (rest.empty()) {
+    if (has_room_for_file()) return;
     awaits_room_ = false;
     socket_.watch(is_reading_, /*writable=*/false);
     return;
@@ -95,6 +98,21 @@ void UvStream::flush_more() {
   }
   taken_ = 0;
   flushed(taken < 0 ? static_cast<int>(-taken) : 0);
+}
+
+bool UvStream::await_room_for_file() {
+  awaits_room_ = true;
+  socket_.watch(is_reading_, /*writable=*/true);
+  return true;
+}
+
+std::size_t UvStream::try_write_file(int file, std::uint64_t offset, std::size_t bytes) {
+  if (!is_in_page_cache(file, offset, bytes)) return 0;
+  auto from = static_cast<off_t>(offset);
+  const ssize_t taken = sendfile(descriptor(), file, &from, bytes);
+  const bool is_broken = taken < 0 && (errno == ECONNRESET || errno == ETIMEDOUT);
+  if (is_broken) stop_sending(errno);  // the kernel reports it only once
+  return taken > 0 ? static_cast<std::size_t>(taken) : 0;
 }
 
 // --- the end -----------------------------------------------------------------------------------

@@ -40,6 +40,8 @@ class UvStream : public StreamCore, private coracle::uv::PollSink {
   std::ptrdiff_t try_write(std::span<const std::byte> bytes) final;
   void flush(std::span<const std::byte> bytes) final;
   void shut_down() final;
+  bool await_room_for_file() final;
+  std::size_t try_write_file(int file, std::uint64_t offset, std::size_t bytes) final;
   void close(bool with_reset) final;
   void linger_begins() final { mark_busy(); }
 

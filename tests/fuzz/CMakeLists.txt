@@ -38,7 +38,7 @@ fuzzed(fuzzed_raft raft ${state_sources} disk/entry_index.cc node/events.cc disk
   disk/log_record.cc disk/log_scan.cc disk/log_segment.cc state/membership.cc state/options.cc
   node/proposal_errors.cc map/map_command.cc transport/wire.cc)
 fuzzed(fuzzed_http net http/http_grammar.cc http/http_parser.cc http/http_range.cc
-  http/http_reader.cc http/http_url.cc http/http_message.cc)
+  http/http_reader.cc http/http_repair.cc http/http_url.cc http/http_message.cc)
 target_sources(fuzzed_http PRIVATE $<TARGET_OBJECTS:llhttp_objects>)
 target_link_libraries(fuzzed_http PUBLIC fuzzed_net ${CORACLE_DEPENDENCY_llhttp})
 target_link_libraries(fuzzed_net PUBLIC fuzzed_runtime)

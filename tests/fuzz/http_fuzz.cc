@@ -47,6 +47,7 @@ void check_head(const HttpHead& head, HttpSide side) {
 std::string receive(HttpSide side, std::string_view stream, std::span<const std::uint8_t> sizes) {
   std::string received;
   HttpReader reader(side, kHeadBytesMax);
+  if (side == HttpSide::client && stream.size() % 4 != 0) reader.accept_bare_line_feeds();
   HttpHead head;
   bool in_body = false;
   for (std::size_t piece = 0;;) {

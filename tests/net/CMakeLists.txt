@@ -72,6 +72,7 @@ coracle_test(tls_tests
     http/https_test.cc
     tls/handshake_turns_test.cc
     tls/tls_cut_test.cc
+    tls/tls_names_test.cc
     tls/tls_openssl_test.cc
     tls/tls_renewal_test.cc
     tls/tls_test.cc
@@ -83,10 +84,22 @@ if(TARGET coracle_http)
       http/http_client_test.cc
       http/http_curl_test.cc
       http/http_files_test.cc
+      http/http_hooks_test.cc
       http/http_life_test.cc
       http/http_limits_test.cc
       http/http_reader_test.cc
+      http/http_reuse_test.cc
       http/http_server_test.cc
       http/http_sweep_test.cc
     USES http net_sim)
+
+  # With other people's programs: nginx, curl and Node.js, and Chromium.
+  coracle_app(http_partner SOURCES http/http_partner.cc USES http)
+  add_dependencies(test_programs http_partner)
+  find_package(Python3 COMPONENTS Interpreter REQUIRED)
+  add_test(NAME http:programs WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
+    COMMAND Python3::Interpreter -B -m tests.net.http.programs_test $<TARGET_FILE:http_partner>)
+  add_test(NAME http:chromium
+    COMMAND ${PROJECT_SOURCE_DIR}/tests/page/browser/run $<TARGET_FILE:http_partner> http)
+  set_tests_properties(http:programs http:chromium PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 600)
 endif()

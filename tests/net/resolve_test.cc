@@ -295,5 +295,13 @@ TEST(Resolve, ALookupThatIsDoneBeatsALaterCancellation) {
   });
 }
 
+// IDNA maps these wide letters to `localhost`, so no name server is needed.
+TEST(InternationalNames, AreReadAsUtf8WithoutALocale) {
+  in_loop([]() -> Task<> {
+    const std::vector<Address> found = co_await resolve("ｌｏｃａｌｈｏｓｔ", 80);
+    EXPECT_TRUE(found.at(0).is_loopback());
+  });
+}
+
 }  // namespace
 }  // namespace coracle::net

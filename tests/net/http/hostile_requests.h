@@ -126,7 +126,7 @@ inline constexpr std::array kHostileRequests = std::to_array<HostileRequest>({
     {"ListOfHosts", 400, raw_bytes("GET / HTTP/1.1\r\nHost: x, y\r\n\r\n" SMUGGLED)},
     {"HostWithPath", 400, raw_bytes("GET / HTTP/1.1\r\nHost: x/y\r\n\r\n" SMUGGLED)},
     {"HostWithUser", 400, raw_bytes("GET / HTTP/1.1\r\nHost: x@y\r\n\r\n" SMUGGLED)},
-    {"OtherHostInUrl", 400, raw_bytes("GET http://y/ HTTP/1.1\r\nHost: x\r\n\r\n" SMUGGLED)},
+    {"NoHostInUrl", 400, raw_bytes("GET http:/// HTTP/1.1\r\nHost: x\r\n\r\n" SMUGGLED)},
     {"UserInUrl", 400, raw_bytes("GET http://u@x/ HTTP/1.1\r\nHost: x\r\n\r\n" SMUGGLED)},
 
     // The first line.

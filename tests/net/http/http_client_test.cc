@@ -146,7 +146,7 @@ TEST(HttpClient, RefusesUrlsThatItCannotUse) {
   world.run_client([&](HttpClient& client) -> Task<> {
     for (const char* url :
          {"", "b:7000/", "ftp://b/", "http://", "http:///a", "http://b:x/", "http://b:99999/",
-          "http://user:secret@b/", "http://b/a b", "http://b/\r\nX: y", "http://b/\xc3\xbc",
+          "http://user:50%@b/", "http://b/a b", "http://b/\r\nX: y", "http://b/\xc3\xbc",
           "http://b c/", "http+unix:///a", "http+unix://%2/a"}) {
       const std::error_code code = co_await code_of(client.get(url));
       EXPECT_EQ(code, std::errc::invalid_argument) << url;
@@ -195,9 +195,9 @@ struct ScriptedServer : TwoHosts {
       }
     });
   }
-  void run_client(std::function<Task<>(HttpClient&)> program) {
-    a.start([program = std::move(program)]() -> Task<> {
-      HttpClient client;
+  void run_client(std::function<Task<>(HttpClient&)> program, HttpClientOptions options = {}) {
+    a.start([program = std::move(program), options]() -> Task<> {
+      HttpClient client(options);
       co_await program(client);
     });
     run_to_the_end(world);
@@ -301,7 +301,8 @@ TEST(HttpClient, ReportsMalformedAndIncompleteResponses) {
       "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nTransfer-Encoding: chunked\r\n\r\nok",
       "HTTP/1.1 200 OK\r\nContent-Le",
       "HTTP/1.1 101 Switching Protocols\r\nUpgrade: x\r\nConnection: upgrade\r\n\r\n",
-      "HTTP/1.1 200 OK\nContent-Length: 2\n\nok",
+      "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nContent-Length: 1\r\n\r\nok",
+      "HTTP/1.1 200 OK\r\nA: b\rContent-Length: 2\r\n\r\nok",
   };
   ScriptedServer server(answers);
   server.run_client([&](HttpClient& client) -> Task<> {
@@ -326,6 +327,70 @@ TEST(HttpClient, HasALimitForResponses) {
         EXPECT_EQ(code, FramingError::too_long);
       },
       {.body_bytes_max = 1000});
+}
+
+TEST(HttpClient, ReadsWhatCurlReads) {
+  const std::vector<std::string> answers = {
+      "HTTP/1.1 200 OK\nA: b c\nX Y: 1\n: 2\nZ: \x01\nTransfer-Encoding: chunked\n\n3  "
+      "\r\nok\n\r\n0 \nT: u v\n\n",
+      "HTTP/1.1 200 OK\nA: b c\nContent-Length: 3\n\nok\n",
+      "HTTP/1.1 200\r\nA: b\r\n\t c\r\nContent-Length : 3\n\r\nok\n",
+      "HTTP/1.1 200 OK\r\nA: b c\r\nContent-Length: 3, 3\r\ncontent-length: 3\r\n\r\nok\n",
+      "HTTP/1.1 200 OK\r\nA: b c\r\nContent-Length: 1\r\nTransfer-Encoding: "
+      "chunked\r\n\r\n3\r\nok\n\r\n0\r\n\r\n",
+      "HTTP/1.1 200 OK\nA: b c\nTransfer-Encoding: chunked\nTransfer-Encoding: "
+      "chunked\n\n1\no\n2;x\nk\n\n0\n\n",
+      "HTTP/1.1 200 OK\r\nA: b c\r\nTransfer-Encoding: identity\r\n\r\nok\n",
+      "HTTP/1.1 103 Early Hints\r\nContent-Length: 9\r\n\r\nHTTP/1.0 200 OK\r\nA: b c\r\n\r\nok\n",
+  };
+  ScriptedServer server(answers);
+  server.run_client([&](HttpClient& client) -> Task<> {
+    for (const std::string& answer : answers) {
+      const HttpResponse response = co_await client.get(server.url);
+      EXPECT_EQ(response.body(), "ok\n") << answer;
+      EXPECT_EQ(response.header("A"), "b c") << answer;
+    }
+  });
+  ScriptedServer strict({answers.front()});
+  strict.run_client(
+      [&](HttpClient& client) -> Task<> {
+        const std::error_code code = co_await code_of(client.get(strict.url));
+        EXPECT_EQ(code, std::errc::protocol_error);
+      },
+      {.accepts_bare_line_feeds = false});
+}
+
+TEST(HttpClient, WaitsForNoBodyWhereThereIsNone) {
+  for (const std::string status : {"204", "304"}) {
+    for (const char* header : {"Content-Length: 9", "Transfer-Encoding: chunked"}) {
+      ScriptedServer server({"HTTP/1.1 " + status + " X\r\n" + header + "\r\n\r\n"}, 1h);
+      server.run_client([&](HttpClient& client) -> Task<> {
+        const HttpResponse response = co_await client.get(server.url);
+        EXPECT_EQ(std::to_string(response.status()), status);
+      });
+    }
+  }
+}
+
+TEST(HttpUrl, KeepsItsSecrets) {
+  ScriptedServer server({kKeptResponse});
+  server.run_client([&](HttpClient& client) -> Task<> {
+    co_await client.get("http://Aladdin:open%20sesame@b:7000/");
+    for (const char* url : {"http://ann:secret@b:9/", "ftp://ann:secret@b/", "ann:secret@b",
+                            "http://ann:secret/secret@b/", "http://ann:secret#@secret@b/",
+                            "http://b/a b?password=secret", "http://b/ ?a@b&secret",
+                            "https://secret@b/", "http+unix://ann:secret@%2Fnone/"}) {
+      try {
+        co_await client.get(url);
+        ADD_FAILURE() << url;
+      } catch (const Error& error) {
+        EXPECT_EQ(count_of(error.what(), "secret"), 0) << error.what();
+      }
+    }
+  });
+  EXPECT_EQ(header_of(server.requests.at(0), "Authorization"),
+            "Basic QWxhZGRpbjpvcGVuIHNlc2FtZQ==");
+  EXPECT_EQ(header_of(server.requests.at(0), "Host"), "b:7000");
 }
 
 }  // namespace

@@ -1,4 +1,6 @@
 // Files over HTTP.
+#include <filesystem>
+
 #include <coracle/net/http/http_date.h>
 #include <coracle/net/http/http_range.h>
 #include "tests/net/http/http_world.h"
@@ -18,13 +20,6 @@ struct Site : HttpWorld {
   }
   const std::string large = pattern(200'000);
 };
-
-std::string header_of(const std::string& response, const std::string& name) {
-  const std::size_t begin = response.find("\r\n" + name + ": ");
-  if (begin == response.npos) return "";
-  const std::size_t value = begin + name.size() + 4;
-  return response.substr(value, response.find('\r', value) - value);
-}
 
 TEST(HttpFiles, AreSentWithTheirType) {
   Site site;
@@ -141,11 +136,78 @@ TEST(HttpDate, IsPrintedAndParsed) {
   const std::chrono::sys_seconds time{std::chrono::seconds(784111777)};
   EXPECT_EQ(print_http_date(time), kText);
   EXPECT_EQ(parse_http_date(kText), time);
+  EXPECT_EQ(parse_http_date("Sunday, 06-Nov-94 08:49:37 GMT"), time);
+  EXPECT_EQ(parse_http_date("Sun Nov  6 08:49:37 1994"), time);
+  EXPECT_EQ(parse_http_date("Friday, 25-Dec-26 00:00:00 GMT"),
+            parse_http_date("Fri Dec 25 00:00:00 2026").value());
   for (const char* bad : {"", "Mon, 06 Nov 1994 08:49:37 GMT", "Sun, 06 Nov 1994 08:49:37 CET",
-                          "Sun, 06 XXX 1994 08:49:37 GMT", "Sunday, 06-Nov-94 08:49:37 GMT",
+                          "Sun, 06 XXX 1994 08:49:37 GMT", "Sunday, 06-Nov-94 08:49:37 CET",
                           "Sun, 99 Nov 1994 08:49:37 GMT"}) {
     EXPECT_EQ(parse_http_date(bad), std::nullopt) << bad;
   }
+}
+
+TEST(HttpFiles, FollowAllPreconditions) {
+  Site site;
+  const std::string first = site.ask(get("/s/index.html"));
+  const std::string tag = header_of(first, "ETag");
+  const std::string date = header_of(first, "Last-Modified");
+  const std::string before = "Wed, 01 Jan 1969 00:00:00 GMT";
+  const std::vector<std::pair<std::string, int>> cases = {
+      {"If-Match: " + tag, 206},
+      {"If-Match: *", 206},
+      {"If-Match: \"a,b\"\r\nif-match: \"c\", " + tag, 206},
+      {"If-Match: \"old\"", 412},
+      {"If-Match: \"a,*,b\"", 412},
+      {"If-Match: W/" + tag, 412},
+      {"If-Match: \"old\"\r\nIf-None-Match: " + tag, 412},
+      {"If-Unmodified-Since: " + date, 206},
+      {"If-Unmodified-Since: " + before, 412},
+      {"If-Unmodified-Since: yesterday", 206},
+      {"If-Unmodified-Since: " + before + "\r\nIf-Match: " + tag, 206},
+      {"If-None-Match: W/" + tag, 304},
+      {"If-Range: " + date, 206},
+      {"If-Range: " + before, 200},
+      {"If-Range: W/" + tag, 200},
+  };
+  for (const auto& [header, status] : cases) {
+    EXPECT_EQ(status_of(site.ask(get("/s/index.html", "Range: Bytes=1-\r\n" + header + "\r\n"))),
+              status)
+        << header;
+  }
+  const std::string head = site.ask(request_with("HEAD", "/s/index.html", "Range: bytes=1-\r\n"));
+  EXPECT_EQ(status_of(head), 200);
+  EXPECT_EQ(header_of(head, "Content-Length"), "8");
+}
+
+// The kernel sends these.
+TEST(HttpFiles, ArriveWholeOverRealSockets) {
+  in_loop([]() -> Task<> {
+    const std::string directory = co_await make_temporary_directory("http-");
+    const std::string content = pattern(9'000'001);
+    co_await replace_file(directory + "/A.JPG", content);
+    HttpServer server;
+    server.get("/{path...}", HttpFiles(directory));
+    TcpListener listener = TcpListener::listen(Address::loopback(0));
+    co_await task_group([&](TaskGroup& group) -> Task<> {
+      group.spawn("server", [&] { return server.serve(listener); });
+      HttpClient client;
+      HttpClientRequest request("GET", "http://" + listener.name() + "/A.JPG");
+      HttpResponse response = co_await client.send(request);
+      EXPECT_EQ(response.header("Content-Type"), "image/jpeg");
+      expect_equal_bytes(response.body(), content);
+      request.set_header("Range", "bytes=4097-5004096");
+      response = co_await client.send(request);
+      expect_equal_bytes(response.body(), content.substr(4097, 5'000'000));
+      server.on_response([&](const HttpRequest&, HttpResponse&) {
+        std::filesystem::resize_file(directory + "/A.JPG", 100'000);
+      });
+      const std::error_code code = co_await code_of(client.send(request));
+      EXPECT_EQ(code, std::errc::connection_reset) << "the file was cut";
+      group.cancel();
+    });
+    co_await remove_tree(directory);
+  });
 }
 
 }  // namespace

@@ -149,7 +149,7 @@ TEST(HttpReader, ReadsResponses) {
   EXPECT_EQ(seen.messages, expected) << seen.reason;
   EXPECT_EQ(responses("HTTP/1.1 200 OK\r\nContent-Length: 2\r\nContent-Length: 3\r\n\r\n").refused,
             400);
-  EXPECT_EQ(responses("HTTP/1.1 200 OK\r\nA: b\r\n c\r\n\r\n").refused, 400);
+  EXPECT_EQ(responses("HTTP/1.1 200 OK\r\nA: b\r\nc\r\n\r\n").refused, 400);
   EXPECT_EQ(responses("SSH-2.0-OpenSSH_9.2\r\n").refused, 0) << "the headers are missing";
   EXPECT_EQ(responses("220 smtp ready\r\n").refused, 400);
 }

@@ -1,8 +1,11 @@
 // Cancels and destroys an HTTP server with its client at each suspension: nothing may remain, and
 // no check may fail.
+#include <fstream>
+
 #include <coracle/runtime/file.h>
 #include "tests/net/http/http_world.h"
 #include "tests/runtime/sweep.h"
+#include "tests/runtime/temporary_directory.h"
 
 namespace coracle::net {
 namespace {
@@ -35,7 +38,7 @@ Task<> serve_and_ask_for_everything() {
   server.get("/events", send_three_events);
   TcpListener listener = TcpListener::listen(Address::loopback(0));
   co_await task_group([&](TaskGroup& group) -> Task<> {
-    group.spawn("server", [&] { return server.serve(listener, {.drain = 10s}); });
+    group.spawn("server", [&] { return server.serve(listener, {.drain = 10ms}); });
     co_await ask_for_everything("http://" + listener.local_address().to_string());
     group.cancel();
   });
@@ -48,6 +51,25 @@ TEST(HttpSweep, CanBeCanceledAnywhere) {
 TEST(HttpSweep, CanBeDestroyedAnywhere) {
   EXPECT_GT(sweep::crash_everywhere(serve_and_ask_for_everything), 0);
   EXPECT_GT(sweep::crash_while_canceling_everywhere(serve_and_ask_for_everything), 0);
+}
+
+TEST(HttpSweep, AFileCanBeStoppedAnywhere) {
+  const TemporaryDirectory directory;
+  std::ofstream(directory / "file") << pattern(300'000);
+  const auto download = [&]() -> Task<> {
+    HttpServer server;
+    server.get("/{path...}", HttpFiles(directory / ""));
+    TcpListener listener = TcpListener::listen(Address::loopback(0));
+    co_await task_group([&](TaskGroup& group) -> Task<> {
+      group.spawn("server", [&] { return server.serve(listener); });
+      HttpClient client;
+      const HttpResponse response = co_await client.get("http://" + listener.name() + "/file");
+      EXPECT_EQ(response.body().size(), 300'000U);
+      group.cancel();
+    });
+  };
+  EXPECT_GT(sweep::cancel_everywhere(download), 0);
+  EXPECT_GT(sweep::crash_everywhere(download), 0);
 }
 
 }  // namespace

@@ -93,6 +93,12 @@ inline std::string get(std::string_view target, std::string_view headers = {}) {
       .append("\r\n");
 }
 
+// The same with another method.
+inline std::string request_with(std::string_view method, std::string_view target,
+                                std::string_view headers = {}) {
+  return get(target, headers).replace(0, 3, method);
+}
+
 inline int status_of(std::string_view response) {
   return response.starts_with("HTTP/1.1 ") ? std::stoi(std::string(response.substr(9, 3))) : 0;
 }
@@ -100,6 +106,13 @@ inline int status_of(std::string_view response) {
 inline std::string body_of(std::string_view response) {
   const std::size_t end = response.find("\r\n\r\n");
   return end == response.npos ? std::string() : std::string(response.substr(end + 4));
+}
+
+inline std::string header_of(const std::string& response, const std::string& name) {
+  const std::size_t begin = response.find("\r\n" + name + ": ");
+  if (begin == response.npos) return "";
+  const std::size_t value = begin + name.size() + 4;
+  return response.substr(value, response.find('\r', value) - value);
 }
 
 inline int count_of(std::string_view text, std::string_view part) {

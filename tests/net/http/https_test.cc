@@ -3,9 +3,10 @@
 
 #include <gtest/gtest.h>
 
+#include <coracle/net/buffered_reader.h>
 #include <coracle/runtime/process.h>
 #include "tests/net/sim/hosts.h"
-#include "tests/net/tls/certificates.h"
+#include "tests/net/tls/tls_world.h"
 
 namespace coracle::net {
 namespace {
@@ -83,6 +84,68 @@ TEST(Https, CurlGetsAPage) {
       group.cancel();
     });
   });
+}
+
+TEST(Https, HandlersSeeTheCertificateAndTheEndOfTheirClient) {
+  TlsWorld net;
+  std::string seen;
+  net.b.start([&]() -> Task<> {
+    TlsOptions options = net.certificates.options("server");
+    options.clients_need_certificates = true;
+    const Tls tls(options);
+    HttpServer server;
+    server.post("/", [&](HttpRequest& request) -> Task<HttpResponse> {
+      seen = request.peer_subject();
+      EXPECT_TRUE(request.proves_name("client.test"));
+      EXPECT_FALSE(request.proves_name("db.test"));
+      co_await sleep_for(1h);
+      co_return "late";
+    });
+    TcpListener listener = TcpListener::listen(net.at_b);
+    co_await server.serve(listener, {.encryption = &tls});
+  });
+  net.network.set_addresses("db.test", {net.at_b});
+  net.a.start([&]() -> Task<> {
+    const Tls tls(net.certificates.options("client"));
+    HttpClient client({.encryption = &tls, .timeout = 1s});
+    co_await code_of(client.post("https://db.test:7000/", pattern(20'000), "a/b"));
+  });
+  net.world.run_for(3s);
+  EXPECT_EQ(seen, "CN=client");
+  EXPECT_EQ(net.network.sockets_of(net.b), 1U);
+}
+
+// The server's process is killed after its response, so it sends no end mark.
+std::error_code outcome_without_end_mark(std::string response, bool needs_end_mark) {
+  TlsWorld net;
+  net.b.start([&]() -> Task<> {
+    const Tls tls(net.certificates.options("server"));
+    TcpStream plain = co_await accept_at(net.at_b);
+    Stream stream = co_await tls.accept(std::move(plain));
+    co_await read_once(stream, 4096);
+    co_await stream.write(response);
+    net.b.crash();
+    co_await sleep_for(1s);
+  });
+  net.network.set_addresses("db.test", {net.at_b});
+  std::error_code code = std::make_error_code(std::errc::operation_in_progress);
+  net.a.start([&]() -> Task<> {
+    const Tls tls(net.certificates.options());
+    HttpClient client({.encryption = &tls, .needs_end_mark = needs_end_mark});
+    code = co_await code_of(client.get("https://db.test:7000/"));
+  });
+  net.world.run_for(5s);
+  return code;
+}
+
+TEST(Https, NeedsTheEndMarkOnlyIfAskedAndWithoutALength) {
+  const std::string ok = "HTTP/1.1 200 OK\r\n";
+  EXPECT_EQ(outcome_without_end_mark(ok + "\r\nhello", false), std::error_code());
+  EXPECT_EQ(outcome_without_end_mark(ok + "\r\nhello", true), TlsError::cut_off);
+  EXPECT_EQ(outcome_without_end_mark(ok + "Content-Length: 5\r\n\r\nhello", true),
+            std::error_code());
+  EXPECT_EQ(outcome_without_end_mark(ok + "Content-Length: 6\r\n\r\nhello", false),
+            FramingError::ended_inside);
 }
 
 }  // namespace

@@ -1,0 +1,41 @@
+// The bytes of one request of an HttpClient, piece by piece.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include <coracle/net/http/http_url.h>
+#include <coracle/net/http_client.h>
+#include <coracle/runtime/task.h>
+
+namespace coracle::net {
+
+class HttpUpload {
+ public:
+  // The first piece is the head, and with it a small body.
+  //   Throws     Error if the request has a source, and a Content-Length that is not a number.
+  HttpUpload(std::shared_ptr<const HttpClientRequest> request, const HttpUrl& url);
+
+  // Makes the next piece ready, unless one is.
+  //   Throws     what the source throws; Error if it does not have the promised length.
+  //   Requires   !is_done().
+  [[nodiscard]] Task<> prepare();
+  // Returns    the piece that is ready, valid until the next one is prepared.
+  [[nodiscard]] std::string_view take();
+  [[nodiscard]] bool is_done() const { return ready_.empty() && left_ == 0; }
+
+ private:
+  [[nodiscard]] Task<> read_source();
+  [[nodiscard]] Task<> expect_end_of_source();
+
+  std::shared_ptr<const HttpClientRequest> request_;
+  std::optional<std::uint64_t> left_;  // of the body, after the piece; nullopt while it is unknown
+  std::string buffer_;
+  std::string_view ready_;
+  bool has_source_ended_ = false;
+};
+
+}  // namespace coracle::net
