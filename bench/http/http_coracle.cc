@@ -1,5 +1,7 @@
-// An HTTP server with one small page, as a user of Coracle would write it.
+// An HTTP server with one small page and the files of a directory, as a user of Coracle would write
+// it.
 #include <cstdio>
+#include <string>
 
 #include <coracle/net/http.h>
 #include <coracle/net/tcp.h>
@@ -9,9 +11,10 @@ namespace {
 
 using namespace coracle;
 
-Task<> serve_hello() {
+Task<> serve_hello(std::string directory) {
   net::HttpServer server;
   server.get("/", [](net::HttpRequest&) -> net::HttpResponse { return "Hello, world!\n"; });
+  if (!directory.empty()) server.get("/files/{path...}", net::HttpFiles(directory));
   net::TcpListener listener = net::TcpListener::listen(net::Address::loopback(0));
   std::printf("port=%d\n", static_cast<int>(listener.local_address().port()));
   std::fflush(stdout);
@@ -20,4 +23,4 @@ Task<> serve_hello() {
 
 }  // namespace
 
-int main() { coracle::run(serve_hello()); }
+int main(int count, char** words) { coracle::run(serve_hello(count > 1 ? words[1] : "")); }

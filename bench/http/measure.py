@@ -2,6 +2,7 @@
 
 wrk sends the requests over persistent connections, with one request in flight on each. As in the
 echo benchmark, the servers take turns, and each round yields one ratio for each of them.
+Then Coracle and nginx send a file of 100 MB from the page cache to curl.
 """
 import os
 import re
@@ -24,6 +25,9 @@ YARDSTICK = "nginx"
 MUST = 1.04  # CPU per request, as a ratio to the yardstick; and less than Go's
 HEADINGS = ["server", "requests/s", "p50 us", "p99 us", "CPU us/request", "CPU ratio", "ratio p25",
             "ratio p75"]
+FILE_MUST = 1.2
+FILE_MEGABYTES = 100
+FILE_DOWNLOADS = 10  # per server and round
 MICROSECONDS = {"us": 1, "ms": 1e3, "s": 1e6, "m": 60e6}
 
 
@@ -85,7 +89,7 @@ class Contenders:
 
     def start(self, who):
         if who == "coracle":
-            return Server(os.path.join(self.binaries, "http_coracle"))
+            return Server(os.path.join(self.binaries, "http_coracle"), arguments=[self.folder])
         if who == "go":
             return Server("env", arguments=["GOMAXPROCS=1", self.go])
         if who == "go, all cores":
@@ -120,12 +124,36 @@ def measure(chosen, contenders, who):
     return figures | {"cpu_ns": used / figures["requests"]}
 
 
+def measure_file(contenders: Contenders, who: str) -> dict[str, float]:
+    with contenders.start(who) as server:
+        download = ["--output", os.devnull, f"http://127.0.0.1:{server.port}/files/large"]
+        before, began = cpu_ns(server.process.pid), time.monotonic()
+        subprocess.run(["curl", "--silent", "--show-error", "--fail", "--fail-early", "--noproxy",
+                        "*", *download * FILE_DOWNLOADS], check=True, preexec_fn=pin(0))
+        return {"ms": (time.monotonic() - began) * 1e3 / FILE_DOWNLOADS,
+                "cpu_ms": (cpu_ns(server.process.pid) - before) / 1e6 / FILE_DOWNLOADS}
+
+
+def show_downloads(rounds: dict[str, list[dict[str, float]]], out: str) -> None:
+    headings = ["server", "ms/file", "CPU ms/file", "CPU ratio"]
+    rows = [[who, *(statistics.median(each[key] for each in figures) for key in ("ms", "cpu_ms")),
+             statistics.median(ratios(rounds, who, YARDSTICK, "cpu_ms"))]
+            for who, figures in rounds.items()]
+    table.show(f"A file of {FILE_MEGABYTES} MB; CPU ratio to {YARDSTICK} with sendfile in the same "
+               f"round (required {FILE_MUST})", headings, rows)
+    table.save(os.path.join(out, "http_file.csv"), headings, rows)
+
+
 def main():
     chosen = parse()
     with tempfile.TemporaryDirectory() as folder:
         contenders = Contenders(chosen, folder)
         rounds = take_turns(contenders.names, chosen.rounds,
                             lambda who: measure(chosen, contenders, who))
+        with open(os.path.join(folder, "large"), "wb") as file:
+            file.writelines([os.urandom(1_000_000)] * FILE_MEGABYTES)
+        downloads = take_turns([YARDSTICK, "coracle"], chosen.rounds,
+                               lambda who: measure_file(contenders, who))
     rows = []
     for who, figures in rounds.items():
         compared = ratios(rounds, who, YARDSTICK, "cpu_ns")
@@ -144,3 +172,4 @@ def main():
     chart.bars(os.path.join(chosen.out, "http.svg"), "HTTP: server's CPU per request",
                f"ratio to {YARDSTICK}",
                [(f"{chosen.connections} connections", [(row[0], row[5]) for row in rows])])
+    show_downloads(downloads, chosen.out)
