@@ -196,7 +196,8 @@ Task<> Node::apply_committed() {
     }
     const LogIndex first = state_.applied_index() + 1;
     const std::vector<Entry> entries = co_await committed_entries();
-    if (entries.empty()) continue;  // a snapshot has replaced them in the meantime
+    // A snapshot may have replaced them in the meantime, also while they were being read.
+    if (entries.empty() || first <= state_.log().beginning().index) continue;
     const TimePoint began = now();
     const Release release = state_.configurations().at(first - 1).release;
     const std::vector<Applied> applied = co_await core_.applier.apply(first, entries, release);
