@@ -77,9 +77,9 @@ Task<> ignore_hangups() {
   }
 }
 
-Task<> serve_until_stopped(MapServerSetup setup) {
+Task<> serve_despite_hangups(MapServerSetup setup) {
   co_await task_group([&](TaskGroup& group) -> Task<> {
-    if (setup.encryption != nullptr) group.spawn("hangups", ignore_hangups);
+    group.spawn("hangups", ignore_hangups);
     co_await run_map_server(setup);
   });
 }
@@ -137,7 +137,9 @@ void add_serve(Flags& program) {
     }
     RunOptions options;
     options.log_level = log_level_of(*flags);
-    run(serve_until_stopped(setup_of(*flags)), options);
+    const MapServerSetup setup = setup_of(*flags);
+    run(setup.encryption == nullptr ? run_map_server(setup) : serve_despite_hangups(setup),
+        options);
     return 0;
   });
 }

@@ -83,7 +83,7 @@ class Server {
     }
   }
 
-  // If clients have just connected, others may be in the middle of it.
+  // If several clients have just connected, others may be in the middle of it.
   Task<> drain_queue(TimePoint deadline) {
     while (now() < deadline && !listener_.is_accepting()) {  // another server may use it, too
       const bool holds_back = listener_.hold_back();
@@ -99,7 +99,10 @@ class Server {
 
   void begin(Stream stream) {
     ++open_;
-    if (options_.drains_queue) quiet_at_ = deadline_after(now(), kRoundTrip);
+    if (options_.drains_queue) {
+      const TimePoint next = deadline_after(now(), kRoundTrip);
+      if (now() < std::exchange(busy_until_, next)) quiet_at_ = next;
+    }
     const std::string name = stream.peer_name();
     connections_->adopt(spawned::TaskChild<std::tuple<Connection>>::make(
         {*connections_, name}, Connection{{this, {}}, std::move(stream)}));
@@ -180,7 +183,8 @@ class Server {
   ServeOptions options_;
   TaskGroup* connections_ = nullptr;
   std::size_t open_ = 0;
-  TimePoint quiet_at_{};  // unless another client connects
+  TimePoint busy_until_{};  // if the next client connects before this, more will follow
+  TimePoint quiet_at_{};    // until then, some are expected
   Event accepting_ended_;
   Condition none_open_;
   LogThrottle pauses_;    // with too many clients, each one that leaves ends a pause

@@ -32,6 +32,7 @@ const std::map<std::string, std::uint64_t> kLimits{
     {"RpcServerOptions::calls_max", net::RpcServerOptions().calls_max},
     {"RpcServerOptions::unread_bytes_max", net::RpcServerOptions().unread_bytes_max},
     {"RpcServerOptions::partial_bytes_max", net::RpcServerOptions().partial_bytes_max},
+    {"RpcServerOptions::running_bytes_max", net::RpcServerOptions().running_bytes_max},
     {"DiskLogOptions::segment_bytes", DiskLogOptions().segment_bytes},
     {"LogOutput::kKeptBytesMax", LogOutput::kKeptBytesMax},
 };

@@ -407,7 +407,7 @@ TEST(HttpDrain, LeavesNewClientsToTheNextServer) {
       const auto ask_often = [&](TcpListener& listener, bool stops_old) -> Task<> {
         co_await task_group([&](TaskGroup& group) -> Task<> {
           group.spawn("next", [&] { return server.serve(listener); });
-          co_await yield();
+          while (!listener.is_accepting()) co_await yield();
           if (stops_old)
             static_cast<void>(co_await try_for(1ms, server.serve(old, {.drain = 10s})));
           for (int i = 0; i < 20; ++i) {

@@ -132,7 +132,8 @@ TEST(MessageDecoder, RefusesOtherProtocolsAtTheirFirstByte) {
   EXPECT_EQ(refusal("GET / HTTP/1.1\r\n"),
             "byte 0 of the stream: a message is an array of 3 or 4 elements, got integer");
   EXPECT_EQ(refusal("\x16\x03\x01"),
-            "byte 0 of the stream: a message is an array of 3 or 4 elements, got integer");
+            "byte 0 of the stream: a message is an array of 3 or 4 elements, got integer (does the "
+            "peer use TLS?)");
   EXPECT_EQ(decode_one("92"),
             "byte 0 of the stream: a message is an array of 3 or 4 elements, "
             "got array of 2 elements");
