@@ -9,6 +9,7 @@
 //   "db.example");
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -27,6 +28,7 @@
 
 namespace coracle::net {
 
+class HandshakeTurns;
 class TlsCore;
 class TlsFiles;
 
@@ -70,6 +72,9 @@ struct TlsOptions {
   // Clients: a certificate without DNS names may prove the common name (CN) in its subject. Only
   // for old servers: the certificates of clients have common names, too. (RFC 9110, section 4.3.4)
   bool accepts_common_name = false;
+  // With `clients_need_certificates`: how many handshakes a server has begun at a time, at least 1.
+  // In a crowd, these end before their clients give up. One that takes 250 ms no longer counts.
+  std::size_t handshakes_max = 32;
 };
 
 // The certificates and rules of a server, of a client, or of a program that is both. May be used by
@@ -110,6 +115,7 @@ class Tls final : public Encryption {
   const TlsOptions options_;
   const std::unique_ptr<TlsFiles> files_;
   const std::unique_ptr<const Encryption> urgent_;
+  const std::unique_ptr<HandshakeTurns> admissions_;
 };
 
 // One encrypted connection; see Stream. finish() sends TLS's end mark, and the end of the stream.

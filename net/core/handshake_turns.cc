@@ -18,7 +18,9 @@ struct HandshakeTurns::Place {
 };
 
 Task<HandshakeTurns::Turn> HandshakeTurns::take(Step step) {
-  if (std::exchange(is_taken_, true)) {
+  if (free_ > 0) {
+    --free_;
+  } else {
     Place place(queues_[static_cast<std::size_t>(step)]);
     try {
       co_await place.called.wait();
@@ -37,7 +39,7 @@ void HandshakeTurns::pass_on() {
   Loop::current().spend_pass();
   const auto queue = std::ranges::find_if(queues_, [](const auto& each) { return !each.empty(); });
   if (queue == queues_.end()) {
-    is_taken_ = false;
+    ++free_;
     return;
   }
   Place& place = *queue->back();

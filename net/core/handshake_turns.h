@@ -5,6 +5,7 @@
 #pragma once
 
 #include <array>
+#include <cstddef>
 #include <cstdint>
 #include <utility>
 #include <vector>
@@ -16,7 +17,9 @@ namespace coracle::net {
 
 class HandshakeTurns {
  public:
-  // The right to do one step, until it is destroyed.
+  explicit HandshakeTurns(std::size_t at_once = 1) : free_(at_once) {}
+
+  // The right to go on, until it is destroyed.
   class Turn {
    public:
     explicit Turn(HandshakeTurns& turns) : turns_(&turns) {}
@@ -48,7 +51,7 @@ class HandshakeTurns {
 
   void pass_on();
 
-  bool is_taken_ = false;
+  std::size_t free_;
   std::uint32_t last_pass_ = 0;                // of the loop in which there was a step
   std::array<std::vector<Place*>, 4> queues_;  // for each Step
 };

@@ -79,7 +79,9 @@ class Tls::Urgent final : public Encryption {
 Tls::Tls(TlsOptions options)
     : options_(std::move(options)),
       files_(std::make_unique<TlsFiles>(options_)),
-      urgent_(std::make_unique<Urgent>(*this)) {
+      urgent_(std::make_unique<Urgent>(*this)),
+      admissions_(std::make_unique<HandshakeTurns>(options_.handshakes_max)) {
+  CORACLE_CHECK(options_.handshakes_max > 0, "a server must allow at least one handshake");
   CORACLE_CHECK(!options_.clients_need_certificates || !options_.authorities.empty(),
                 "who needs certificates of clients must name the authorities that issue them");
 }
@@ -115,8 +117,10 @@ Task<Stream> Tls::shake_hands(Stream plain, std::optional<std::string> server,
   const std::string peer = plain.peer_name();
   TlsCore& core = *new TlsCore(plain.give_core(), std::move(ssl));  // owned by the connection
   TlsStream stream(core);
-  const bool is_done =
-      co_await try_for(options_.handshake_timeout, core.shake_hands(server.has_value(), is_urgent));
+  HandshakeTurns* const admissions =
+      !server && options_.clients_need_certificates ? admissions_.get() : nullptr;
+  const bool is_done = co_await try_for(
+      options_.handshake_timeout, core.shake_hands(server.has_value(), is_urgent, admissions));
   if (!is_done) throw TimedOut("encrypt", peer);
   co_return std::move(stream);
 }

@@ -6,8 +6,10 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <chrono>
 #include <climits>
 #include <cstring>
+#include <optional>
 #include <utility>
 
 #include <coracle/net/core/back_end.h>
@@ -23,6 +25,8 @@ namespace {
 constexpr std::size_t kInputBytes = std::size_t{64} << 10;
 constexpr std::size_t kRecordBytes = std::size_t{16} << 10;
 constexpr std::size_t kUnreadAnswersMax = std::size_t{256} << 10;
+// How long a client that does not answer may keep others from beginning.
+constexpr Duration kAdmissionTime = std::chrono::milliseconds(250);
 
 // Where bytes arrive that are processed at once: one buffer for all connections of a thread.
 std::span<std::byte> shared_input() {
@@ -174,12 +178,16 @@ std::string TlsCore::peer_subject() const {
 // --- the handshake -----------------------------------------------------------------------------
 
 // The steps of all connections take turns, because each computes for long.
-Task<> TlsCore::shake_hands(bool is_client, bool is_urgent) {
+Task<> TlsCore::shake_hands(bool is_client, bool is_urgent, HandshakeTurns* admissions) {
   using Step = HandshakeTurns::Step;
   HandshakeTurns& turns = BackEnd::current().handshake_turns();
   while (const std::size_t bytes = read_ahead(buffer_for_below())) arrived(bytes);
   if (!is_client && input_.empty()) co_await news();
   if (!is_client) is_urgent = asks_to_be_first();
+  std::optional<HandshakeTurns::Turn> admission;
+  if (admissions != nullptr && !is_urgent)
+    admission.emplace(co_await admissions->take(Step::answer));
+  const TimePoint admitted_until = deadline_after(now(), kAdmissionTime);
   for (Step step = is_client ? Step::call : Step::answer;; step = Step::go_on) {
     start_reading_below();
     {
@@ -191,6 +199,8 @@ Task<> TlsCore::shake_hands(bool is_client, bool is_urgent) {
       keep_input();
       if (is_over) break;
     }
+    if (admission) co_await has_news_.wait_until(admitted_until);
+    if (now() >= admitted_until) admission.reset();
     co_await news();
   }
   if (reason_ != TlsError{}) throw_broken(EPROTO, "encrypt");

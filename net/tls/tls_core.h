@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 
+#include <coracle/net/core/handshake_turns.h>
 #include <coracle/net/core/stream_core.h>
 #include <coracle/net/tls.h>
 #include <coracle/runtime/event.h>
@@ -32,8 +33,9 @@ class TlsCore final : public StreamCore, private StreamLayer {
   ~TlsCore() override;
 
   // Agrees on keys, and checks certificates. `is_client`: this program has made the connection.
+  // With `admissions`, a client that is not urgent needs one of them first.
   //   Throws     Error.
-  [[nodiscard]] Task<> shake_hands(bool is_client, bool is_urgent);
+  [[nodiscard]] Task<> shake_hands(bool is_client, bool is_urgent, HandshakeTurns* admissions);
 
   [[nodiscard]] SSL* ssl() const { return ssl_.get(); }
   [[nodiscard]] bool proves_name(std::string_view name) const override;

@@ -111,5 +111,36 @@ TEST(HandshakeTurns, GoToUrgentConnectionsFirst) {
   EXPECT_EQ(order.front(), 10);
 }
 
+// Returns    when the last of six clients is through, if the server begins with two at a time.
+Duration time_of_crowd(Duration latency) {
+  TlsWorld net;
+  net.set_latency(latency);
+  TlsOptions server = net.certificates.options("server");
+  server.clients_need_certificates = true;
+  server.handshakes_max = 2;
+  net.b.start(serve_echo, net.at_b, server);
+  std::vector<Outcome> outcomes(6);
+  Duration ended{};
+  net.a.start([&]() -> Task<> {
+    co_await task_group([&](TaskGroup& group) -> Task<> {
+      for (Outcome& outcome : outcomes) {
+        group.spawn("client", say_hello, net.at_b, net.certificates.options("client"), "db.test",
+                    std::ref(outcome));
+      }
+      co_return;
+    });
+    ended = since_begin();
+  });
+  net.world.run_for(1min);
+  for (const Outcome& outcome : outcomes) EXPECT_EQ(outcome.answer, "hello") << outcome.error;
+  return ended;
+}
+
+// A client alone needs three round trips.
+TEST(HandshakeTurns, BeginOnlyAFewAtATimeButDoNotWaitForSlowOnes) {
+  EXPECT_EQ(time_of_crowd(10ms) / 20ms, 3 + 2);
+  EXPECT_EQ((time_of_crowd(400ms) - 3 * 800ms) / 250ms, 2);
+}
+
 }  // namespace
 }  // namespace coracle::net
