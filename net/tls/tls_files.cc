@@ -51,6 +51,23 @@ int choose_protocol(SSL* /*ssl*/, const unsigned char** chosen, unsigned char* b
   return outcome == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_ALERT_FATAL;
 }
 
+STACK_OF(X509) * chain_of(SSL_CTX* context) {
+  STACK_OF(X509)* sent = nullptr;
+  SSL_CTX_ctrl(context, SSL_CTRL_GET_CHAIN_CERTS, 0, static_cast<void*>(&sent));
+  return sent;
+}
+
+// A certificate that comes alone gets its intermediate authorities from those that we trust.
+// OpenSSL would look for them in each handshake, and send the root, too, which the peer then has to
+// decode.
+void complete_chain(SSL_CTX* context) {
+  if (SSL_CTX_get0_certificate(context) == nullptr || sk_X509_num(chain_of(context)) > 0) return;
+  constexpr long kFlags = SSL_BUILD_CHAIN_FLAG_NO_ROOT | SSL_BUILD_CHAIN_FLAG_IGNORE_ERROR;
+  if (SSL_CTX_build_cert_chain(context, kFlags) > 0)
+    SSL_CTX_set_mode(context, SSL_MODE_NO_AUTO_CHAIN);
+  ERR_clear_error();
+}
+
 // An authority that was extended with the same key may be listed twice.
 WallTime last_expiry_of(const X509* authority, const X509_STORE* store) {
   WallTime last = expiry_of(authority);
@@ -73,8 +90,7 @@ struct OwnChain {
 OwnChain check_own_chain(SSL_CTX* context, int purpose, const std::string& name) {
   X509* own = SSL_CTX_get0_certificate(context);
   if (own == nullptr) return {};
-  STACK_OF(X509)* sent = nullptr;
-  SSL_CTX_ctrl(context, SSL_CTRL_GET_CHAIN_CERTS, 0, static_cast<void*>(&sent));
+  STACK_OF(X509)* sent = chain_of(context);
   const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> check(X509_STORE_CTX_new(),
                                                                               X509_STORE_CTX_free);
   CORACLE_CHECK(
@@ -227,6 +243,7 @@ void TlsFiles::load_authorities(SSL_CTX* context) const {
   if (SSL_CTX_load_verify_file(context, authorities.c_str()) != 1) {
     throw_unusable(authorities, "it must contain certificates in PEM format");
   }
+  complete_chain(context);
   X509_STORE_set_flags(SSL_CTX_get_cert_store(context), X509_V_FLAG_PARTIAL_CHAIN);
   // Servers send these names, so that clients can choose a suitable certificate.
   SSL_CTX_set_client_CA_list(context, SSL_load_client_CA_file(authorities.c_str()));

@@ -56,6 +56,14 @@ TEST(TlsAuthorities, MayBeIntermediateAndHaveAnyKindOfKey) {
   const Outcome outcome = net.say({.authorities = folder / "ca.crt"}, server);
   EXPECT_EQ(outcome.answer, "hello") << outcome.error;
   EXPECT_LT(Tls(server).expires(), today + 49h) << "the root expires first";
+
+  // The server finds the intermediate one among its authorities, for a client that has only the
+  // root.
+  write_file(folder / "db.crt", issued.certificate);
+  write_file(folder / "only-root.crt", contents_of(folder / "root.crt"));
+  write_file(folder / "root.crt", contents_of(folder / "root.crt") + team.certificate);
+  EXPECT_EQ(net.say({.authorities = folder / "only-root.crt"}).answer, "hello");
+  EXPECT_NE(net.logged.find("certificates_renewed"), std::string::npos) << net.logged;
 }
 
 }  // namespace
