@@ -18,7 +18,11 @@ std::string_view take_line(std::string_view& text) {
 // All values of a header that may have only one.
 class SingleValue {
  public:
-  void add(std::string_view list) {
+  void add(std::string_view name, std::string_view list, std::size_t at) {
+    if (!text) {
+      name_ = name;
+      at_ = at;
+    }
     do {
       const std::string_view element = take_element(list);
       if (!text) {
@@ -29,7 +33,16 @@ class SingleValue {
     } while (!list.empty());
   }
 
+  // Puts the header back where it was first.
+  void put_into(std::string& head) const {
+    if (text) head.insert(at_, name_ + ": " + *text + "\r\n");
+  }
+
   std::optional<std::string> text;
+
+ private:
+  std::string name_;
+  std::size_t at_ = 0;
 };
 
 }  // namespace
@@ -48,20 +61,16 @@ std::string repair_response_head(std::string_view head) {
     const std::string_view name = trim_blanks(std::string_view(line).substr(0, colon));
     const std::string_view rest = std::string_view(line).substr(colon);
     if (!rest.empty() && equals_ignoring_case(name, "Content-Length")) {
-      length.add(rest.substr(1));
+      length.add(name, rest.substr(1), repaired.size());
     } else if (!rest.empty() && equals_ignoring_case(name, "Transfer-Encoding")) {
       if (!equals_ignoring_case(trim_blanks(rest.substr(1)), "identity"))
-        coding.add(rest.substr(1));
+        coding.add(name, rest.substr(1), repaired.size());
     } else if (rest.empty() ? !name.empty() : is_token(name) && is_header_value(rest)) {
       repaired.append(name).append(rest).append("\r\n");
     }
   }
-  if (coding.text) {
-    repaired.append("Transfer-Encoding: ").append(*coding.text).append("\r\n");
-    if (length.text) repaired.append("Connection: close\r\n");
-  } else if (length.text) {
-    repaired.append("Content-Length: ").append(*length.text).append("\r\n");
-  }
+  (coding.text ? coding : length).put_into(repaired);
+  if (coding.text && length.text) repaired.append("Connection: close\r\n");
   return repaired.append("\r\n");
 }
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <coracle/net/http/http_reader.h>
+#include <coracle/net/http/http_repair.h>
 #include "tests/net/http/hostile_requests.h"
 
 namespace coracle::net {
@@ -152,6 +153,11 @@ TEST(HttpReader, ReadsResponses) {
   EXPECT_EQ(responses("HTTP/1.1 200 OK\r\nA: b\r\nc\r\n\r\n").refused, 400);
   EXPECT_EQ(responses("SSH-2.0-OpenSSH_9.2\r\n").refused, 0) << "the headers are missing";
   EXPECT_EQ(responses("220 smtp ready\r\n").refused, 400);
+}
+
+TEST(HttpRepair, LeavesAGoodHeadAsItIs) {
+  const std::string head = "HTTP/1.1 200 OK\r\nA: b\r\ncontent-length: 2\r\nC: d\r\n\r\n";
+  EXPECT_EQ(repair_response_head(head), head);
 }
 
 }  // namespace
