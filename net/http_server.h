@@ -48,7 +48,7 @@ struct HttpServerOptions {
   TimeSpan silence_max = std::chrono::seconds(30);
   // The most bytes of bodies that are in memory because clients have not finished sending or
   // reading them, over all connections. Beyond that, the client that holds the most loses its
-  // connection. Every connection takes up to 500 KB more; an idle one, 10 KB.
+  // connection. Every connection takes up to 500 KB more; an idle one, 9 KB.
   std::size_t held_bytes_max = std::size_t{64} << 20;
   // How long a handler may go on after its client has left; then it is canceled. Duration::max():
   // until it ends.
