@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <ctime>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -29,8 +30,7 @@ std::uint64_t count_descriptors() {
 }  // namespace
 
 std::optional<ProcessUsage> UvBackEnd::process_usage() {
-  constexpr int kAfterState = 10;  // fields between the state and the CPU times
-  constexpr int kAfterTimes = 6;   // and between these and the start time
+  constexpr int kAfterState = 18;  // fields between the state and the start time
   std::string line;
   std::getline(std::ifstream("/proc/self/stat"), line);
   const std::size_t name_end = line.rfind(')');  // the name may contain anything
@@ -41,19 +41,17 @@ std::optional<ProcessUsage> UvBackEnd::process_usage() {
   const auto skip = [&](int count) {
     while (count-- > 0) fields >> skipped;
   };
-  std::int64_t user = 0;
-  std::int64_t system = 0;
   std::int64_t start = 0;  // after the machine was booted, like the loop's clock
   std::uint64_t pages = 0;
   ProcessUsage usage;
   skip(kAfterState);
-  fields >> user >> system;
-  skip(kAfterTimes);
   fields >> start >> usage.virtual_bytes >> pages;
   if (!fields) return std::nullopt;
 
   const Duration tick = std::chrono::nanoseconds(std::chrono::seconds(1)) / sysconf(_SC_CLK_TCK);
-  usage.cpu_time = (user + system) * tick;
+  timespec used{};  // /proc has only ticks of 10 ms, and a young server has used none
+  clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used);
+  usage.cpu_time = std::chrono::seconds(used.tv_sec) + std::chrono::nanoseconds(used.tv_nsec);
   // Computed once, because the two clocks drift, and a new time would look like a restart.
   static const WallTime started = wall_time() - (now() - TimePoint(start * tick));
   usage.started = started;
