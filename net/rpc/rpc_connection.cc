@@ -114,8 +114,11 @@ Task<> RpcConnection::read_calls(TaskGroup& group) {
     server_.running_bytes_ += message.params.size();
     RpcReply reply(*this, message, std::move(permit));
     std::optional<PooledBuffer> refusal = server_.start(group, reply, message);
-    if (refusal) co_await reply.send(*std::move(refusal));
-    while (!refusal && runs_too_much()) co_await call_ended_.wait();
+    if (refusal) {
+      co_await reply.send(*std::move(refusal));
+      continue;
+    }
+    while (runs_too_much()) co_await call_ended_.wait();
   }
 }
 
