@@ -11,6 +11,7 @@
 #include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/core/timer_heap.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/log.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/timeout.h>
 
