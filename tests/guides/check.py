@@ -25,7 +25,7 @@ import own_network
 import page as pages
 import source
 
-TIMEOUT = 60  # seconds, for one program; the slowest needs one, under sanitizers
+TIMEOUT = 60  # seconds, for one program; the slowest needs 15, under sanitizers
 
 
 def matches(expected, actual):
