@@ -93,7 +93,9 @@ std::string RandomScript::text(const std::set<std::size_t>& without) const {
       all_whole, limit, long_enough);
   if (hidden != kNobody && broken.empty()) text += fmt::format("clone {} hidden\n", hidden);
   if (text.find("clone") != std::string::npos) {
-    text += fmt::format("run until clones done within 10s\nexpect agreed on {}\n", all_whole);
+    // A copy ends at its first refusal. Its original must run until all peers have asked it.
+    text +=
+        fmt::format("run until clones done within 10s\nrun 1s\nexpect agreed on {}\n", all_whole);
   }
   if (release_ != kNewestRelease && broken.empty()) text += upgrade_all(limit);
   const bool restores =
