@@ -1,9 +1,5 @@
-#include <linux/filter.h>
 #include <netinet/in.h>
-#include <netinet/tcp.h>
 
-#include <array>
-#include <cstdint>
 #include <utility>
 
 #include <coracle/net/tcp.h>
@@ -23,22 +19,24 @@ class UvTcpListener final : public UvListener {
 
  private:
   StreamCore* make_stream(coracle::uv::Poll socket, const sockaddr_storage& peer) override {
+    // It may have inherited the demand. Its client sends again what was dropped until now.
+    if (has_ignored_clients_) static_cast<void>(demand_ttl(socket.descriptor(), 0));
     return new UvTcp(net(), from_system(peer), std::move(socket));
   }
 
-  // A filter drops the first packet of each handshake. Those that have begun can end.
+  // The kernel drops packets with a lower time to live than the socket demands, and hardly any has
+  // the highest. Handshakes that have begun still end. A socket filter would need privileges.
   bool ignore_new_clients(bool on) override {
+    constexpr int kHighestTtl = 255;
     if (!on && options_.reuse_port) listen_again();
-    constexpr std::uint32_t kFlagsInHeader = 13;
-    std::array<sock_filter, 4> steps = {{
-        {BPF_LD | BPF_B | BPF_ABS, 0, 0, kFlagsInHeader},
-        {BPF_JMP | BPF_JSET | BPF_K, 0, 1, TH_SYN},
-        {BPF_RET | BPF_K, 0, 0, 0},           // drop it
-        {BPF_RET | BPF_K, 0, 0, UINT32_MAX},  // keep all of it
-    }};
-    const sock_fprog filter{.len = steps.size(), .filter = steps.data()};
-    return setsockopt(descriptor(), SOL_SOCKET, on ? SO_ATTACH_FILTER : SO_DETACH_FILTER, &filter,
-                      sizeof(filter)) == 0;
+    has_ignored_clients_ = true;
+    return demand_ttl(descriptor(), on ? kHighestTtl : 0);
+  }
+
+  [[nodiscard]] bool demand_ttl(int socket, int least) const {
+    const bool is_ipv4 = address_.family() == Address::Family::ipv4;
+    return setsockopt(socket, is_ipv4 ? IPPROTO_IP : IPPROTO_IPV6,
+                      is_ipv4 ? IP_MINTTL : IPV6_MINHOPCOUNT, &least, sizeof(least)) == 0;
   }
 
   bool stop_sharing() override {
@@ -54,6 +52,7 @@ class UvTcpListener final : public UvListener {
 
   const Address address_;
   const ListenOptions options_;
+  bool has_ignored_clients_ = false;
 };
 
 }  // namespace
