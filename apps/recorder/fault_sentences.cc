@@ -36,6 +36,7 @@ std::string of_disk(const std::string& server, const Words& words) {
   if (what == "lost") return server + " loses its data directory: it starts with an empty disk.";
   if (what == "copied") return server + "'s data directory is copied.";
   if (what == "restored") return server + "'s data directory is replaced by an old copy.";
+  if (what == "latest") return server + " gets its latest data directory back.";
   return {};
 }
 
@@ -65,6 +66,7 @@ std::string explain_fault(std::string_view statement,
     return words[1] == "on" ? "Servers of another cluster send messages to this one."
                             : "The servers of the other cluster are gone.";
   }
+  if (words[0] == "clones") return "The images that have exited are started again.";
   std::vector<std::string> names;
   for (const std::string_view server : split(words[1], ',')) names.push_back(name(server));
   const std::string servers = raft::list_servers(names);

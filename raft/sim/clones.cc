@@ -51,6 +51,7 @@ Task<> serve_clone(coracle::sim::Host& host, ServerId self, Addresses members, O
 }  // namespace
 
 void Clones::start(RaftCluster& cluster, const std::vector<ServerId>& servers, CloneSetup setup) {
+  cluster.has_clones_ = true;
   std::map<ServerId, coracle::sim::Host*> made;
   for (const ServerId id : servers) {
     const std::string name =
@@ -73,11 +74,19 @@ void Clones::start(RaftCluster& cluster, const std::vector<ServerId>& servers, C
   }
 }
 
+void Clones::restart() {
+  for (coracle::sim::Host* const host : hosts_) {
+    if (!host->running()) host->restart();
+  }
+}
+
 std::string Clones::state() const {
   for (const coracle::sim::Host* const host : hosts_) {
     if (host->running()) return host->name() + " still runs";
     const std::string why = host->failure() == nullptr ? "" : describe_exception(host->failure());
-    if (why.find("this is a copy") == why.npos) return host->name() + " has ended: " + why;
+    const bool is_copy =
+        why.find("this is a copy") != why.npos || why.find("this is an old copy") != why.npos;
+    if (!is_copy) return host->name() + " has ended: " + why;
   }
   return {};
 }

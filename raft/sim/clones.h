@@ -22,6 +22,9 @@ class Clones {
   //   Requires   that they are up.
   void start(RaftCluster& cluster, const std::vector<ServerId>& servers, CloneSetup setup);
 
+  // Starts those again that have ended, as a supervisor does that ignores the exit status.
+  void restart();
+
   // Returns    which one still runs, or has ended for another reason; an empty text once all have
   //            ended because they are copies.
   [[nodiscard]] std::string state() const;

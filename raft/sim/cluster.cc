@@ -24,7 +24,7 @@ bool is_refusal(ClientAnswer::Kind kind) {
 }  // namespace
 
 RaftCluster::RaftCluster(const ClusterSetup& setup)
-    : world_(setup.seed), workload_(setup.workload) {
+    : world_(setup.seed), workload_(setup.workload), port_(kPort) {
   CORACLE_CHECK(setup.servers > 0, "a cluster must have at least one server");
   CORACLE_CHECK(validate(setup.options).empty(), "options must be valid");
   for (ServerId id = 1; id <= setup.servers; ++id) {
@@ -88,7 +88,7 @@ std::map<ServerId, net::HostPort> RaftCluster::addresses(
     const std::vector<ServerId>& servers) const {
   std::map<ServerId, net::HostPort> found;
   for (const ServerId id : servers) {
-    found.emplace(id, net::sim::Network::address_of(host(id), kPort));
+    found.emplace(id, net::sim::Network::address_of(host(id), port_));
   }
   return found;
 }
@@ -247,7 +247,8 @@ void RaftCluster::restore(const std::vector<ServerId>& servers, ServerId from, b
   CORACLE_CHECK(source.copy.has_value(), "a copy must have been made");
   is_restored_ = true;
   for (const auto& server : servers_) {
-    CORACLE_CHECK(!server->host.running(), "all servers must be down when a cluster is restored");
+    CORACLE_CHECK(server->node == nullptr || !server->node->state().has_configuration(),
+                  "all members must be down when a cluster is restored");
     server->options.joins = false;
     set_members(server->id, ids_);
   }
@@ -262,9 +263,13 @@ void RaftCluster::restore(const std::vector<ServerId>& servers, ServerId from, b
   }
 }
 
+void RaftCluster::move_all() {
+  ++port_;
+  for (const ServerId id : ids_) set_members(id, ids_);
+}
+
 void RaftCluster::copy_directory(ServerId server) {
   SimulatedServer& at = simulated(server);
-  CORACLE_CHECK(!at.host.running(), "a server must be down when its directory is copied");
   at.copy = "/copy-" + std::to_string(++at.directories);
   sim::copy_directory(at.host.disk(), at.directory, at.host.disk(), *at.copy);
 }
@@ -275,10 +280,22 @@ void RaftCluster::restore_directory(ServerId server) {
   SimulatedServer& at = simulated(server);
   CORACLE_CHECK(at.copy.has_value(), "a copy must have been made");
   CORACLE_CHECK(!at.host.running(), "a server must be down when its directory is replaced");
-  at.directory = "/data-" + std::to_string(++at.directories);
+  at.latest = std::exchange(at.directory, "/data-" + std::to_string(++at.directories));
   sim::copy_directory(at.host.disk(), *at.copy, at.host.disk(), at.directory);
   at.disk.move_to(at.directory);
   at.forgot = true;
+}
+
+bool RaftCluster::runs_on_copy(ServerId server) const {
+  return simulated(server).latest.has_value();
+}
+
+void RaftCluster::put_back_directory(ServerId server) {
+  SimulatedServer& at = simulated(server);
+  CORACLE_CHECK(at.latest.has_value(), "an image must have replaced the directory");
+  CORACLE_CHECK(!at.host.running(), "a server must be down when its directory is replaced");
+  at.directory = *std::exchange(at.latest, std::nullopt);
+  at.disk.move_to(at.directory);
 }
 
 bool RaftCluster::is_known_by_all(ServerId server) const {
@@ -500,6 +517,7 @@ void RaftCluster::node_tells(SimulatedServer& server, const Event& event) {
                                             {"reason", to_string(event.reason)},
                                             {"fault", to_string(event.fault)}});
   events_.push_back({now(), server.id, event});
+  if (event.kind == EventKind::founded_cluster && invariants_ != nullptr) check_addresses(server);
   if (event.kind == EventKind::founded_cluster && is_restored_) {
     is_restored_ = false;
     if (invariants_ != nullptr) invariants_->founded_after(event.position.index);
@@ -518,6 +536,15 @@ void RaftCluster::node_tells(SimulatedServer& server, const Event& event) {
     return crash_at_disk_operation(server.id, server.crashes_after, server.crashes_machine);
   }
   server.crashes_machine ? server.host.crash_machine() : server.host.crash();
+}
+
+// Clients are sent there. A cluster of one is bootstrapped before its node can be looked at.
+void RaftCluster::check_addresses(const SimulatedServer& server) const {
+  if (server.node == nullptr) return;
+  for (const Member& member : server.node->state().members().members) {
+    CORACLE_CHECK(member.address == addresses({member.id}).at(member.id).to_string(),
+                  "a new cluster must record the addresses of its own members (M13)");
+  }
 }
 
 // Only a firewall that refuses connections on its behalf can make a living leader look dead. (H2,

@@ -148,18 +148,26 @@ class RaftCluster final : private WireObserver {
   void crash_at_disk_operation(ServerId server, std::uint64_t nth, bool machine);
   // It will not crash at an event or a disk operation after all.
   void spare(ServerId server);
-  // Give it an empty data directory for its next start; copy its directory; and restore that copy.
+  // Takes an image of its directory, also while it runs.
+  void copy_directory(ServerId server);
+  // Give it an empty data directory for its next start; the image; and the directory that the image
+  // has replaced.
   //   Requires   that it does not run.
   void lose_directory(ServerId server);
-  void copy_directory(ServerId server);
   void restore_directory(ServerId server);
+  void put_back_directory(ServerId server);
   // Their next starts restore the copy of another server's directory, or only its newest snapshot
   // if it has one, for a new cluster of all servers. Until that is founded, the others may lose
   // their directories, and what the old cluster had committed since need not come back.
-  //   Requires   that no server runs; has_copy(from).
+  //   Requires   that neither these servers nor members of the old cluster run; has_copy(from).
   void restore(const std::vector<ServerId>& servers, ServerId from, bool only_snapshot);
+  // All servers listen at other addresses from their next start on. A restore is not told so, and
+  // keeps the addresses of its data.
+  void move_all();
   // Returns    whether copy_directory() has copied its directory.
   [[nodiscard]] bool has_copy(ServerId server) const;
+  // Returns    whether restore_directory() has replaced its directory.
+  [[nodiscard]] bool runs_on_copy(ServerId server) const;
   // Returns    whether all others know its latest start, so that they would recognize an old copy.
   [[nodiscard]] bool is_known_by_all(ServerId server) const;
   // Cuts the cables between servers of different sides.
@@ -234,6 +242,7 @@ class RaftCluster final : private WireObserver {
   void use_new_directory(SimulatedServer& server);
   void applies(ServerId server, const Command& command);
   [[nodiscard]] bool is_rejected(ServerId one, ServerId other) const;
+  void check_addresses(const SimulatedServer& server) const;
   void check_is_gone(const SimulatedServer& server, const Event& lost) const;
   void tell_commit(SimulatedServer& server) const;
   void trace_message(ServerId self, std::string_view what, const Message& message);
@@ -256,6 +265,8 @@ class RaftCluster final : private WireObserver {
   std::unique_ptr<Invariants> invariants_;                 // null if they are not checked
   std::vector<EventRecord> events_;
   ClusterObserver* observer_ = nullptr;
+  std::uint16_t port_;        // of all servers
+  bool has_clones_ = false;
   bool is_restored_ = false;  // and the new cluster is not founded yet
   bool started_by_hand_ = false;
   bool started_ = false;

@@ -119,12 +119,45 @@ class RandomScript::Planner {
       if (servers.empty()) continue;
       fault_ = Fault{.kind = FaultKind::clone};
       at_begin(fmt::format("try clone {}{}", list_of(servers), one_in(2) ? " apart" : ""));
+      for (end_ = begin_; one_in(2); at_end("clones restart")) end_ += span(0ms, 20s);
       faults.push_back(std::move(fault_));
     }
     if (setup_.servers > 1 && one_in(4)) {
       faults.push_back({.kind = FaultKind::clone, .hides = 1 + random_.below(setup_.servers)});
     }
     return faults;
+  }
+
+  Restore draw_restore() {
+    Restore restore{.from = any_server(), .only_snapshot = one_in(2)};
+    for (const ServerId id : all()) {
+      if (!one_in(3)) restore.servers.push_back(id);
+      if (!one_in(2)) continue;
+      constexpr std::array<std::string_view, 4> kEvents = {
+          "", "event founded_cluster ", "event joined_cluster ", "event changed_members "};
+      const std::string_view event = kEvents[random_.below(kEvents.size())];
+      restore.crashes += crash_of(id, event, event.empty() ? 100 : 12);
+    }
+    if (restore.servers.empty()) restore.servers.push_back(restore.from);
+    if (one_in(2)) restore.other = any_server();
+    if (setup_.servers > 2 && one_in(2)) restore.renewed = any_server();
+    // An old snapshot may be from an earlier release, or lack a member.
+    restore.has_moved = !restore.only_snapshot && one_in(3);
+    restore.tries_older_binary = !restore.only_snapshot && one_in(2);
+    restore.comes_late = setup_.servers > 2 && one_in(3);
+    return restore;
+  }
+
+  // Each server is replaced by an empty one, which may crash while it catches up.
+  std::string draw_replacements() {
+    constexpr std::string_view kDone = "run until operator done within 30s\n";
+    std::string text = fmt::format("program all{}\n", kNewestProgram);
+    for (const ServerId id : all()) {
+      if (one_in(3)) text += crash_of(id, "event changed_members ", 6);
+      text += fmt::format("operator renew {0}\nrun 500ms\nspare {0}\nstart {0}\n{1}", id, kDone);
+      if (one_in(2)) text += fmt::format("operator transfer {}\n{}", id, kDone);
+    }
+    return text;
   }
 
   // Puts the servers in random order. The first majority stays connected; some of the other cables
@@ -148,6 +181,12 @@ class RandomScript::Planner {
 
  private:
   bool one_in(std::uint64_t n) { return random_.below(n) == 0; }
+  ServerId any_server() { return 1 + random_.below(setup_.servers); }
+  std::string crash_of(ServerId server, std::string_view event, std::uint64_t operations_max) {
+    const std::string_view machine = one_in(2) ? "machine " : "";
+    return fmt::format("crash {}{} at {}operation {}\n", machine, server, event,
+                       1 + random_.below(operations_max));
+  }
   // Returns    whether this may come with a fault of another kind.
   [[nodiscard]] bool may_add(FaultKind kind) const { return setup_.kinds.contains(kind); }
   [[nodiscard]] std::vector<ServerId> all() const {
@@ -411,13 +450,23 @@ class RandomScript::Planner {
     if (kind == FaultKind::lost) {
       at_begin(fmt::format("disk {} lost", server_));
       at_begin(fmt::format("voters {} all", server_));  // by itself it would found another cluster
-      return start_at(begin_);
+      start_at(begin_);
+      return start_again();
     }
     at_begin(fmt::format("disk {} copied", server_));
     start_at(begin_);
     at_end(fmt::format("crash {}", server_));
     at_end(fmt::format("try disk {} restored", server_));
     start_at(end_);
+    start_again();
+  }
+
+  // A supervisor starts a server that was refused.
+  void start_again() {
+    while (one_in(2)) {
+      end_ += span(0ms, 10s);
+      at_end(fmt::format("start {}", server_));
+    }
   }
 
   void draw_clock() {
@@ -533,16 +582,14 @@ RandomScript::RandomScript(const RandomSetup& setup)
     const std::vector<Fault> later = planner.draw_faults(is_new_ ? kFounding : 0ms);
     faults_.insert(faults_.end(), later.begin(), later.end());
   }
+  if (release_ == 1 && servers_ > 2 && one_in(2)) replacements_ = planner.draw_replacements();
+  if (setup.kinds.contains(FaultKind::copy) && servers_ > 2 && one_in(12)) {
+    faults_.push_back({.kind = FaultKind::copy, .imaged = 1 + random.below(servers_)});
+  }
   const bool only_restores = setup.kinds.size() == 1;
   if (setup.kinds.contains(FaultKind::restore) && (only_restores || one_in(4))) {
     faults_.push_back({.kind = FaultKind::restore});
-    restore_.from = 1 + random.below(servers_);
-    restore_.only_snapshot = one_in(2);
-    for (const ServerId id : all_) {
-      if (!one_in(3)) restore_.servers.push_back(id);
-    }
-    if (restore_.servers.empty()) restore_.servers.push_back(restore_.from);
-    if (one_in(2)) restore_.other = 1 + random.below(servers_);
+    restore_ = planner.draw_restore();
   }
   const bool may_cut = setup.kinds.contains(FaultKind::cut) && options_.pre_vote;
   if (may_cut && servers_ > 2 && one_in(4)) cut_longer_ = planner.draw_partial_partition();

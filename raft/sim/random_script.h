@@ -10,6 +10,11 @@
 // and the programs of an earlier release: then servers get newer programs one by one, and some go
 // back, until at the end all have the newest one, and the cluster must go on to its release.
 //
+// The operator is careless. Servers and clones that were refused are started again. An image of a
+// running server is put back. A restore is not told about new addresses, is started with an older
+// binary, or comes after the empty servers have started. Servers crash during a restore, and while
+// they catch up in an upgrade that replaces all of them.
+//
 //   const RandomScript drawn({.seed = 7, .servers = 5, .kinds = *parse_fault_kinds("all")});
 //   const Scenario scenario("seed 7", drawn.text());
 #pragma once
@@ -42,7 +47,8 @@ enum class FaultKind : std::uint8_t {
   flip,         // of one bit in a record that has a copy
   damage,       // a failed datasync: the server stops for good
   lost,         // a lost data directory: the server stops for good
-  copy,         // an old copy of a data directory is restored: the server stops for good
+  copy,         // an old copy of a data directory is restored: the server stops for good; or,
+                // after the repair, an image of a running server is put back for a while
   members,      // a start with the wrong members
   strangers,    // another cluster lists the address of one of our servers
   clients,      // the cables between clients and some servers are cut
@@ -107,6 +113,7 @@ class RandomScript {
     Duration stops_at{};
     ServerId pauses = kNobody;
     ServerId hides = kNobody;  // after the repair, it gets a clone that cannot reach it
+    ServerId imaged = kNobody;  // after the repair, an image of it is taken, and put back
   };
 
   // How the cluster is restored.
@@ -115,10 +122,17 @@ class RandomScript {
     bool only_snapshot = false;
     std::vector<ServerId> servers{};  // that are restored from it; the others start empty
     ServerId other = kNobody;         // one that is restored from a later copy by mistake
+    ServerId renewed = kNobody;       // the last entry of the data makes it a voter
+    bool has_moved = false;           // the new cluster has other addresses
+    bool tries_older_binary = false;
+    bool comes_late = false;  // empty servers have met before
+    std::string crashes{};    // statements
   };
 
   [[nodiscard]] std::string upgrade_all(const std::string& limit) const;
+  [[nodiscard]] std::string put_back_image(ServerId server, const std::string& limit) const;
   [[nodiscard]] std::string restore_all(const std::string& limit) const;
+  [[nodiscard]] std::string restore_carelessly() const;
 
   std::uint64_t seed_;
   std::size_t servers_;
@@ -132,6 +146,8 @@ class RandomScript {
   bool falls_silent_ = false;  // clients stop before the repair, so no write helps a stuck server
   std::vector<Fault> faults_;  // in the order in which they begin; then clones, then a restore
   Restore restore_;
+  // Statements that upgrade the cluster by replacing each server. Empty: it restarts each server.
+  std::string replacements_;
   // Cables that stay cut for a while after the repair; a majority of servers can reach each other.
   std::vector<std::string> cut_longer_;
 };

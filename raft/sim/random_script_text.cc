@@ -34,11 +34,13 @@ std::string RandomScript::text(const std::set<std::size_t>& without) const {
   std::multimap<Duration, const Line*> lines;  // those of one time stay in their order
   std::map<ServerId, Duration> stopped;
   ServerId hidden = kNobody;
+  ServerId imaged = kNobody;
   for (std::size_t i = 0; i < faults_.size(); ++i) {
     if (without.contains(i)) continue;
     const Fault& fault = faults_[i];
     if (fault.stops != kNobody && fault.stops_at < time_) stopped[fault.stops] = fault.stops_at;
     if (fault.hides != kNobody) hidden = fault.hides;
+    if (fault.imaged != kNobody) imaged = fault.imaged;
     for (const Line& line : fault.lines) lines.emplace(line.at, &line);
   }
 
@@ -97,7 +99,14 @@ std::string RandomScript::text(const std::set<std::size_t>& without) const {
     text +=
         fmt::format("run until clones done within 10s\nrun 1s\nexpect agreed on {}\n", all_whole);
   }
+  if (hidden != kNobody && broken.empty()) {
+    text += fmt::format(
+        "crash {0}\nclones restart\nrun 1s\nstart {0}\nrun until clones done within 1s\n"
+        "run until agreed on {1} within {2}\n",
+        hidden, all_whole, limit);
+  }
   if (release_ != kNewestRelease && broken.empty()) text += upgrade_all(limit);
+  if (imaged != kNobody && broken.empty()) text += put_back_image(imaged, limit);
   const bool restores =
       restore_.from != kNobody && !without.contains(faults_.size() - 1) && broken.empty();
   if (clients_ == 0) return text + (restores ? restore_all(limit) : "");
@@ -113,8 +122,9 @@ std::string RandomScript::text(const std::set<std::size_t>& without) const {
 
 // One server after the other gets the newest program. Then the cluster goes on.
 std::string RandomScript::upgrade_all(const std::string& limit) const {
-  std::string text;
+  std::string text = replacements_;
   for (const ServerId server : all_) {
+    if (!replacements_.empty()) break;
     text += fmt::format(
         "program {0}{1}\nstop {0}\nrun until down {0} within 10s\nstart {0}\n"
         "run until agreed on {2} within {3}\n",
@@ -124,6 +134,45 @@ std::string RandomScript::upgrade_all(const std::string& limit) const {
                             kNewestRelease);
 }
 
+// The image is refused at each start, and does the real directory no harm.
+std::string RandomScript::put_back_image(ServerId server, const std::string& limit) const {
+  return fmt::format(
+      "disk {0} copied\nmark\nrun 61s\nexpect no event became_leader\ncrash {0}\n"
+      "disk {0} restored\nstart {0}\nrun until down {0} within 5s\n"
+      "start {0}\nrun until down {0} within 1s\n"
+      "disk {0} latest\nstart {0}\nrun until agreed on {1} within {2}\n",
+      server, list_of(all_), limit);
+}
+
+// Returns the statements from the restore up to the start of all servers.
+std::string RandomScript::restore_carelessly() const {
+  const auto restore = [this](bool has_moved) {
+    return fmt::format("restore {} from {}{}{}\n", list_of(restore_.servers), restore_.from,
+                       restore_.only_snapshot ? " snapshot" : "", has_moved ? " moved" : "");
+  };
+  std::string text = restore(restore_.has_moved);
+  for (const ServerId id : all_) {
+    const bool is_empty = std::ranges::count(restore_.servers, id) == 0;
+    if (is_empty || restore_.comes_late) text += fmt::format("disk {} lost\n", id);
+  }
+  const ServerId last = restore_.servers.back();
+  if (restore_.comes_late) {  // they are never all there at the same time
+    const ServerId slowest = last == servers_ ? servers_ - 1 : servers_;
+    std::vector<ServerId> early = all_;
+    std::erase(early, slowest);
+    text += fmt::format(
+        "mark\nstart {}\nrun 500ms\ncrash {}\nrun 200ms\nstart {}\nrun 2s\n"
+        "expect no event founded_cluster\ncrash {}\n{}",
+        list_of(early), last, slowest, list_of(restore_.servers), restore(false));
+  }
+  if (restore_.tries_older_binary && release_ != kNewestRelease) {
+    text += fmt::format(
+        "program {0} behaviour=1\nstart {0}\nrun until down {0} within 2s\nprogram {0}{1}\n", last,
+        kNewestProgram);
+  }
+  return text;
+}
+
 // A service has opened its session after the copy was made: the new cluster does not know it, and
 // must not mistake it for that of another client.
 std::string RandomScript::restore_all(const std::string& limit) const {
@@ -131,28 +180,26 @@ std::string RandomScript::restore_all(const std::string& limit) const {
     return fmt::format("start {0}\nrun until agreed on {0} within {1}\n", list_of(all_), limit);
   };
   std::string text = "propose 1 before=1 as before\nrun until answer before is=done within 10s\n";
+  if (restore_.renewed != kNobody) {
+    text += fmt::format("operator renew {}\nrun until operator done within 30s\n", restore_.renewed);
+  }
   text += fmt::format("run until applied equal on {} within 10s\n", list_of(all_));
   text += fmt::format("crash all\ndisk {} copied\n{}", restore_.from, agree());
   text +=
       "session 1 for 60s as old\nrun until answer old is=done within 10s\n"
       "propose 1 lost=1 session=old number=1 as lost\nrun until answer lost is=done within 10s\n";
   const ServerId later = restore_.from % servers_ + 1;
-  text += fmt::format("crash all\ndisk {} copied\nrestore {} from {}{}\n", later,
-                      list_of(restore_.servers), restore_.from,
-                      restore_.only_snapshot ? " snapshot" : "");
-  std::vector<ServerId> empty;
-  std::ranges::set_difference(all_, restore_.servers, std::back_inserter(empty));
-  for (const ServerId id : empty) text += fmt::format("disk {} lost\n", id);
+  text += fmt::format("crash all\ndisk {} copied\n{}", later, restore_carelessly());
   const bool is_mixed =
       restore_.other != kNobody && restore_.servers != std::vector{restore_.other};
   if (is_mixed) {
     text += fmt::format(
-        "restore {0} from {1}\nmark\nstart all\nrun 3s\n"
+        "crash {0}\nrestore {0} from {1}\nmark\nstart all\nrun 3s\n"
         "expect no event founded_cluster\nexpect no event became_leader\n"
         "crash {0}\ndisk {0} lost\n",
         restore_.other, later);
   }
-  text += agree();
+  text += restore_.crashes + "start all\nrun 1s\nspare all\n" + agree();
   text +=
       "propose 1 new=1 session=old number=2 as late\nrun until answer late is=expired within 10s\n"
       "session 1 for 60s as young\nrun until answer young is=done within 10s\n"

@@ -95,10 +95,13 @@ Task<> SimulatedServer::serve() {
   small.release = options.newest_release;
   Addresses started_with;
   for (const auto& [member, address] : members) started_with[member] = address.to_string();
-  if (restores) co_await restore(*restores, {directory, id, started_with});
+  const bool has_moved = cluster.port_ != kPort;
+  const NewServer restored(directory, id, has_moved ? Addresses() : started_with);
+  if (restores) co_await restore(*restores, restored);
   DiskStorage storage = co_await DiskStorage::open(directory, id, small);
-  RpcTransport transport(net::TcpListener::listen(net::sim::Network::address_of(host, kPort)),
-                         {.sizes = options.replication});
+  RpcTransport transport(
+      net::TcpListener::listen(net::sim::Network::address_of(host, cluster.port_)),
+      {.sizes = options.replication});
   WireTap wire(id, transport, cluster.message_faults_, cluster);
   ReplicatedMap values;
   Machine machine(*this, values);

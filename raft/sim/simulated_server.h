@@ -49,6 +49,7 @@ class SimulatedServer {
   std::string directory;                      // for its next start
   std::size_t directories = 1;                // how many it has had
   std::optional<std::string> copy;            // a copy of an earlier state of its directory
+  std::optional<std::string> latest;          // the directory that this copy has replaced
   std::optional<std::string> restores;        // what its next start restores first
   bool forgot = false;                        // whether its directory is not the latest one
   std::optional<HardState> given_hard_state;  // on its disk before its first start

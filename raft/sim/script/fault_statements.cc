@@ -189,6 +189,11 @@ Action parse_clone(Words& words) {
   };
 }
 
+Action parse_clones(Words& words) {
+  if (!words.take("restart")) words.fail("write `clones restart`");
+  return [](ScenarioRun& run) { run.restart_clones(); };
+}
+
 // Reads `+5s` or `-5s`.
 Duration read_shift(const Words& words, std::string_view text) {
   const bool back = text.starts_with('-');
@@ -271,6 +276,15 @@ Action restore_directory(ServerId id) {
   };
 }
 
+Action put_back_directory(ServerId id) {
+  return [id](ScenarioRun& run) {
+    RaftCluster& cluster = run.cluster();
+    demand(!cluster.host(id).running(), cluster.name(id) + " still runs");
+    demand(cluster.runs_on_copy(id), cluster.name(id) + " has its latest directory");
+    cluster.put_back_directory(id);
+  };
+}
+
 Action flip_bit(ServerId id, const std::string& file, std::uint64_t byte, unsigned bit) {
   return [id, file, byte, bit](ScenarioRun& run) {
     const std::optional<std::string> found = run.cluster().disk(id).read_file(file);
@@ -301,7 +315,8 @@ Action parse_disk(Words& words) {
     return flip_bit(id, file, byte, static_cast<unsigned>(bit));
   }
   if (words.take("lost")) return on_directory<&RaftCluster::lose_directory>(id);
-  if (words.take("copied")) return on_directory<&RaftCluster::copy_directory>(id);
+  if (words.take("copied")) return [id](ScenarioRun& run) { run.cluster().copy_directory(id); };
+  if (words.take("latest")) return put_back_directory(id);
   if (words.take("restored")) return restore_directory(id);
   if (words.take("hold")) return on_disk(id, [](Disk& disk) { disk.hold(); });
   if (words.take("release")) return on_disk(id, [](Disk& disk) { disk.release(); });
@@ -310,23 +325,27 @@ Action parse_disk(Words& words) {
   words.fail("missing: what happens to the disk");
 }
 
-// Reads `A,B from C [snapshot]`.
+// Reads `A,B from C [snapshot] [moved]`.
 Action parse_restore(Words& words) {
   const std::vector<ServerId> servers = words.servers();
   if (!words.take("from")) words.fail("write `restore A,B from C`");
   const ServerId from = words.server();
   const bool only_snapshot = words.take("snapshot");
+  const bool has_moved = words.take("moved");
   return [=](ScenarioRun& run) {
     RaftCluster& cluster = run.cluster();
     for (const ServerId id : cluster.ids()) {
-      demand(!cluster.host(id).running(), cluster.name(id) + " still runs");
+      const bool may_run = !has_moved && std::ranges::count(servers, id) == 0 &&
+                           cluster.is_up(id) && !cluster.state(id).has_configuration();
+      demand(may_run || !cluster.host(id).running(), cluster.name(id) + " still runs");
     }
     demand(cluster.has_copy(from), "there is no copy of the directory of " + cluster.name(from));
+    if (has_moved) cluster.move_all();
     cluster.restore(servers, from, only_snapshot);
   };
 }
 
-constexpr std::array<Statement, 21> kFaultStatements = {{
+constexpr std::array<Statement, 22> kFaultStatements = {{
     {"partition", "partition A | B,C", parse_partition},
     {"isolate", "isolate A,B", parse_isolate},
     {"cut", "cut A -> B,C   (one way) | cut A <-> B,C", parse_cut},
@@ -351,6 +370,7 @@ constexpr std::array<Statement, 21> kFaultStatements = {{
      "clone A,B [apart] [hidden]   (images of them are started on other machines; apart: with each "
      "other's addresses; hidden: none can reach its original)",
      parse_clone},
+    {"clones", "clones restart   (those that have ended are started again)", parse_clones},
     {"join", "join A,B   (their next start on a new directory waits until they are added)",
      parse_each<&RaftCluster::let_join>},
     {"pause", "pause A,B", parse_each<&RaftCluster::pause>},
@@ -359,14 +379,13 @@ constexpr std::array<Statement, 21> kFaultStatements = {{
     {"disk",
      "disk A fail datasync|write|any|... [nth=N] [error=EIO|ENOSPC] | disk A slow 50ms | "
      "disk A hold | release | full | heal | flip BYTE   (of hard_state) | flip log BYTE   (of its "
-     "first segment) | disk A lost   (its next start finds an empty directory) | copied | restored "
-     "  "
-     "(from the copy)",
+     "first segment) | disk A lost   (its next start finds an empty directory) | copied   (also "
+     "while it runs) | restored   (from the copy) | latest   (undoes restored)",
      parse_disk},
     {"restore",
-     "restore A,B from C [snapshot]   (all servers are down; A and B begin a new cluster with the "
-     "copy "
-     "of C's directory, or only with its newest snapshot if it has one)",
+     "restore A,B from C [snapshot] [moved]   (all members are down; A and B begin a new cluster "
+     "with the copy of C's directory, or only with its newest snapshot if it has one; moved: all "
+     "servers get new addresses, but the restore is not told)",
      parse_restore},
 }};
 

@@ -87,6 +87,7 @@ class ScenarioRun final : private ClusterObserver {
   void clone(const std::vector<ServerId>& servers, CloneSetup setup) {
     clones_.start(*cluster_, servers, setup);
   }
+  void restart_clones() { clones_.restart(); }
   [[nodiscard]] std::string clones_state() const { return clones_.state(); }
 
   // Conditions on events and messages consider only what happens after this.
