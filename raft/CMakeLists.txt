@@ -6,6 +6,7 @@ coracle_library(raft
     client/client_backup.cc
     client/client_service.cc
     client/known_servers.cc
+    client/server_status.cc
     disk/disk_log.cc
     disk/disk_storage.cc
     disk/entry_index.cc
@@ -15,6 +16,7 @@ coracle_library(raft
     disk/log_record.cc
     disk/log_scan.cc
     disk/log_segment.cc
+    disk/release_0_0.cc
     disk/restore.cc
     disk/segment_files.cc
     disk/segment_slice.cc
@@ -22,6 +24,11 @@ coracle_library(raft
     disk/snapshot_begin.cc
     disk/snapshot_file.cc
     disk/snapshot_folder.cc
+    identity/bootstrap.cc
+    identity/cluster_version.cc
+    identity/handshake.cc
+    identity/incarnations.cc
+    identity/verdict.cc
     map/copy_on_write_map.cc
     map/map_command.cc
     map/replicated_map.cc
@@ -45,7 +52,6 @@ coracle_library(raft
     state/configuration.cc
     state/configurations.cc
     state/durable_changes.cc
-    state/founding.cc
     state/log.cc
     state/membership.cc
     state/options.cc
@@ -60,10 +66,10 @@ coracle_library(raft
     state/state_candidate.cc
     state/state_changes.cc
     state/state_forwarding.cc
+    state/state_handshake.cc
     state/state_hints.cc
     state/state_identity.cc
     state/state_leader.cc
-    state/state_membership.cc
     state/state_reads.cc
     state/state_release.cc
     state/state_snapshots.cc
@@ -94,6 +100,12 @@ coracle_library(raft
     disk_storage.h
     events.h
     explain.h
+    identity/binary.h
+    identity/bootstrap.h
+    identity/cluster_version.h
+    identity/handshake.h
+    identity/incarnations.h
+    identity/verdict.h
     map/copy_on_write_map.h
     membership.h
     must_not_run.h
@@ -111,6 +123,7 @@ coracle_library(raft
     replicated_map.h
     restore.h
     rpc_transport.h
+    server_status.h
     shared_bytes.h
     snapshot.h
     state/configuration.h

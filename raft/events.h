@@ -55,8 +55,10 @@ enum class EventKind : std::uint8_t {
   installed_snapshot,   // from the leader: the log begins after it -> peer; position
   found_other_timing,   // -> peer: whose times differ from the server's own
   changed_release,      // the cluster works by the rules of another release -> release (U2)
-  found_other_data,     // a restored server cannot found its cluster with another one -> peer;
+  found_other_data,     // a server cannot bootstrap its cluster with another one -> peer;
                         // obstacle (M13)
+  objection_raised,     // one member refuses this server -> peer; fault; advice (D8)
+  objection_withdrawn,  // it accepts this server after all -> peer
 
   // Earlier names.
   missed_pre_vote = pre_vote_denied,
@@ -64,7 +66,7 @@ enum class EventKind : std::uint8_t {
   missed_append = append_rejected,
 };
 inline constexpr std::size_t kEventKinds =
-    static_cast<std::size_t>(EventKind::found_other_data) + 1;
+    static_cast<std::size_t>(EventKind::objection_withdrawn) + 1;
 
 // Why a server is no longer candidate or leader.
 enum class StepDown : std::uint8_t {
@@ -76,8 +78,9 @@ enum class StepDown : std::uint8_t {
   stopping,       // a candidate was told to stop
   round_failed,   // a candidate's time is up; it goes back to asking for pre-votes (P6)
   unreadable,     // most servers do not know the release that a leader's entries need (U4)
+  refused,        // a member has proof that this server must not take part (D8)
 };
-inline constexpr std::size_t kStepDowns = static_cast<std::size_t>(StepDown::unreadable) + 1;
+inline constexpr std::size_t kStepDowns = static_cast<std::size_t>(StepDown::refused) + 1;
 
 // Why a message is ignored: its header is wrong (N1), or no correct leader sends it.
 enum class MessageFault : std::uint8_t {
@@ -95,17 +98,20 @@ enum class MessageFault : std::uint8_t {
   second_leader,        // AppendEntries of a term that another server leads (L3, B12)
   deletes_committed,    // AppendEntries that would replace committed entries (A2)
   outdated,             // the sender's program does not know the cluster's release (U3)
+  other_state_machine,  // the server has another state machine than its cluster (U6)
 };
-inline constexpr std::size_t kMessageFaults = static_cast<std::size_t>(MessageFault::outdated) + 1;
+inline constexpr std::size_t kMessageFaults =
+    static_cast<std::size_t>(MessageFault::other_state_machine) + 1;
 
 // Why a server cannot found a cluster together with another one. (M9, M13)
 enum class Obstacle : std::uint8_t {
   none,
-  is_missing,     // it has not been met yet, or has gone again
-  other_members,  // it was started with other members
-  other_data,     // both were restored, but from different sources
-  other_cluster,  // this one was restored, and it still belongs to another cluster
-  is_too_old,     // this one was restored, and its program could not read the data
+  is_missing,           // it has not been met yet, or has gone again
+  other_members,        // it was started with other members
+  other_data,           // both were restored, but from different sources
+  other_cluster,        // this one was restored, and it still belongs to another cluster
+  is_too_old,           // this one was restored, and its program could not read the data
+  other_state_machine,  // its state machine has another name (U6)
 };
 
 struct Event {
@@ -122,6 +128,7 @@ struct Event {
   Obstacle obstacle = Obstacle::none;
   std::vector<ServerId> servers{};
   Release release{};
+  std::string advice{};
 };
 
 using EventSink = std::function<void(const Event&)>;

@@ -19,6 +19,7 @@ namespace coracle::raft {
 
 inline constexpr std::size_t kMembersMax = 64;
 inline constexpr std::size_t kAddressBytesMax = 255;
+inline constexpr std::size_t kStateMachineNameBytesMax = 255;
 
 // The members that a server is started with: their ids, and their addresses as host:port.
 using Addresses = std::map<ServerId, std::string>;
@@ -43,6 +44,8 @@ struct Membership {
   std::uint64_t version = 0;
   std::vector<Member> members{};  // by ascending id; empty if there is no configuration
   Release release{};              // whose rules hold after this configuration's entry
+  // Its name, which may be empty; nothing if none is recorded yet, as before release 3. (U6)
+  std::optional<std::string> state_machine{};
 
   [[nodiscard]] bool empty() const { return members.empty(); }
   [[nodiscard]] Configuration configuration() const;
@@ -64,22 +67,13 @@ struct Membership {
 //            DiskStorage::open_founded().
 [[nodiscard]] Membership founded_by(const Addresses& members);
 
-// The same for the number of a data directory that no server has drawn: all servers of a cluster
-// compute the same ones, from a number that they have in common.
-[[nodiscard]] std::uint64_t derived_directory(std::uint64_t common, ServerId server);
-
-// Returns    the first configuration of a cluster of the first release. That one stored only the
-//            number of the cluster, which its operator chose, and learned the members at each
-//            start. Servers that are started with other ids get another cluster, so that a mistyped
-//            list cannot form a second majority.
-[[nodiscard]] Membership members_of_first_release(ClusterId cluster, const Addresses& members);
-
 // Encodes a membership for the log and for messages. Little endian: cluster (u64), version (u64);
 // then for each member its id (u64), directory (u64), role (u32: 0 learner, 1 voter, 2 learner that
 // will vote), the length of its address (u32), and the address. Unless the release is
 // kUnnamedRelease, there are 0 (u64), its number (u64) and its behaviour (u64) before all that, and
 // also in restored data: programs that know no other release refuse such a configuration, because
-// for them no cluster has number 0.
+// for them no cluster has number 0. Since release 3, the behaviour is followed by 0 (u32), or by 1
+// and the name of the state machine, in the form of an address.
 //   Requires   1 to kMembersMax members; addresses of at most kAddressBytesMax bytes.
 [[nodiscard]] SharedBytes encode(const Membership& membership);
 // Returns    what encode() was given; nothing for any other bytes, and for those of a release that
@@ -91,6 +85,14 @@ struct Membership {
 // Returns    "1,2,3".
 [[nodiscard]] std::string print_ids(const std::vector<ServerId>& servers);
 
+// ---- For directories of 0.0 (disk/release_0_0.cc) ----
+
+// Returns    the number of a data directory that no server has drawn: all servers of a cluster
+//            compute the same ones, from a number that they have in common.
+[[nodiscard]] std::uint64_t derived_directory(std::uint64_t common, ServerId server);
+// Returns    the first configuration of a cluster, from the number that its operator chose.
+[[nodiscard]] Membership members_of_first_release(ClusterId cluster, const Addresses& members);
+
 // ---- Starts ----
 
 // Each start of a server draws a random number, and its directory keeps this many of them.
@@ -100,8 +102,16 @@ inline constexpr std::size_t kDrawsKept = 128;
 struct Starts {
   std::vector<std::uint64_t> draws{};  // of its own server, the latest last
   // The latest start of each other member that this server has met. If there is one of this server,
-  // its peers know a start that this directory does not: then the directory is an old copy.
+  // the directory was refused for good, because it is a copy.
   std::vector<KnownStart> known{};
+  // The last checkpoint of each start in `draws`; 0 or empty if that is not known.
+  std::vector<std::uint32_t> checkpoints{};
+  // A member with proof that this directory has forgotten something.
+  ServerId accuser = kNobody;
+
+  // Applies a change (storage.h) for the server `self`. A change about `self` whose `start` is 0
+  // has the checkpoint of the current start, and the accuser.
+  void note(const KnownStart& change, ServerId self);
 
   friend bool operator==(const Starts&, const Starts&) = default;
 };

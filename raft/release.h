@@ -15,7 +15,7 @@ namespace coracle::raft {
 // Counts the releases of Coracle that changed what is stored, sent or decided together; the table
 // in UPGRADING.md has their versions. The same program works by the rules of each, as old logs must
 // open: `if (release.number >= 1)`.
-inline constexpr std::uint64_t kNewestRelease = 2;
+inline constexpr std::uint64_t kNewestRelease = 3;
 
 // The rules of Coracle, and those of the service.
 struct Release {
@@ -34,6 +34,11 @@ struct Release {
 // What a server knows that does not say what it knows: programs began to do so after this release.
 // Its logs and messages do not name it either.
 inline constexpr Release kUnnamedRelease{.number = 1, .behaviour = 1};
+
+// Returns    whether configurations of this release name the state machine. (U6)
+[[nodiscard]] constexpr bool names_state_machine(const Release& release) {
+  return release.number >= 3;
+}
 
 // Returns    the rules that both know.
 [[nodiscard]] constexpr Release common(const Release& one, const Release& other) {

@@ -48,6 +48,7 @@ struct Beginning {
 
 // One durable change of a server. All of them, of whatever kind, are numbered in one sequence, and
 // none is durable before an earlier one. A number is never used twice, over all lives.
+// Starts::note() says what a KnownStart changes.
 struct Change {
   ChangeNumber number = 0;
   std::variant<HardState, AppendedEntry, Truncation, Beginning, KnownStart> what{};

@@ -48,8 +48,9 @@ class MessageHandler {
   //            member yet. If another process refuses its `hello` there, this one is a copy.
   [[nodiscard]] virtual PeerAddresses own_addresses() const { return {}; }
 
-  // The connection on which a peer has sent its requests has ended; and nobody listens at the
-  // address of a peer. Together they mean that its process has probably ended.
+  // The connection on which a peer has sent its requests has ended, or the one on which it has
+  // answered Meeting::waits; and nobody listens at the address of a peer. Together they mean that
+  // its process has probably ended.
   virtual void connection_ended(ServerId /*peer*/) {}
   virtual void connection_refused(ServerId /*peer*/) {}
   // The program of a peer has refused a message with entries, because it cannot read it. (U4)
@@ -79,6 +80,14 @@ class Transport {
   // are tried in turn. Called before run(), and whenever that changes. Any server that has gone
   // must introduce itself again.
   virtual void set_peers(const PeerAddresses& peers) = 0;
+
+  // Says how large the node's messages may be. Called before run().
+  virtual void use_sizes(const Replication& /*sizes*/) {}
+
+  // Repeats the introduction on all open connections to peers, without waiting for it.
+  //   Returns    false if this transport cannot do that. Then the image of a running server is only
+  //              recognized as old if that server has been restarted since.
+  virtual bool introduce_again() { return false; }
 
   // Connects to the peers and serves their requests.
   //   Returns    never.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <compare>
+#include <cstddef>
 #include <cstdint>
 #include <string_view>
 #include <tuple>
@@ -50,11 +51,16 @@ struct Incarnation {
 // The latest known start of a server. (D8)
 struct KnownStart {
   ServerId server = kNobody;
-  std::uint64_t directory = 0;  // which one it started on; not sent: the server knows its own
-  std::uint64_t start = 0;      // how often that directory had been started; 0: forget the server
-  std::uint64_t drawn = 0;      // the random number that it drew at this start
+  std::uint64_t directory = 0;   // which one it started on; not sent: the server knows its own
+  std::uint64_t start = 0;       // how often that directory had been started; 0: forget the server
+  std::uint64_t drawn = 0;       // the random number that it drew at this start
+  std::uint32_t checkpoint = 0;  // the last one of this start (identity/incarnations.h); 0: unknown
+  ServerId accuser = kNobody;    // not sent: see Starts::note()
 
-  static auto fields(auto& self) { return std::tie(self.server, self.start, self.drawn); }
+  static constexpr std::size_t kRequiredFields = 3;
+  static auto fields(auto& self) {
+    return std::tie(self.server, self.start, self.drawn, self.checkpoint);
+  }
   friend bool operator==(const KnownStart&, const KnownStart&) = default;
 };
 

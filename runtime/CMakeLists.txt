@@ -24,6 +24,7 @@ coracle_library(runtime
     core/wait_list.cc
     files/descriptor.cc
     files/directory_lock.cc
+    files/draft.cc
     files/file.cc
     files/pipe_reader.cc
     files/pipe_writer.cc

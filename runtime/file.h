@@ -102,8 +102,8 @@ inline constexpr std::size_t kAnySize = std::numeric_limits<std::size_t>::max();
                                           std::size_t bytes_max = std::size_t{16} << 20);
 
 // Replaces the content of a file, or creates the file. After a crash or an Error, it has either the
-// old content or the new one. Writes `PATH.new` first, which an Error may leave behind, and renames
-// it; so only this user can access the file (0600), whoever could before.
+// old content or the new one. Writes a new file `PATH.new-XXXXXX` first, which only a crash leaves
+// behind, and renames it; so only this user can access the file (0600), whoever could before.
 //   Returns    when the new content is on the disk.
 //   Requires   no other replacement of this file in progress.
 [[nodiscard]] Task<> replace_file(std::string_view path, std::string_view content);

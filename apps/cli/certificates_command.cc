@@ -38,10 +38,10 @@ WallTime first_moment() { return wall_time_now() - std::chrono::hours(1); }
 // Writes both files or, if one of them fails, none: the next run would refuse to go on with one.
 Task<> store_authority(const net::CertificateAuthority& authority, std::string key,
                        std::string certificate) {
-  co_await replace_file_cleanly(key, authority.own().key);
+  co_await replace_file(key, authority.own().key);
   std::exception_ptr failure;
   try {
-    co_await replace_file_cleanly(certificate, authority.own().certificate);
+    co_await replace_file(certificate, authority.own().certificate);
   } catch (const Error&) {
     failure = std::current_exception();
   }
@@ -79,9 +79,9 @@ Task<net::CertificateAuthority> open_authority(std::string folder) {
 // Writes the key first, so that a server that reads the files now keeps its old ones.
 Task<> store(const net::IssuedCertificate& issued, const std::string& authority, std::string own) {
   co_await make_directory(own);
-  co_await replace_file_cleanly(own + "/tls.key", issued.key);
-  co_await replace_file_cleanly(own + "/tls.crt", issued.certificate);
-  co_await replace_file_cleanly(own + "/ca.crt", authority);
+  co_await replace_file(own + "/tls.key", issued.key);
+  co_await replace_file(own + "/tls.crt", issued.certificate);
+  co_await replace_file(own + "/ca.crt", authority);
 }
 
 Task<> issue(const net::CertificateAuthority& authority, std::string folder,

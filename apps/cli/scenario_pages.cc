@@ -82,6 +82,8 @@ std::optional<std::string> claim_of(const std::string& path, const std::string& 
 Task<int> write_folder(const std::vector<std::string>& paths,
                        const std::map<std::string, std::string>& texts, std::string folder) {
   co_await make_directory(folder);
+  co_await demand_own_page(folder + "index.html");
+  for (const std::string& path : paths) co_await demand_own_page(folder + name_of(path) + ".html");
   std::vector<IndexEntry> entries;
   std::size_t passed = 0;
   for (std::size_t i = 0; i < paths.size(); ++i) {

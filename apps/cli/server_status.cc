@@ -21,6 +21,14 @@ Task<Result> ask(net::HostPort server, std::string method, const net::Encryption
   co_return co_await client.call<Result>(method);
 }
 
+// Before 0.3, only `coracle serve` had this method, under its bare name.
+Task<ServerStatus> ask_for_status(net::HostPort server, const net::Encryption* encryption) {
+  net::RpcClientOptions options;
+  options.encryption = encryption;
+  net::RpcClient client = co_await net::RpcClient::connect(server, options);
+  co_return co_await client.call_reserved<ServerStatus>("status");
+}
+
 Task<> ask_to_read(net::HostPort server, const net::Encryption* encryption) {
   net::RpcClientOptions options;
   options.encryption = encryption;
@@ -36,27 +44,6 @@ Task<> ask_to_read(net::HostPort server, const net::Encryption* encryption) {
 }
 
 }  // namespace
-
-ServerStatus status_of(const raft::Node& node) {
-  const raft::Status status = node.status();
-  return {.id = status.id,
-          .role = std::string(status.role),
-          .term = status.term,
-          .leader = status.leader,
-          .vote = status.vote,
-          .commit_index = status.commit_index,
-          .last_index = status.last_index,
-          .applied_index = status.applied_index,
-          .first_index = status.first_index,
-          .snapshot_index = status.snapshot_index,
-          .snapshot_bytes = status.snapshot_bytes,
-          .members = status.members,
-          .awaited_members = status.awaited_members,
-          .release = status.release,
-          .known_release = status.known_release,
-          .release_waits_for = status.release_waits_for,
-          .founding_problem = status.founding_problem};
-}
 
 std::string describe(const ServerStatus& status) {
   const std::string leader = status.leader == 0 ? "none" : std::to_string(status.leader);
@@ -89,6 +76,7 @@ std::string describe_log(const ServerStatus& status) {
   if (!status.founding_problem.empty()) {
     text += fmt::format("problem=\"{}\"\n", status.founding_problem);
   }
+  if (!status.objection.empty()) text += fmt::format("objection=\"{}\"\n", status.objection);
   text += fmt::format("release={} knows={}", status.release.number, status.known_release.number);
   if (status.release.behaviour > 1 || status.known_release.behaviour > 1) {
     text += fmt::format(" behaviour={} knows_behaviour={}", status.release.behaviour,
@@ -130,6 +118,7 @@ std::string to_json(const ServerStatus& status) {
                  {"members", members},
                  {"awaited_members", status.awaited_members},
                  {"founding_problem", status.founding_problem},
+                 {"objection", status.objection},
                  {"release", status.release.number},
                  {"behaviour", status.release.behaviour},
                  {"known_release", status.known_release.number},
@@ -150,7 +139,7 @@ Task<> ask_if_ready(net::HostPort server, Duration timeout, const net::Encryptio
 
 Task<ServerStatus> ask_status(net::HostPort server, Duration timeout,
                               const net::Encryption* encryption) {
-  co_return co_await with_timeout(timeout, ask<ServerStatus>(server, "status", encryption));
+  co_return co_await with_timeout(timeout, ask_for_status(server, encryption));
 }
 
 Task<std::string> ask_tasks(net::HostPort server, Duration timeout,

@@ -1,51 +1,18 @@
-// The status that a server reports over RPC (method `status`).
+// Asks a server for its status, and prints that.
 #pragma once
 
-#include <cstdint>
 #include <string>
-#include <tuple>
-#include <vector>
 
 #include <coracle/net/encryption.h>
 #include <coracle/net/host_port.h>
 #include <coracle/net/rpc_client.h>
-#include <coracle/raft/node.h>
+#include <coracle/raft/server_status.h>
 #include <coracle/runtime/task.h>
 
 namespace coracle::app {
 
-struct ServerStatus {
-  std::uint64_t id = 0;
-  std::string role;  // follower, candidate, leader or pre-candidate
-  std::uint64_t term = 0;
-  std::uint64_t leader = 0;  // 0: none known
-  std::uint64_t vote = 0;    // 0: none in this term
-  std::uint64_t commit_index = 0;
-  std::uint64_t last_index = 0;
-  std::uint64_t applied_index = 0;
-  // Servers of earlier releases do not report these: each must have a default that is true then.
-  // New fields go last.
-  std::uint64_t first_index = 1;
-  std::uint64_t snapshot_index = 0;
-  std::uint64_t snapshot_bytes = 0;
-  std::vector<raft::MemberStatus> members{};            // only from the leader
-  std::vector<raft::ServerId> awaited_members{};        // of a new cluster, which waits for them
-  raft::Release release = raft::kUnnamedRelease;        // by whose rules the cluster works
-  raft::Release known_release = raft::kUnnamedRelease;  // the newest one that this server knows
-  // Only from the leader: who keeps the cluster from going on to the newest one.
-  std::vector<raft::ServerId> release_waits_for{};
-  std::string founding_problem{};  // why some of the awaited members do not count
-
-  static constexpr std::size_t kRequiredFields = 8;
-  static auto fields(auto& self) {
-    return std::tie(self.id, self.role, self.term, self.leader, self.vote, self.commit_index,
-                    self.last_index, self.applied_index, self.first_index, self.snapshot_index,
-                    self.snapshot_bytes, self.members, self.awaited_members, self.release,
-                    self.known_release, self.release_waits_for, self.founding_problem);
-  }
-};
-
-[[nodiscard]] ServerStatus status_of(const raft::Node& node);
+using raft::ServerStatus;
+using raft::status_of;
 
 // Returns    all fields under their own names, as JSON; null for a leader or a vote if there is
 //            none.

@@ -193,6 +193,7 @@ Task<std::string> write_page(SimulateFlags flags, std::uint64_t seed) {
   while (flags.html.ends_with('/')) flags.html.pop_back();
   co_await make_directory(flags.html);
   flags.html += "/seed-" + std::to_string(seed) + ".html";
+  co_await demand_own_page(flags.html);
   co_await play(flags, seed, flags.drawn(seed).text());
   co_return flags.html;
 }

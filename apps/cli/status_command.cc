@@ -41,7 +41,7 @@ void add_status(Flags& program) {
   flags->tls.add_to(command);
   command.explain(
       "commit: the last entry known to be on a majority of servers. applied: the last entry in\n"
-      "this server's map. leader=none: this server knows of no leader. A leader also prints how "
+      "this server's state. leader=none: this server knows of no leader. A leader also prints how "
       "far\n"
       "the log of each other member matches its own, and how long that member has been silent.\n"
       "Exit codes: 0 the server answered; 1 it did not.");

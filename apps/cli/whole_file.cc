@@ -1,13 +1,14 @@
 #include "apps/cli/whole_file.h"
 
+#include <cerrno>
 #include <exception>
 #include <span>
 
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
-#include <coracle/runtime/log.h>
-#include <coracle/runtime/quote.h>
 #include <coracle/runtime/shielded.h>
+#include "apps/page/page.h"
+#include "apps/page/page_index.h"
 
 namespace coracle::app {
 namespace {
@@ -35,21 +36,12 @@ Task<> overwrite(std::string path, std::string_view content) {
   if (content.size() < size) co_await file.truncate(content.size());
 }
 
-// After a success, nothing is left under this name.
-Task<> remove_draft(std::string path) {
-  try {
-    co_await remove_file(path);
-  } catch (const Error& error) {
-    log_warn("not_removed path={} error={}", quote(path), quote(error.what()));
-  }
-}
-
 Task<> write_file(std::string path, std::string_view content) {
   const bool exists = co_await file_exists(path);
   if (exists) {
     co_await shielded(kWriteTimeout, overwrite(path, content));
   } else {
-    co_await replace_file_cleanly(path, content);
+    co_await replace_file(path, content);
   }
 }
 
@@ -59,8 +51,12 @@ Task<> write_whole_file(std::string_view path, std::string_view content) {
   return write_file(std::string(path), content);
 }
 
-Task<> replace_file_cleanly(std::string path, std::string_view content) {
-  co_await with_cleanup(replace_file(path, content), remove_draft(path + ".new"));
+Task<> demand_own_page(std::string path) {
+  const bool exists = co_await file_exists(path);
+  if (!exists) co_return;
+  const std::string page = co_await read_file(path, kAnySize);
+  if (page.empty() || is_replay_page(page) || is_index_page(page)) co_return;
+  throw Error(EEXIST, "write", path + " (coracle did not write it: choose another folder)");
 }
 
 }  // namespace coracle::app

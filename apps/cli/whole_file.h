@@ -22,8 +22,8 @@ inline constexpr Duration kWriteTimeout = std::chrono::minutes(1);
 //   Borrows    `content` until it returns.
 [[nodiscard]] Task<> write_whole_file(std::string_view path, std::string_view content);
 
-// The same as replace_file(), but removes `PATH.new` when it fails or is canceled.
-//   Borrows    `content` until it returns.
-[[nodiscard]] Task<> replace_file_cleanly(std::string path, std::string_view content);
+// For a page whose name the user has not chosen.
+//   Throws     Error when there is a file of that name that is not one of our pages.
+[[nodiscard]] Task<> demand_own_page(std::string path);
 
 }  // namespace coracle::app

@@ -7,6 +7,8 @@
 namespace coracle::app {
 namespace {
 
+constexpr std::string_view kRecording = "<script type=\"application/json\" id=\"recording\">\n";
+
 std::string escaped(std::string_view text) {
   std::string html;
   for (const char c : text) {
@@ -21,6 +23,8 @@ std::string escaped(std::string_view text) {
 
 }  // namespace
 
+bool is_replay_page(std::string_view html) { return html.find(kRecording) != html.npos; }
+
 std::string live_page() { return std::string(kDocument); }
 
 std::string replay_page(std::string_view title, std::string_view recording) {
@@ -34,7 +38,7 @@ std::string replay_page(std::string_view title, std::string_view recording) {
   page += "<title>" + escaped(title) + "</title>";
   page += kDocument.substr(at + kTitle.size(), end - at - kTitle.size());
   // Without end tags: the browser adds them, wherever the recording ends.
-  page += "<script type=\"application/json\" id=\"recording\">\n";
+  page += kRecording;
   page += recording;
   return page;
 }

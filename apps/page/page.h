@@ -18,4 +18,7 @@ namespace coracle::app {
 // their own script and style sheet, and requests to that server.
 extern const std::string_view kPagePolicy;
 
+// Returns    whether replay_page() has made this page.
+[[nodiscard]] bool is_replay_page(std::string_view html);
+
 }  // namespace coracle::app

@@ -71,6 +71,10 @@ std::string heading(std::string group) {
 
 }  // namespace
 
+bool is_index_page(std::string_view html) {
+  return html.starts_with(kBegin.substr(0, kBegin.find("<style>")));
+}
+
 std::string index_page(const std::vector<IndexEntry>& entries) {
   std::string page(kBegin);
   for (std::size_t i = 0; i < entries.size(); ++i) {

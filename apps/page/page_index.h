@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace coracle::app {
@@ -16,5 +17,8 @@ struct IndexEntry {
 
 // Returns    the page, which needs no other file.
 [[nodiscard]] std::string index_page(const std::vector<IndexEntry>& entries);
+
+// Returns    whether index_page() has made this page.
+[[nodiscard]] bool is_index_page(std::string_view html);
 
 }  // namespace coracle::app

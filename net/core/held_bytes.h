@@ -26,6 +26,7 @@ class HeldBytes {
       : bytes_max_(bytes_max), fault_(fault), event_(event) {}
 
   [[nodiscard]] std::size_t bytes_max() const { return bytes_max_; }
+  void raise_limit(std::size_t bytes) { bytes_max_ = bytes > bytes_max_ ? bytes : bytes_max_; }
 
   // The bytes of one connection.
   class Share {
@@ -73,7 +74,7 @@ class HeldBytes {
   //   Returns    whether there will be room for `bytes` more.
   bool make_room(std::size_t bytes);
 
-  const std::size_t bytes_max_;
+  std::size_t bytes_max_;
   const std::string fault_;
   const std::string event_;
   std::size_t bytes_ = 0;

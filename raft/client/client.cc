@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <set>
 
+#include <coracle/net/rpc/reserved_method.h>
 #include <coracle/net/rpc_fault.h>
 #include <coracle/raft/client/known_servers.h>
 #include <coracle/raft/client_service.h>
@@ -38,6 +39,7 @@ constexpr Duration kLearnWithin = 100ms;
 
 struct Session {
   const SessionId id;
+  const ClusterId cluster;         // that has opened it; 0 if that is not known
   std::uint64_t last = 0;          // the last sequence number that was used
   std::set<std::uint64_t> open{};  // the numbers of writes that still wait for a result
   Condition closed{};              // one of them no longer waits
@@ -112,6 +114,7 @@ class Operation {
     throw TimedOut(name_, (writes_ ? "(nothing was done" : outcome) + last + ")");
   }
 
+  ClusterId cluster = 0;         // of its session; without one, of the server that has answered
   bool may_have_effect = false;  // an attempt to write got no answer
   bool expired = false;          // the last attempt found that the session has expired
   bool goes_on_at_once = false;  // another server can probably answer
@@ -179,6 +182,7 @@ class Client::Core {
       if (!closed) operation.give_up();
     }
     const Number number(session);
+    operation.cluster = session.cluster;
     for (;;) {
       const SessionCommand once = number.command();
       const bool done = co_await attempt(operation, call, once);
@@ -204,7 +208,7 @@ class Client::Core {
                                                   options_.session_idle_max.count());
     try {
       co_await persist(opening, call);
-      session_ = std::make_shared<Session>(call.take());
+      session_ = std::make_shared<Session>(call.take(), opening.cluster);
     } catch (const TimedOut&) {
       write.failed_with(opening);
       write.give_up();
@@ -230,11 +234,15 @@ class Client::Core {
         std::min(operation.deadline(), deadline_after(now(), options_.attempt_timeout));
     operation.goes_on_at_once = false;
     std::shared_ptr<net::RpcClient> client;
+    bool is_sent = false;
     try {
-      client = co_await connection_to(server, until);
+      co_await connect(server, until, client);
+      if (!admits(operation, server)) co_return false;
+      is_sent = true;
       has_sent_write_ = has_sent_write_ || operation.writes();
       if (is_due_to_learn(server)) {
-        co_await when_all(with_deadline(until, call.send(*client, once)), learn_from(client));
+        co_await when_all(with_deadline(until, call.send(*client, once)),
+                          learn_from(client, server.cluster_id()));
       } else {
         co_await with_deadline(until, call.send(*client, once));
       }
@@ -247,10 +255,8 @@ class Client::Core {
       if (error.code() == std::errc::message_size) {  // nothing was sent, and never will be
         throw net::RpcError(kBadCommand, error.what());
       }
-      if (client != nullptr) {  // sent, but not answered
-        if (operation.writes()) operation.may_have_effect = true;
-        if (server.client == client) server.client.reset();  // it may be dead without an error
-      }
+      if (is_sent && operation.writes()) operation.may_have_effect = true;
+      if (server.client == client) server.client.reset();  // it may be dead without an error
       const bool was_turned_away = client != nullptr &&
                                    error.code() == std::errc::connection_reset &&
                                    options_.encryption == nullptr && !was_served_;
@@ -263,6 +269,25 @@ class Client::Core {
     co_return false;
   }
 
+  // A restored cluster may know the session, but not what was done in it since the backup.
+  bool admits(Operation& operation, KnownServer& server) {
+    const KnownServers::Admission admission = servers_.admit(server);
+    if (admission == KnownServers::Admission::foreign) {
+      operation.failed(server.address.to_string() + " does not belong to this cluster",
+                       Operation::Reason::refusal);
+      server.client.reset();
+      servers_.leave(server);
+      return false;
+    }
+    if (admission == KnownServers::Admission::new_cluster) session_.reset();
+    const ClusterId cluster = server.cluster_id();
+    if (!operation.writes()) operation.cluster = cluster;
+    operation.expired = operation.cluster != 0 && cluster != 0 && cluster != operation.cluster;
+    if (operation.expired)
+      operation.failed(server.address.to_string() + " has another cluster now");
+    return !operation.expired;
+  }
+
   // A client that is used only for a moment need not know the members.
   bool is_due_to_learn(const KnownServer& server) {
     const bool is_first = served_by_ == nullptr;
@@ -272,7 +297,7 @@ class Client::Core {
     return !is_first;
   }
 
-  Task<> learn_from(std::shared_ptr<net::RpcClient> client) {
+  Task<> learn_from(std::shared_ptr<net::RpcClient> client, ClusterId cluster) {
     std::vector<MemberInfo> members;
     try {
       members = co_await with_timeout(kLearnWithin,
@@ -285,7 +310,8 @@ class Client::Core {
       const auto address = net::HostPort::parse(member.address);
       if (address) addresses.push_back(*address);
     }
-    if (!addresses.empty()) servers_.learn(addresses);
+    const bool is_ours = cluster == 0 || cluster == servers_.cluster();
+    if (is_ours && !addresses.empty()) servers_.learn(addresses);
   }
 
   // After some refusals another server, or another attempt, may succeed. All others come from the
@@ -323,7 +349,9 @@ class Client::Core {
     servers_.pass(server);
   }
 
-  Task<std::shared_ptr<net::RpcClient>> connection_to(KnownServer& server, TimePoint until) {
+  // Sets `client` once there is a connection, and returns when the server has said which cluster it
+  // belongs to. A server that has none yet is asked again each time.
+  Task<> connect(KnownServer& server, TimePoint until, std::shared_ptr<net::RpcClient>& client) {
     const Mutex::Guard turn = co_await with_deadline(until, server.dialing.lock());
     if (server.client == nullptr || !server.client->is_open()) {
       net::RpcClientOptions calls;
@@ -332,8 +360,17 @@ class Client::Core {
       calls.encryption = options_.encryption;
       net::RpcClient dialed = co_await net::RpcClient::connect(server.address, calls);
       server.client = std::make_shared<net::RpcClient>(std::move(dialed));
+      server.cluster.emplace();
     }
-    co_return server.client;
+    client = server.client;
+    if (!server.cluster || server.cluster->id != 0) co_return;
+    static const std::string method = net::reserved_name("cluster");
+    try {
+      server.cluster = co_await with_deadline(until, client->call<ClusterInfo>(method));
+    } catch (const net::RpcError& refusal) {
+      if (refusal.fault().code != net::kUnknownMethod) throw Error(EAGAIN, "ask", refusal.what());
+      server.cluster.reset();
+    }
   }
 
   const ClientOptions options_;

@@ -9,8 +9,7 @@
 #include <coracle/raft/disk/snapshot_file.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
-#include <coracle/runtime/log.h>
-#include <coracle/runtime/quote.h>
+#include <coracle/runtime/files/draft.h>
 #include <coracle/runtime/shielded.h>
 #include <coracle/runtime/timeout.h>
 
@@ -26,7 +25,7 @@ struct Download {
 
 Task<> receive(net::RpcClient& client, const Download& download) {
   const auto& [backup, path, unfinished, timeout] = download;
-  File file = co_await File::open(unfinished, OpenMode::replace);
+  File file = co_await File::open(unfinished, OpenMode::update);
   for (std::uint64_t offset = 0; offset < backup.bytes;) {
     const auto piece = co_await with_timeout(timeout, client.call_reserved<std::vector<std::byte>>(
                                                           "read_backup", backup.snapshot, offset));
@@ -42,15 +41,6 @@ Task<> receive(net::RpcClient& client, const Download& download) {
 Task<> publish(const Download& download) {
   co_await rename_file(download.unfinished, download.path);
   co_await sync_directory(parent_directory(download.path));
-}
-
-// After a success, nothing is left under this name.
-Task<> discard_download(const Download& download) {
-  try {
-    co_await remove_file(download.unfinished);
-  } catch (const Error& error) {
-    log_warn("not_removed path={} error={}", quote(download.unfinished), quote(error.what()));
-  }
 }
 
 Task<BackupInfo> take_backup(net::RpcClient& client) {
@@ -82,9 +72,9 @@ Task<BackupInfo> download_backup(net::HostPort server, std::string path, Duratio
   options.call_timeout = std::chrono::hours(24);  // to write a large snapshot can take long
   net::RpcClient client = co_await net::RpcClient::connect(server, options);
   const BackupInfo backup = co_await take_backup(client);
-  const Download download{
-      .backup = backup, .path = path, .unfinished = path + ".new", .timeout = timeout};
-  co_await with_cleanup(save(client, download), discard_download(download));
+  const std::string draft = (co_await make_draft_file(path)).path();
+  const Download download{.backup = backup, .path = path, .unfinished = draft, .timeout = timeout};
+  co_await finish_draft(draft, save(client, download));
   co_return backup;
 }
 

@@ -7,6 +7,7 @@
 #include <coracle/net/host_port.h>
 #include <coracle/net/rpc_fault.h>
 #include <coracle/raft/proposal_errors.h>
+#include <coracle/raft/server_status.h>
 
 namespace coracle::raft {
 
@@ -32,6 +33,12 @@ void ClientService::add_to(net::RpcServer& server) {
   add("take_backup", [this] { return take_backup(); });
   add("read_backup", [this](std::uint64_t snapshot, std::uint64_t offset) {
     return read_backup(snapshot, offset);
+  });
+  server.handle_reserved({.name = "status"}, [this] { return status_of(node_); });
+  server.handle_reserved({.name = "cluster"}, [this] {
+    const Membership& members = node_.state().members();
+    return ClusterInfo{.id = members.cluster,
+                       .release = members.empty() ? 0 : members.release.number};
   });
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <span>
 #include <utility>
 
 #include <coracle/runtime/check.h>
@@ -73,6 +74,22 @@ void KnownServers::learn(const std::vector<net::HostPort>& members) {
   const auto place = std::ranges::find(order_, target_);
   at_ = place == order_.end() ? std::min(at_, listed_ - 1)
                               : static_cast<std::size_t>(place - order_.begin());
+}
+
+// A server that cannot say may be a member until the cluster version is 3.
+KnownServers::Admission KnownServers::admit(const KnownServer& server) {
+  const ClusterInfo its = server.cluster.value_or(ClusterInfo());
+  const bool differs = server.cluster ? its.id != cluster_.id : cluster_.release >= 3;
+  if (cluster_.id == 0 || !differs) {
+    if (its.id != 0) cluster_ = {.id = its.id, .release = std::max(its.release, cluster_.release)};
+    return Admission::same_cluster;
+  }
+  const auto listed = std::span(order_).first(listed_);
+  if (std::ranges::find(listed, &server) == listed.end()) return Admission::foreign;
+  if (server.cluster && its.id == 0) return Admission::same_cluster;  // it waits to be added
+  cluster_ = its;
+  learn({});
+  return Admission::new_cluster;
 }
 
 }  // namespace coracle::raft

@@ -4,12 +4,15 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <vector>
 
 #include <coracle/net/host_port.h>
 #include <coracle/net/rpc_client.h>
+#include <coracle/raft/client.h>
 #include <coracle/runtime/mutex.h>
 
 namespace coracle::raft {
@@ -20,7 +23,11 @@ struct KnownServer {
   const net::HostPort address;
   Mutex dialing;
   std::shared_ptr<net::RpcClient> client;  // closed after the last call that uses it
+  // What it has said on that connection; nothing if it is from before 0.3, and cannot say.
+  std::optional<ClusterInfo> cluster;
   std::size_t hints_to_ignore = 0;
+
+  [[nodiscard]] ClusterId cluster_id() const { return cluster ? cluster->id : 0; }
 };
 
 // Begins with the user's list. Servers say where the leader is, but they may name an address that
@@ -46,6 +53,16 @@ class KnownServers {
   // These are the members now.
   void learn(const std::vector<net::HostPort>& members);
 
+  enum class Admission : std::uint8_t {
+    same_cluster,
+    new_cluster,  // a server on the list belongs to another one: the members are forgotten
+    foreign,      // any other server does: it must not be used
+  };
+  // Compares the cluster of a server that has just been connected to with that of the client.
+  [[nodiscard]] Admission admit(const KnownServer& server);
+  // Returns    the cluster of the client; 0 if it is not known.
+  [[nodiscard]] ClusterId cluster() const { return cluster_.id; }
+
  private:
   [[nodiscard]] KnownServer& known(const net::HostPort& address);
   void go_on();
@@ -56,6 +73,7 @@ class KnownServers {
   std::size_t at_ = 0;      // the server in `order_` that was asked last
   std::size_t silent_ = 0;  // how many in a row have not answered
   KnownServer* target_;
+  ClusterInfo cluster_;
 };
 
 }  // namespace coracle::raft

@@ -23,6 +23,8 @@ namespace {
 // this is freed.
 constexpr std::size_t kBufferBytesKept = std::size_t{1} << 20;
 
+constexpr std::size_t kFirstSegmentBytes = std::size_t{64} << 10;
+
 // The segment that was read last. All of them use the same memory, because the first access to new
 // memory takes longer than to read and check what goes there.
 class LoadedSegment {
@@ -122,11 +124,16 @@ Task<DiskLog> DiskLog::open(std::string_view server_directory, const HardStateRe
   CORACLE_CHECK(options.segment_bytes > kSegmentHeaderBytes,
                 "a segment must have room for records");
   CORACLE_CHECK(options.segment_bytes <= std::size_t{1} << 30, "a segment must not exceed 1 GiB");
-  return open_path(std::string(server_directory), server, options);
+  return open_path(std::string(server_directory), server, options, /*cleans_up=*/true);
 }
 
-Task<DiskLog> DiskLog::open_path(std::string above, HardStateRecord server,
-                                 DiskLogOptions options) {
+Task<DiskLog> DiskLog::open_to_copy(std::string_view server_directory,
+                                    const HardStateRecord& server) {
+  return open_path(std::string(server_directory), server, {}, /*cleans_up=*/false);
+}
+
+Task<DiskLog> DiskLog::open_path(std::string above, HardStateRecord server, DiskLogOptions options,
+                                 bool cleans_up) {
   SegmentFiles files(above + "/log");
   // If there was a log and it is missing, the scan must refuse before a new folder is made.
   const bool exists = co_await file_exists(files.directory());
@@ -137,11 +144,11 @@ Task<DiskLog> DiskLog::open_path(std::string above, HardStateRecord server,
   co_await make_directory(files.directory());
   co_await sync_directory(above);
   DiskLog log(std::move(files), server, options);
-  co_await log.recover();
+  co_await log.recover(cleans_up);
   co_return log;
 }
 
-Task<> DiskLog::recover() {
+Task<> DiskLog::recover(bool cleans_up) {
   const SegmentNames names = co_await files_.list();
   LogScan scan(server_);
   LoadedSegment segment(files_);
@@ -167,11 +174,12 @@ Task<> DiskLog::recover() {
   }
   if (!scan.finish(server_)) throw MustNotRun(files_.directory(), scan.refusal());
   for (const std::string& name : names.unfinished) {
-    co_await remove_file(files_.directory() + "/" + name);
+    if (cleans_up) co_await remove_file(files_.directory() + "/" + name);
   }
   if (names.segments.empty()) {
-    format_ = log_format_for({.number = options_.release, .behaviour = 1});
-    co_await begin_segment(0);
+    // It has the oldest format, and is made again for the first configuration. So it is small.
+    file_ = co_await make_segment(1, std::min(options_.segment_bytes, kFirstSegmentBytes));
+    current_ = 1;
   } else {
     co_await recover_current(scan, segment.bytes());
     repairs_.insert(repairs_.end(), cures.begin(), cures.end());
@@ -230,7 +238,7 @@ Task<> DiskLog::append(std::span<const Change> changes, const HardStateRecord& h
 Task<> DiskLog::make_room(std::size_t bytes) {
   const SegmentHeader& current = header_of(current_);
   if (end_ + bytes <= current.size && format_ <= current.format) co_return;
-  files_.keep(current_, file_);  // lagging followers still need entries from it
+  if (end_ > kSegmentHeaderBytes) files_.keep(current_, file_);  // for lagging followers
   for (bool has_waited = false;; has_waited = true) {
     try {
       co_await begin_segment(bytes);
@@ -258,7 +266,8 @@ Task<> DiskLog::begin_segment(std::size_t bytes) {
   if (fits) {
     file_ = co_await files_.update(next);
   } else {
-    file_ = co_await make_segment(next, bytes);
+    file_ =
+        co_await make_segment(next, std::max(options_.segment_bytes, kSegmentHeaderBytes + bytes));
   }
   current_ = next;
   end_ = kSegmentHeaderBytes;
@@ -266,8 +275,7 @@ Task<> DiskLog::begin_segment(std::size_t bytes) {
 
 // Replaces the segment with this number, if there is one. If it was only reserved, its space is
 // freed first, because a full disk may have no other.
-Task<std::shared_ptr<File>> DiskLog::make_segment(std::uint64_t number, std::size_t bytes) {
-  const std::size_t size = std::max(options_.segment_bytes, kSegmentHeaderBytes + bytes);
+Task<std::shared_ptr<File>> DiskLog::make_segment(std::uint64_t number, std::size_t size) {
   CORACLE_CHECK(size <= std::numeric_limits<std::uint32_t>::max(),
                 "a batch must be smaller than 4 GiB");
   const SegmentHeader header{.server = server_.server,
@@ -311,7 +319,7 @@ Task<> DiskLog::reserve_segment() {
   const Mutex::Guard turn = co_await adding_->lock();
   if (space() == Space::enough) co_return;
   try {
-    co_await make_segment(headers_.back().number + 1, 0);
+    co_await make_segment(headers_.back().number + 1, options_.segment_bytes);
   } catch (const Error& error) {
     if (!says_disk_is_full(error)) throw;
   }

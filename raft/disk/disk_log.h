@@ -29,8 +29,7 @@ namespace coracle::raft {
 struct DiskLogOptions {
   // Reserved for each segment before it is used. A larger batch gets a segment of its own size.
   std::size_t segment_bytes = std::size_t{16} << 20;
-  // A new directory can be used by programs that know this release, until the cluster goes on. Set
-  // it like Options::keep_release.
+  // Has no effect: the log has the format of its cluster's release. See Options::keep_release.
   std::uint64_t release = kNewestRelease;
 };
 
@@ -48,6 +47,9 @@ class DiskLog {
   [[nodiscard]] static Task<DiskLog> open(std::string_view server_directory,
                                           const HardStateRecord& server,
                                           DiskLogOptions options = {});
+  // The same, but deletes no file: for a directory that is only copied.
+  [[nodiscard]] static Task<DiskLog> open_to_copy(std::string_view server_directory,
+                                                  const HardStateRecord& server);
 
   // Returns    the terms of all its entries, including those that are being written.
   [[nodiscard]] const TermRuns& terms() const { return terms_; }
@@ -100,10 +102,11 @@ class DiskLog {
  private:
   DiskLog(SegmentFiles files, const HardStateRecord& server, DiskLogOptions options);
 
-  static Task<DiskLog> open_path(std::string above, HardStateRecord server, DiskLogOptions options);
-  [[nodiscard]] Task<> recover();
+  static Task<DiskLog> open_path(std::string above, HardStateRecord server, DiskLogOptions options,
+                                 bool cleans_up);
+  [[nodiscard]] Task<> recover(bool cleans_up);
   [[nodiscard]] Task<> recover_current(const LogScan& found, std::span<std::byte> current);
-  [[nodiscard]] Task<std::shared_ptr<File>> make_segment(std::uint64_t number, std::size_t bytes);
+  [[nodiscard]] Task<std::shared_ptr<File>> make_segment(std::uint64_t number, std::size_t size);
   [[nodiscard]] Task<> reserve_segment();
   [[nodiscard]] Task<bool> delete_old_segment();
   [[nodiscard]] Task<> make_room(std::size_t bytes);

@@ -6,6 +6,7 @@
 #include <utility>
 #include <variant>
 
+#include <coracle/raft/disk/release_0_0.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
@@ -48,7 +49,8 @@ DiskStorage::DiskStorage(HardStateFile hard_state, DiskLog log, SnapshotFolder s
                  .snapshot = snapshots_.kept().empty() ? LogPosition()
                                                        : snapshots_.kept().back().header.position,
                  .committed = log_.found_committed(),
-                 .first_release_cluster = first_release_cluster()},
+                 .first_release_cluster =
+                     release_0_0::cluster_to_convert(hard_state_.record(), log_.configurations())},
       repairs_(hard_state_.repairs()),
       looked_(now()) {
   repairs_.insert(repairs_.end(), log_.repairs().begin(), log_.repairs().end());
@@ -76,9 +78,9 @@ Task<DiskStorage> DiskStorage::open_founded(std::string_view directory, ServerId
 
 Task<DiskStorage> DiskStorage::open_to_copy(std::string path, ServerId self) {
   HardStateFile hard_state = co_await HardStateFile::open(path, self);
-  DiskLog log = co_await DiskLog::open(path, hard_state.record());
+  DiskLog log = co_await DiskLog::open_to_copy(path, hard_state.record());
   SnapshotFolder snapshots =
-      co_await SnapshotFolder::open(path, log.members().cluster, log.terms());
+      co_await SnapshotFolder::open_to_copy(path, log.members().cluster, log.terms());
   co_return DiskStorage(std::move(hard_state), std::move(log), std::move(snapshots));
 }
 
@@ -87,12 +89,6 @@ Identity DiskStorage::identity() const {
   return {.cluster = recovered_.configurations.latest().cluster,
           .self = server.server,
           .incarnation = server.incarnation};
-}
-
-std::optional<ClusterId> DiskStorage::first_release_cluster() const {
-  const FirstRelease& origin = hard_state_.record().first_release;
-  if (origin.directory == 0 || !log_.configurations().empty()) return std::nullopt;
-  return origin.cluster;
 }
 
 // If a crash interrupts this, the next start continues from there. These become durable in order:

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include <coracle/raft/disk/little_endian.h>
+#include <coracle/raft/disk/release_0_0.h>
 #include <coracle/runtime/check.h>
 
 namespace coracle::raft {
@@ -14,7 +15,6 @@ namespace {
 constexpr std::uint64_t kSlotMagic = 0x56454C4341524F43U;  // "CORACLEV"
 constexpr std::uint64_t kFormat = 5;
 constexpr std::uint64_t kFormatOfConverted = 6;
-constexpr std::uint64_t kFirstFormat = 2;
 constexpr std::size_t kSlotChecked = kSlotBytes - 8;         // and then the checksum
 constexpr std::size_t kFirstRelease = kSlotChecked / 8 - 2;  // the last two words before it
 
@@ -30,12 +30,23 @@ std::uint64_t get(std::span<const std::byte> in, std::size_t word) {
 constexpr std::size_t kDraws = 11;
 constexpr std::size_t kKnownStarts = kDraws + 1 + kDrawsKept;
 constexpr std::size_t kKnownStartWords = 4;
-static_assert(kKnownStarts + 1 + kMembersMax * kKnownStartWords <= kFirstRelease);
+constexpr std::size_t kAccuser = kKnownStarts + 1 + kMembersMax * kKnownStartWords;
+// These have 4 bytes each, and their places are in bytes.
+constexpr std::size_t kCheckpoints = (kAccuser + 1) * 8;
+constexpr std::size_t kKnownCheckpoints = kCheckpoints + 4 * kDrawsKept;
+static_assert(kCheckpoints == 3184 && kKnownCheckpoints + 4 * kMembersMax <= kFirstRelease * 8);
 
 Starts starts_of(std::span<const std::byte> slot) {
   Starts starts;
   const std::uint64_t draws = std::min<std::uint64_t>(get(slot, kDraws), kDrawsKept);
   for (std::size_t i = 1; i <= draws; ++i) starts.draws.push_back(get(slot, kDraws + i));
+  for (std::size_t i = 0; i < draws; ++i) {
+    starts.checkpoints.push_back(get_little_endian<std::uint32_t>(slot, kCheckpoints + 4 * i));
+  }
+  if (std::ranges::count(starts.checkpoints, 0U) == std::ssize(starts.draws)) {
+    starts.checkpoints.clear();
+  }
+  starts.accuser = get(slot, kAccuser);
   const std::uint64_t known = std::min<std::uint64_t>(get(slot, kKnownStarts), kMembersMax);
   for (std::size_t i = 0; i < known; ++i) {
     const std::size_t word = kKnownStarts + 1 + i * kKnownStartWords;
@@ -43,6 +54,8 @@ Starts starts_of(std::span<const std::byte> slot) {
                             .directory = get(slot, word + 1),
                             .start = get(slot, word + 2),
                             .drawn = get(slot, word + 3)});
+    starts.known.back().checkpoint =
+        get_little_endian<std::uint32_t>(slot, kKnownCheckpoints + 4 * i);
   }
   return starts;
 }
@@ -53,6 +66,10 @@ void put_starts(std::span<std::byte> slot, const Starts& starts) {
                 "a record must hold at most kMembersMax known starts");
   put(slot, kDraws, starts.draws.size());
   for (std::size_t i = 0; i < starts.draws.size(); ++i) put(slot, kDraws + 1 + i, starts.draws[i]);
+  for (std::size_t i = 0; i < std::min(starts.checkpoints.size(), starts.draws.size()); ++i) {
+    put_little_endian(slot, kCheckpoints + 4 * i, starts.checkpoints[i]);
+  }
+  put(slot, kAccuser, starts.accuser);
   put(slot, kKnownStarts, starts.known.size());
   for (std::size_t i = 0; i < starts.known.size(); ++i) {
     const std::size_t word = kKnownStarts + 1 + i * kKnownStartWords;
@@ -60,26 +77,12 @@ void put_starts(std::span<std::byte> slot, const Starts& starts) {
     put(slot, word + 1, starts.known[i].directory);
     put(slot, word + 2, starts.known[i].start);
     put(slot, word + 3, starts.known[i].drawn);
+    put_little_endian(slot, kKnownCheckpoints + 4 * i, starts.known[i].checkpoint);
   }
 }
 
-// The directory gets a new number: one that the other members can compute, because the first
-// release did not exchange these numbers.
-HardStateRecord record_of_first_release(std::span<const std::byte> slot) {
-  const ServerId server = get(slot, 3);
-  const FirstRelease first{.cluster = get(slot, 2), .directory = get(slot, 4)};
-  return {
-      .server = server,
-      .incarnation = {.directory = derived_directory(first.cluster, server), .start = get(slot, 5)},
-      .hard_state = {.term = get(slot, 8), .vote = get(slot, 9)},
-      .change = get(slot, 6),
-      .saved = get(slot, 7),
-      .log = {.made = get(slot, 10) != 0, .change = get(slot, 11)},
-      .first_release = first};
-}
-
 HardStateRecord record_of(std::span<const std::byte> slot) {
-  if (get(slot, 1) == kFirstFormat) return record_of_first_release(slot);
+  if (get(slot, 1) == release_0_0::kHardStateFormat) return release_0_0::read_record(slot);
   const bool is_converted = get(slot, 1) == kFormatOfConverted;
   return {.server = get(slot, 2),
           .incarnation = {.directory = get(slot, 3), .start = get(slot, 4)},
@@ -118,7 +121,8 @@ bool is_intact(std::span<const std::byte> slot) {
 }
 
 bool is_known_format(std::uint64_t format) {
-  return format == kFirstFormat || format == kFormat || format == kFormatOfConverted;
+  return format == release_0_0::kHardStateFormat || format == kFormat ||
+         format == kFormatOfConverted;
 }
 
 std::vector<std::byte> copies_of(const HardStateRecord& record, std::size_t slots) {
@@ -183,7 +187,7 @@ ReadHardState read_hard_state(std::span<const std::byte> file, ServerId self) {
   }
   result.record = *newest;
   result.must_be_replaced =
-      get(file.subspan(result.slot * kSlotBytes, kSlotBytes), 1) == kFirstFormat;
+      get(file.subspan(result.slot * kSlotBytes, kSlotBytes), 1) == release_0_0::kHardStateFormat;
   if (newest->server != self) {
     result.refusal = "this directory belongs to server " + std::to_string(newest->server) +
                      ", not to server " + std::to_string(self);

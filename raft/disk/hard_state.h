@@ -16,13 +16,11 @@
 //   24  directory               64  vote                        1120  how many known starts: k
 //   32  start                   72  1 if a log was made, else 0 1128  k times server, directory,
 //                                                                     start, drawn
-//                                                               4088  XXH3 of all bytes before
-// Format 6 is for directories that were made by the first release (0.0). It also has the
-// numbers of the cluster and of the directory from then: 4072 and 4080.
-//
-// Format 2 is that of the first release. It has the cluster at 16, so that the others up to the
-// change of the log come 8 bytes later, and nothing after that. A file of this format is replaced
-// by one of format 6 at the next start; from then on, the first release's program refuses it.
+//                                                               3176  accuser
+// 3184  d checkpoints, 4 bytes each    3696  k checkpoints, likewise    4088  XXH3 of all before
+// Releases before 0.3 ignore the accuser and the checkpoints, and write zeros there, which mean
+// that nothing is known. Format 6 is for directories that were made by 0.0 (release_0_0.h). It also
+// has the numbers of the cluster and of the directory from then: 4072 and 4080.
 #pragma once
 
 #include <array>

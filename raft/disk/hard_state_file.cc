@@ -113,8 +113,14 @@ Task<> HardStateFile::start(LogMark log) {
   HardStateRecord record = newest_;
   ++record.incarnation.start;
   std::vector<std::uint64_t>& draws = record.starts.draws;
-  if (draws.size() == kDrawsKept) draws.erase(draws.begin());
+  std::vector<std::uint32_t>& checkpoints = record.starts.checkpoints;
+  checkpoints.resize(draws.size());
+  if (draws.size() == kDrawsKept) {
+    draws.erase(draws.begin());
+    checkpoints.erase(checkpoints.begin());
+  }
   draws.push_back(rng().next());
+  checkpoints.push_back(1);
   record.log = log;
   return replace_by(record);
 }
@@ -128,13 +134,7 @@ Task<> HardStateFile::save(HardState hard_state, ChangeNumber change, ChangeNumb
 Task<> HardStateFile::save(const std::vector<KnownStart>& starts, ChangeNumber change,
                            ChangeNumber log_change) {
   HardStateRecord record = next(change, log_change);
-  std::vector<KnownStart>& known = record.starts.known;
-  for (const KnownStart& start : starts) {
-    std::erase_if(known, [&](const KnownStart& one) { return one.server == start.server; });
-    if (start.start > 0) known.push_back(start);
-  }
-  // After a crash, there may still be starts of servers that have left.
-  if (known.size() > kMembersMax) known.erase(known.begin(), known.end() - kMembersMax);
+  for (const KnownStart& start : starts) record.starts.note(start, record.server);
   return replace_by(std::move(record));
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <coracle/raft/disk/release_0_0.h>
 #include <coracle/runtime/check.h>
 
 namespace coracle::raft {
@@ -128,9 +129,7 @@ bool LogScan::check_header(std::string_view name, const SegmentHeader& header) {
   if (header.server != server_) {
     return refuse(name, 0, "belongs to server " + std::to_string(header.server));
   }
-  const FirstRelease origin{.cluster = header.cluster, .directory = header.directory};
-  const bool is_from_first_release = header.format == kFirstLogFormat && first_release_ == origin;
-  if (header.directory != directory_ && !is_from_first_release) {
+  if (header.directory != directory_ && !release_0_0::has_written(header, first_release_)) {
     return refuse(name, 0, "comes from another directory of this server");
   }
   return true;

@@ -8,6 +8,7 @@
 #include <cstring>
 
 #include <coracle/raft/disk/little_endian.h>
+#include <coracle/raft/disk/release_0_0.h>
 
 namespace coracle::raft {
 namespace {
@@ -54,10 +55,10 @@ std::uint64_t SegmentHeader::seed() const {
 
 std::vector<std::byte> segment_header_block(const SegmentHeader& header) {
   std::vector<std::byte> block(kSegmentHeaderBytes);
-  std::vector<std::uint64_t> words{kSegmentMagic, header.format};
-  if (header.format == kFirstLogFormat) words.push_back(header.cluster);
-  words.insert(words.end(), {header.server, header.directory, header.number, header.size});
-  if (header.format >= kLogFormat) words.push_back(kNewestRelease);
+  std::vector<std::uint64_t> words{header.server, header.directory, header.number, header.size};
+  if (header.format == kFirstLogFormat) words = release_0_0::words_of(header);
+  if (header.format >= 4) words.push_back(header.format - 2);  // the release that introduced it
+  words.insert(words.begin(), {kSegmentMagic, header.format});
   for (std::size_t i = 0; i < words.size(); ++i) put_little_endian(block, 8 * i, words[i]);
   put_little_endian(block, kHeaderChecked,
                     std::uint64_t{XXH3_64bits(block.data(), kHeaderChecked)});
@@ -82,13 +83,12 @@ std::optional<SegmentHeader> read_segment_header(std::span<const std::byte> file
     why = advice_for({}, needed);
     return std::nullopt;
   }
-  const std::size_t after = format == kFirstLogFormat ? 1 : 0;
-  const SegmentHeader header{.server = word(block, after + 2),
-                             .directory = word(block, after + 3),
-                             .number = word(block, after + 4),
-                             .size = word(block, after + 5),
-                             .format = format,
-                             .cluster = format == kFirstLogFormat ? word(block, 2) : 0};
+  SegmentHeader header{.server = word(block, 2),
+                       .directory = word(block, 3),
+                       .number = word(block, 4),
+                       .size = word(block, 5),
+                       .format = format};
+  if (format == kFirstLogFormat) header = release_0_0::read_header(block);
   if (header.size != file.size()) {
     why = "the file has " + std::to_string(file.size()) + " bytes instead of " +
           std::to_string(header.size);

@@ -9,14 +9,14 @@
 
 #include <coracle/raft/disk/disk_log.h>
 #include <coracle/raft/disk/hard_state_file.h>
+#include <coracle/raft/disk/release_0_0.h>
 #include <coracle/raft/disk/snapshot_begin.h>
 #include <coracle/raft/disk/snapshot_folder.h>
 #include <coracle/raft/disk_storage.h>
 #include <coracle/raft/transport/wire.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
-#include <coracle/runtime/log.h>
-#include <coracle/runtime/quote.h>
+#include <coracle/runtime/files/draft.h>
 #include <coracle/runtime/random.h>
 #include <coracle/runtime/shielded.h>
 
@@ -46,16 +46,21 @@ class CopiedImage final : public StateImage {
 // A slow disk may need so long for something that must not be canceled.
 constexpr Duration kPatience = std::chrono::minutes(1);
 
-std::string unfinished(const NewServer& server) { return server.directory() + ".new"; }
+// Returns    the configuration of restored data: that of the new members, with the version and the
+//            state machine of the old cluster.
+Membership with_version_of(const Membership& old, Membership members) {
+  members.release = old.release;
+  members.state_machine = old.state_machine;
+  return members;
+}
 
 // The directory while it is being made, under another name.
 class Making {
  public:
-  // `release` is that of the old cluster at the first entry that is copied.
-  static Task<Making> begin(NewServer server, Term term, Release release, std::uint64_t source) {
-    const std::string path = unfinished(server);
-    co_await remove_tree(path);
-    Membership members = server.membership(release);
+  // `old` is the configuration of the old cluster at the first entry that is copied.
+  static Task<Making> begin(NewServer server, std::string path, Term term, Membership old,
+                            std::uint64_t source) {
+    Membership members = with_version_of(old, server.membership());
     members.version = source;
     HardStateFile hard_state = co_await HardStateFile::open(path, server.self());
     DiskLog log = co_await DiskLog::open(path, hard_state.record());
@@ -92,10 +97,9 @@ class Making {
     std::vector<Change> changes;
     changes.reserve(entries.size());
     for (Entry& entry : entries) {
-      if (entry.kind == EntryKind::configuration) {  // of the old cluster: only its release counts
-        Membership next = members_;
-        next.release = release_of_membership(entry.data);
-        entry.data = encode(next);
+      if (entry.kind == EntryKind::configuration) {
+        const Membership old = decode_membership(entry.data).value_or(Membership());
+        entry.data = encode(with_version_of(old, members_));
       }
       changes.push_back({.number = ++change_,
                          .what = AppendedEntry{.index = first,
@@ -127,7 +131,7 @@ class Making {
         hard_state_(std::move(hard_state)),
         log_(std::move(log)) {}
 
-  [[nodiscard]] std::string path() const { return unfinished(server_); }
+  [[nodiscard]] std::string path() const { return hard_state_.directory(); }
   Task<> publish() {
     co_await rename_file(path(), server_.directory());
     co_await sync_directory(parent_directory(server_.directory()));
@@ -143,29 +147,29 @@ class Making {
   ChangeNumber change_ = 1;
 };
 
-Task<Restored> make_from_backup(SnapshotFileReader backup, NewServer server) {
+Task<Restored> make_from_backup(SnapshotFileReader backup, Membership old, NewServer server,
+                                std::string draft) {
   const LogPosition position = backup.header().position;
   const SnapshotHeader header = backup.header();
-  Making making =
-      co_await Making::begin(std::move(server), position.term, header.release, header.id);
+  Making making = co_await Making::begin(std::move(server), draft, position.term, old, header.id);
   co_await making.add_snapshot(std::move(backup));
   co_await making.finish();
   co_return making.restored(position, 0, header.log_time);
 }
 
-Task<Restored> make_from_storage(DiskStorage& old, NewServer server) {
+Task<Restored> make_from_storage(DiskStorage& old, NewServer server, std::string draft) {
   constexpr std::size_t kBatchBytes = std::size_t{1} << 20;
   const Recovered& found = old.recovered();
   const LogPosition last = found.log.last();
-  Release release;
-  if (found.first_release_cluster) release = {.number = 0, .behaviour = 0};
+  Membership first;
+  if (found.first_release_cluster) first.release = release_0_0::kRelease;
   if (!found.configurations.empty() || found.configurations.is_restored()) {
-    release = found.configurations.at(found.snapshot.index).release;
+    first = found.configurations.at(found.snapshot.index);
   }
   const std::uint64_t source =
       derived_directory(found.change, old.identity().incarnation.directory);
   Making making =
-      co_await Making::begin(std::move(server), std::max<Term>(last.term, 1), release, source);
+      co_await Making::begin(std::move(server), draft, std::max<Term>(last.term, 1), first, source);
   if (found.snapshot.index > 0) {
     SnapshotFileReader newest = co_await old.snapshots()->read(old.snapshots()->kept().back());
     co_await making.add_snapshot(std::move(newest));
@@ -197,22 +201,23 @@ NewServer complete(const NewServer& given, ServerId self, const Addresses& membe
   throw Error(EINVAL, "restore", server.directory() + " (" + why + ")");
 }
 
-Task<Addresses> members_in(std::string backup) {
+Task<Membership> members_in(std::string backup) {
   SnapshotFileReader file = co_await SnapshotFileReader::open(std::move(backup));
   SnapshotReader in(file);
   const std::optional<SnapshotBegin> begin = co_await SnapshotBegin::read(in);
   const std::optional<Membership> members =
       begin ? decode_membership(begin->configuration) : std::nullopt;
-  co_return members ? members->addresses() : Addresses();
+  if (members) co_return *members;
+  Membership unknown;
+  unknown.release = file.header().release;
+  co_return unknown;
 }
 
-// After a success, nothing is left under this name.
-Task<> remove_unfinished(std::string path) {
-  try {
-    co_await remove_tree(path);
-  } catch (const Error& error) {
-    log_warn("not_removed path={} error={}", quote(path), quote(error.what()));
-  }
+Task<Restored> finish(std::string draft, Task<Restored> making) {
+  Restored made;
+  const auto make = [&]() -> Task<> { made = co_await std::move(making); };
+  co_await finish_draft(std::move(draft), make());
+  co_return made;
 }
 
 Task<> refuse_existing(const NewServer& server) {
@@ -241,13 +246,13 @@ Task<Restored> restore_backup(std::string file, NewServer server) {
     throw Error(EBADMSG, "restore",
                 damage + ", so it is no complete backup: was it cut off, or compressed?");
   }
-  const Addresses members = co_await members_in(file);
-  server = complete(server, kNobody, members);
+  const Membership old = co_await members_in(file);
+  server = complete(server, kNobody, old.addresses());
   SnapshotFileReader backup = co_await SnapshotFileReader::open(file);
   co_await refuse_existing(server);
-  const std::string path = unfinished(server);
-  Task<Restored> making = make_from_backup(std::move(backup), std::move(server));
-  co_return co_await with_cleanup(std::move(making), remove_unfinished(path), kPatience);
+  const std::string draft = co_await make_draft_directory(server.directory());
+  co_return co_await finish(draft,
+                            make_from_backup(std::move(backup), old, std::move(server), draft));
 }
 
 Task<Restored> restore_directory(std::string old_directory, NewServer server) {
@@ -257,9 +262,8 @@ Task<Restored> restore_directory(std::string old_directory, NewServer server) {
   server =
       complete(server, owner, found.is_restored() ? found.founders() : found.latest().addresses());
   co_await refuse_existing(server);
-  const std::string path = unfinished(server);
-  Task<Restored> making = make_from_storage(old, std::move(server));
-  co_return co_await with_cleanup(std::move(making), remove_unfinished(path), kPatience);
+  const std::string draft = co_await make_draft_directory(server.directory());
+  co_return co_await finish(draft, make_from_storage(old, std::move(server), draft));
 }
 
 }  // namespace coracle::raft

@@ -34,13 +34,17 @@ class SnapshotFolder {
  public:
   // Opens the folder, and makes it if there is none. Deletes files that a crash left incomplete,
   // and snapshots that do not belong to this log: a snapshot is valid only if the log holds the
-  // last entry that it includes, or begins right after it. (S4)
+  // last entry that it includes, or begins right after it (S4). Files with other names, and
+  // snapshots of other clusters, were put there by somebody else, and stay.
   //   Throws     MustNotRun when no snapshot is valid although the log does not begin with its
   //              first entry: `start on data/snapshots (the log begins after entry 42, ...)`. Error
   //              when the disk fails, or a file has an unknown format.
   //   Canceled   throws. It may be opened again.
   [[nodiscard]] static Task<SnapshotFolder> open(std::string_view server_directory,
                                                  ClusterId cluster, const TermRuns& log);
+  // The same, but deletes nothing: for a directory that is only copied.
+  [[nodiscard]] static Task<SnapshotFolder> open_to_copy(std::string_view server_directory,
+                                                         ClusterId cluster, const TermRuns& log);
 
   // Returns    the valid snapshots, the newest last. That one was read whole, and is undamaged.
   [[nodiscard]] const std::vector<Snapshot>& kept() const { return kept_; }
@@ -90,7 +94,9 @@ class SnapshotFolder {
  private:
   explicit SnapshotFolder(std::string directory) : directory_(std::move(directory)) {}
 
-  static Task<SnapshotFolder> open_path(std::string above, ClusterId cluster, TermRuns log);
+  static Task<SnapshotFolder> open_path(std::string above, ClusterId cluster, TermRuns log,
+                                        bool cleans_up);
+  // Returns    whether the file may be deleted.
   [[nodiscard]] Task<bool> look_at(std::string name, ClusterId cluster, const TermRuns& log);
   [[noreturn]] void refuse(LogPosition beginning, const std::vector<std::string>& found) const;
   // Returns    the size of the file.

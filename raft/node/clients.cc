@@ -117,7 +117,7 @@ void Clients::append_command(EntryKind kind, SharedBytes data, Proposal& proposa
   }
   if (kind == EntryKind::session) data = with_number(std::move(data));
   const std::size_t bytes = bytes_of(Entry{.data = data});
-  const bool is_first_undurable = state_.is_durable(state_.last_change());
+  const bool is_first_undurable = !state_.waits_for_disk();
   const TimePoint time = now();
   const LogPosition at =
       state_.append(kind, std::move(data), time, wall_time_now().time_since_epoch().count());

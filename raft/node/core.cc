@@ -19,7 +19,9 @@ NodeCore::NodeCore(Storage& storage_of_node, const Addresses& members, Transport
       state(
           storage.identity(), options, members, storage.recovered(), rng(),
           [this](const Event& event) { record(event); }, now(), std::move(timeouts),
-          machine.newest_behaviour()) {}
+          machine.newest_behaviour(), machine.state_machine_name()) {
+  transport.use_sizes(options.replication);
+}
 
 Task<> NodeCore::durable(ChangeNumber change) {
   while (!state.is_durable(change)) co_await became_durable.wait();
@@ -34,6 +36,7 @@ void NodeCore::record(const Event& event) {
   statistics.count(event);
   LogLevel level = is_turning_point(event.kind) ? LogLevel::info : LogLevel::debug;
   const bool needs_help = breaks_raft(event.fault) || event.reason == StepDown::unreadable;
+  if (event.kind == EventKind::objection_raised) level = LogLevel::warn;
   if (needs_help) level = LogLevel::error;
   // A misconfigured peer would cause a line for each of its messages.
   const bool is_rare = event.kind != EventKind::ignored_message || ignored_.count() > 0;

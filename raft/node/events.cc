@@ -63,6 +63,11 @@ void add_facts_about_peers(Pairs& pairs, const Event& event) {
     case EventKind::dismissed:
       pairs.add("peer", event.peer).add("reason", to_string(event.fault));
       break;
+    case EventKind::objection_raised:
+      pairs.add("peer", event.peer).add("reason", to_string(event.fault));
+      pairs.add("advice", fmt::format("\"{}\"", event.advice));
+      break;
+    case EventKind::objection_withdrawn:
     case EventKind::joined_cluster:
     case EventKind::found_other_timing: pairs.add("peer", event.peer); break;
     default: break;
@@ -111,6 +116,8 @@ std::string_view to_string(EventKind kind) {
     case EventKind::found_other_timing: return "found_other_timing";
     case EventKind::changed_release: return "changed_release";
     case EventKind::found_other_data: return "found_other_data";
+    case EventKind::objection_raised: return "objection_raised";
+    case EventKind::objection_withdrawn: return "objection_withdrawn";
   }
   return "unknown";
 }
@@ -152,6 +159,7 @@ std::string_view to_string(StepDown reason) {
     case StepDown::stopping: return "stopping";
     case StepDown::round_failed: return "round_failed";
     case StepDown::unreadable: return "unreadable";
+    case StepDown::refused: return "refused";
   }
   return "unknown";
 }
@@ -172,6 +180,7 @@ std::string_view to_string(MessageFault fault) {
     case MessageFault::second_leader: return "second_leader";
     case MessageFault::deletes_committed: return "deletes_committed";
     case MessageFault::outdated: return "outdated";
+    case MessageFault::other_state_machine: return "other_state_machine";
   }
   return "unknown";
 }
@@ -189,6 +198,8 @@ std::string_view advice_for(Obstacle obstacle) {
              "restored: replace this server. Else start the other one with a new, empty directory";
     case Obstacle::is_too_old:
       return "runs a program that cannot read restored data: start a newer one there";
+    case Obstacle::other_state_machine:
+      return "has a state machine with another name: start the same program on all servers";
   }
   return {};
 }
@@ -288,6 +299,8 @@ bool is_turning_point(EventKind kind) {
     case EventKind::installed_snapshot:
     case EventKind::found_other_timing:
     case EventKind::changed_release:
+    case EventKind::objection_raised:
+    case EventKind::objection_withdrawn:
     case EventKind::found_other_data: return true;
     default: return false;
   }

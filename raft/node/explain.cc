@@ -49,6 +49,7 @@ std::string what_is_wrong(MessageFault fault) {
     case MessageFault::second_leader: return "another server leads its term";
     case MessageFault::deletes_committed: return "it would replace committed entries";
     case MessageFault::outdated: return "its program does not know the release of the cluster";
+    case MessageFault::other_state_machine: return "its program has another state machine";
     case MessageFault::none: break;
   }
   return "the reason is unknown";
@@ -92,6 +93,8 @@ Subject subject_of(EventKind kind) {
     case EventKind::awaits_addition:
     case EventKind::changed_members:
     case EventKind::changed_release:
+    case EventKind::objection_raised:
+    case EventKind::objection_withdrawn:
     case EventKind::dismissed: return Subject::members;
     case EventKind::started:
     case EventKind::ignored_message:
@@ -193,6 +196,7 @@ std::string Explainer::of_step_down(const Event& event) const {
     case StepDown::round_failed: return self + "'s election has failed; it tries again.";
     case StepDown::unreadable:
       return "Most servers run programs that cannot read " + self + "'s entries: it steps down.";
+    case StepDown::refused: return "A member refuses " + self + ", so " + self + " steps down.";
     case StepDown::none: break;
   }
   return self + " steps down.";
@@ -261,7 +265,12 @@ std::string Explainer::of_members(const Event& event) const {
     case EventKind::found_other_members:
       return self + " finds that " + peer + " was started with other members.";
     case EventKind::found_other_data:
-      return self + " finds that " + peer + " was restored from something else.";
+      return self + " finds that " + peer + " has other data, or another program.";
+    case EventKind::objection_raised:
+      if (event.fault != MessageFault::old_copy) return peer + " does not accept " + self + ".";
+      return peer + " has proof that " + self + " has forgotten something, so " + self +
+             " does not vote.";
+    case EventKind::objection_withdrawn: return peer + " accepts " + self + " after all.";
     case EventKind::founded_cluster:
       return "All members have met, and " + self + " founds the cluster.";
     case EventKind::joined_cluster:
@@ -276,6 +285,9 @@ std::string Explainer::of_members(const Event& event) const {
     case EventKind::dismissed:
       if (event.fault == MessageFault::other_members) {
         return self + " was started with members that are not those of its cluster, and exits.";
+      }
+      if (event.fault == MessageFault::other_state_machine) {
+        return self + " has another state machine than its cluster, and exits.";
       }
       if (event.fault == MessageFault::outdated) {
         return self + "'s program does not know the release of its cluster, and exits.";

@@ -136,10 +136,12 @@ void MemberChanges::move(Member member, const std::string& address,
 }
 
 void MemberChanges::add_learner(ServerId id, const std::string& address) {
-  if (const Release& knows = state_.release_of_newcomer(); !knows.includes(state_.release())) {
+  const Handshake& handshake = state_.handshake();
+  const std::string refusal =
+      handshake.version().refusal_of(handshake.newcomer().binary, state_.members());
+  if (!refusal.empty()) {
     throw Error(EINVAL, kAdd,
-                "(server " + std::to_string(id) + " at " + address +
-                    " is too old: " + advice_for(knows, state_.release()) + ")");
+                "(server " + std::to_string(id) + " at " + address + " " + refusal + ")");
   }
   if (state_.members().members.size() == kMembersMax) {
     throw Error(EINVAL, kAdd,

@@ -59,6 +59,10 @@ Task<> Node::take_part() {
     node.spawn("disk", &Node::write_changes, this);
     node.spawn("disk_space", &Node::keep_space, this);
     node.spawn("dismissal", &Node::await_dismissal, this);
+    if (core_.transport.introduce_again()) {
+      state_.handshake().count_checkpoints();
+      node.spawn("checkpoints", &Node::keep_checkpoints, this);
+    }
     node.spawn("roles", &Node::run_roles, this);
     node.spawn("apply", &Node::apply_committed, this);
     node.spawn("write_snapshots", &Snapshots::write_all, &snapshots_);
@@ -82,8 +86,26 @@ void Node::end() {
 // Waits until the dismissal is stored, so that the next start ends here, too.
 Task<> Node::await_dismissal() {
   while (state_.dismissal().empty()) co_await core_.changed.wait();
-  co_await core_.durable(state_.known_change());
+  co_await core_.durable(state_.last_change());
   throw MustNotRun(core_.storage.name(), state_.dismissal());
+}
+
+// (D8) A checkpoint is announced once it is durable: no restart may lack one that members know.
+Task<> Node::keep_checkpoints() {
+  for (;;) {
+    if (!needs_checkpoint()) {
+      co_await checkpoint_needed_.wait_until(deadline_after(now(), kCheckpointEvery));
+    }
+    if (!state_.begin_checkpoint(now())) continue;
+    core_.unsaved.notify_one();
+    co_await core_.durable(state_.last_change());
+    state_.handshake().end_checkpoint();
+    core_.transport.introduce_again();
+  }
+}
+
+bool Node::needs_checkpoint() const {
+  return state_.handshake().needs_checkpoint(state_.leader() != kNobody);
 }
 
 Task<> Node::run_roles() {
@@ -127,6 +149,7 @@ void Node::state_changed() {
   if (state_.commit_index() > state_.applied_index()) core_.committed.notify_one();
   if (state_.read_round_began()) core_.read_round.notify_all();
   if (state_.lacks_entries_for_followers()) snapshots_.is_needed();
+  if (needs_checkpoint()) checkpoint_needed_.notify_one();
   core_.to_send.notify_all();
   core_.read_confirmed.notify_all();
   core_.room.notify_all();
@@ -285,6 +308,9 @@ void Node::connection_refused(ServerId peer) {
 
 std::string Node::why_ignored(const RequestHeader& header) const {
   const MessageFault fault = state_.fault_of(header);
+  if (fault == MessageFault::none && !state_.handshake().verdict().takes_part()) {
+    return "the receiver does not take part: see its status";
+  }
   if (fault == MessageFault::none && state_.is_outdated(header.from)) {
     return "this program is too old: the cluster works by " + to_string(state_.release());
   }
@@ -306,7 +332,8 @@ Status Node::status() const {
                 .awaited_members = state_.awaited_members(),
                 .founding_problem = state_.founding_problem(),
                 .release = state_.release(),
-                .known_release = state_.knows()};
+                .known_release = state_.knows(),
+                .objection = state_.handshake().verdict().objection()};
   const SnapshotFolder* const folder = snapshots();
   if (folder != nullptr && !folder->kept().empty()) {
     status.snapshot_index = folder->kept().back().header.position.index;

@@ -30,6 +30,7 @@ class ClonedMachine final : public StateMachine {
   Task<std::unique_ptr<StateImage>> image() override { return map_.image(); }
   Task<> restore(SnapshotReader& in) override { return map_.restore(in); }
   [[nodiscard]] std::uint64_t newest_behaviour() const override { return behaviour_; }
+  [[nodiscard]] std::string state_machine_name() const override { return std::string(kMapName); }
 
  private:
   ReplicatedMap map_;
@@ -40,7 +41,6 @@ Task<> serve_clone(coracle::sim::Host& host, ServerId self, Addresses members, O
                    std::uint64_t behaviour) {
   DiskLogOptions small;
   small.segment_bytes = kSegmentBytes;
-  small.release = options.newest_release;
   DiskStorage storage = co_await DiskStorage::open(kImage, self, small);
   RpcTransport transport(net::TcpListener::listen(net::sim::Network::address_of(host, kPort)));
   ClonedMachine machine(behaviour);

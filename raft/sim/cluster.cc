@@ -43,6 +43,7 @@ RaftCluster::RaftCluster(const ClusterSetup& setup)
   if (!setup.is_new) {
     founded_.cluster = 1;
     founded_.release = setup.release;
+    if (names_state_machine(setup.release)) founded_.state_machine = kMapName;
     for (const auto& [id, address] : servers_.front()->members) {
       founded_.members.push_back({.id = id,
                                   .directory = id,
@@ -78,6 +79,10 @@ void RaftCluster::set_options(ServerId server, const Options& options) {
 void RaftCluster::set_program(ServerId server, const Release& newest) {
   simulated(server).options.newest_release = newest.number;
   simulated(server).newest_behaviour = newest.behaviour;
+}
+
+void RaftCluster::set_state_machine(ServerId server, std::string name) {
+  simulated(server).state_machine = std::move(name);
 }
 
 void RaftCluster::set_members(ServerId server, const std::vector<ServerId>& members) {
@@ -549,9 +554,9 @@ void RaftCluster::check_addresses(const SimulatedServer& server) const {
 
 // Only a firewall that refuses connections on its behalf can make a living leader look dead. (H2,
 // H3)
-// A refusal may arrive when the firewall is gone again.
+// A refusal may arrive when the firewall is gone again. A clone looks like a restart.
 void RaftCluster::check_is_gone(const SimulatedServer& server, const Event& lost) const {
-  const bool leads = is_up(lost.peer) && state(lost.peer).role() == Role::leader &&
+  const bool leads = !has_clones_ && is_up(lost.peer) && state(lost.peer).role() == Role::leader &&
                      state(lost.peer).term() == lost.own_term;
   CORACLE_CHECK(!leads || server.lost_by_firewall || is_rejected(server.id, lost.peer),
                 "a server must not give up a leader whose process lives (H2)");

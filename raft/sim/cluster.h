@@ -109,6 +109,8 @@ class RaftCluster final : private WireObserver {
   void set_members(ServerId server, const std::vector<ServerId>& members);
   // From its next start on, it runs a program that knows only this release.
   void set_program(ServerId server, const Release& newest);
+  // The same for the name of its state machine, which is `map` at first.
+  void set_state_machine(ServerId server, std::string name);
   // At its next start on a new directory, it waits until it is added.
   void let_join(ServerId server);
   void set_log(ServerId server, std::vector<Term> terms);
@@ -265,7 +267,7 @@ class RaftCluster final : private WireObserver {
   std::unique_ptr<Invariants> invariants_;                 // null if they are not checked
   std::vector<EventRecord> events_;
   ClusterObserver* observer_ = nullptr;
-  std::uint16_t port_;        // of all servers
+  std::uint16_t port_;  // of all servers
   bool has_clones_ = false;
   bool is_restored_ = false;  // and the new cluster is not founded yet
   bool started_by_hand_ = false;

@@ -22,7 +22,7 @@ constexpr std::array<std::string_view, kFaultKinds> kFaultNames = {
     "crash",    "machine",   "pause",   "clock",   "partition", "cut",      "connections",
     "links",    "messages",  "disk",    "flip",    "damage",    "lost",     "copy",
     "members",  "strangers", "clients", "stop",    "replace",   "transfer", "load",
-    "distance", "moment",    "behind",  "upgrade", "restore",   "clone"};
+    "distance", "moment",    "behind",  "upgrade", "restore",   "clone",    "image"};
 
 // At any of these events a server may crash. Some are rare, so each is as likely as the others.
 constexpr std::array<std::string_view, 14> kMoments = {
@@ -89,6 +89,7 @@ class RandomScript::Planner {
     std::vector<FaultKind> kinds(setup_.kinds.begin(), setup_.kinds.end());
     std::erase(kinds, FaultKind::restore);
     std::erase(kinds, FaultKind::clone);
+    std::erase(kinds, FaultKind::image);
     std::vector<Fault> faults;
     if (kinds.empty()) return faults;
     const Duration pause_max = one_in(2) ? 2s : 8s;  // between faults: a busy run or a quieter one
@@ -181,6 +182,9 @@ class RandomScript::Planner {
 
  private:
   bool one_in(std::uint64_t n) { return random_.below(n) == 0; }
+  [[nodiscard]] bool has_older_binaries() const {
+    return release_ > 0 && release_ < kNewestRelease;
+  }
   ServerId any_server() { return 1 + random_.below(setup_.servers); }
   std::string crash_of(ServerId server, std::string_view event, std::uint64_t operations_max) {
     const std::string_view machine = one_in(2) ? "machine " : "";
@@ -306,7 +310,7 @@ class RandomScript::Planner {
   // It gets a newer program; or it goes back, if another member has not got one yet: then the
   // cluster cannot have gone on.
   void draw_program() {
-    if (release_ != 1 || replaced_.contains(server_)) return;
+    if (!has_older_binaries() || replaced_.contains(server_)) return;
     const bool is_newer = !upgraded_.contains(server_);
     const std::vector<ServerId> servers = all();
     const bool waits = std::ranges::any_of(servers, [this](ServerId id) {
@@ -316,7 +320,8 @@ class RandomScript::Planner {
     is_newer ? void(upgraded_.insert(server_)) : void(upgraded_.erase(server_));
     const bool is_orderly = is_newer && one_in(2);  // it would still announce the newer program
     at_begin(fmt::format("{} {}", is_orderly ? "try stop" : "crash", server_));
-    at_begin(fmt::format("program {}{}", server_, is_newer ? kNewestProgram : " release=1"));
+    const std::string older = fmt::format(" release={}", release_);
+    at_begin(fmt::format("program {}{}", server_, is_newer ? kNewestProgram : older));
     start_at(end_);
   }
 
@@ -419,7 +424,7 @@ class RandomScript::Planner {
   // The server begins anew, and waits until it is added. It needs the newest program, because the
   // cluster may go on while it is no member.
   void lose_disk_at_end() {
-    if (release_ == 1) {
+    if (has_older_binaries()) {
       upgraded_.insert(server_);
       at_end(fmt::format("program {}{}", server_, kNewestProgram));
     }
@@ -572,7 +577,7 @@ RandomScript::RandomScript(const RandomSetup& setup)
   is_new_ = setup.time > kFounding && one_in(6);
   const bool only_upgrades = setup.kinds.size() == 1;
   if (setup.kinds.contains(FaultKind::upgrade) && (one_in(3) || only_upgrades)) {
-    release_ = is_new_ || !one_in(3) ? 1 : 0;
+    release_ = is_new_ || !one_in(4) ? 1 + random.below(kNewestRelease - 1) : 0;
   }
   Planner planner(setup, random, release_);
   if (is_new_) faults_ = planner.draw_founding();
@@ -582,9 +587,11 @@ RandomScript::RandomScript(const RandomSetup& setup)
     const std::vector<Fault> later = planner.draw_faults(is_new_ ? kFounding : 0ms);
     faults_.insert(faults_.end(), later.begin(), later.end());
   }
-  if (release_ == 1 && servers_ > 2 && one_in(2)) replacements_ = planner.draw_replacements();
-  if (setup.kinds.contains(FaultKind::copy) && servers_ > 2 && one_in(12)) {
-    faults_.push_back({.kind = FaultKind::copy, .imaged = 1 + random.below(servers_)});
+  if (release_ != kNewestRelease && servers_ > 2 && one_in(2))
+    replacements_ = planner.draw_replacements();
+  if (setup.kinds.contains(FaultKind::image) && servers_ > 2 &&
+      (setup.kinds.size() == 1 || one_in(12))) {
+    faults_.push_back({.kind = FaultKind::image, .imaged = 1 + random.below(servers_)});
   }
   const bool only_restores = setup.kinds.size() == 1;
   if (setup.kinds.contains(FaultKind::restore) && (only_restores || one_in(4))) {

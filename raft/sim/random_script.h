@@ -47,8 +47,7 @@ enum class FaultKind : std::uint8_t {
   flip,         // of one bit in a record that has a copy
   damage,       // a failed datasync: the server stops for good
   lost,         // a lost data directory: the server stops for good
-  copy,         // an old copy of a data directory is restored: the server stops for good; or,
-                // after the repair, an image of a running server is put back for a while
+  copy,         // an old copy of a data directory is restored: the server stops for good
   members,      // a start with the wrong members
   strangers,    // another cluster lists the address of one of our servers
   clients,      // the cables between clients and some servers are cut
@@ -62,8 +61,9 @@ enum class FaultKind : std::uint8_t {
   upgrade,      // the data is from an earlier release; a server gets a newer program, or goes back
   restore,      // at the end the cluster is restored, while clients of the old one live on
   clone,        // images of one server, or of all, are started while the originals run
+  image,        // after the repair, a minute-old image of a running server is put back for a while
 };
-inline constexpr std::size_t kFaultKinds = 27;
+inline constexpr std::size_t kFaultKinds = 28;
 
 // Returns    "crash,machine,...": the names of all kinds.
 [[nodiscard]] std::string all_fault_names();
@@ -112,7 +112,7 @@ class RandomScript {
     ServerId stops = kNobody;  // the server that this stops for good, from `stops_at` on
     Duration stops_at{};
     ServerId pauses = kNobody;
-    ServerId hides = kNobody;  // after the repair, it gets a clone that cannot reach it
+    ServerId hides = kNobody;   // after the repair, it gets a clone that cannot reach it
     ServerId imaged = kNobody;  // after the repair, an image of it is taken, and put back
   };
 

@@ -62,6 +62,7 @@ class SimulatedServer::Machine final : public StateMachine {
   Task<std::unique_ptr<StateImage>> image() override { return inner_.image(); }
   Task<> restore(SnapshotReader& in) override { return inner_.restore(in); }
   [[nodiscard]] std::uint64_t newest_behaviour() const override { return server_.newest_behaviour; }
+  [[nodiscard]] std::string state_machine_name() const override { return server_.state_machine; }
 
  private:
   SimulatedServer& server_;
@@ -92,7 +93,6 @@ Task<> SimulatedServer::serve() {
   longest_drawn_ = options.timing.timeout_max;
   DiskLogOptions small;
   small.segment_bytes = kSegmentBytes;
-  small.release = options.newest_release;
   Addresses started_with;
   for (const auto& [member, address] : members) started_with[member] = address.to_string();
   const bool has_moved = cluster.port_ != kPort;
@@ -100,8 +100,7 @@ Task<> SimulatedServer::serve() {
   if (restores) co_await restore(*restores, restored);
   DiskStorage storage = co_await DiskStorage::open(directory, id, small);
   RpcTransport transport(
-      net::TcpListener::listen(net::sim::Network::address_of(host, cluster.port_)),
-      {.sizes = options.replication});
+      net::TcpListener::listen(net::sim::Network::address_of(host, cluster.port_)));
   WireTap wire(id, transport, cluster.message_faults_, cluster);
   ReplicatedMap values;
   Machine machine(*this, values);

@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <coracle/net/host_port.h>
@@ -21,6 +22,7 @@
 namespace coracle::raft::sim {
 
 inline constexpr std::uint16_t kPort = 7000;
+inline constexpr std::string_view kMapName = "map";  // of the state machine, unless a test sets one
 
 class SimulatedServer {
  public:
@@ -45,6 +47,7 @@ class SimulatedServer {
   DiskInspector disk;
   Options options;
   std::uint64_t newest_behaviour = 1;         // of its state machine
+  std::string state_machine{kMapName};        // its name
   std::map<ServerId, net::HostPort> members;  // for its next start
   std::string directory;                      // for its next start
   std::size_t directories = 1;                // how many it has had

@@ -23,16 +23,21 @@ void Configurations::found(Membership members) {
   if (all_.empty()) return restart_at(0, std::move(members));
   for (Placed& placed : all_) {
     members.release = placed.membership.release;
+    members.state_machine = placed.membership.state_machine;
     placed.membership = members;
   }
 }
 
-// Returns `named`, with the members of the latest one if it names none of a cluster.
+// Returns `named`, but with the members of the first configuration if its own are older.
 Membership Configurations::complete(Membership named) const {
-  if (named.cluster != 0 || all_.empty()) return named;
-  Membership completed = all_.back().membership;
-  completed.release = named.release;
-  return completed;
+  if (all_.empty()) return named;
+  const Membership& first = all_.front().membership;
+  const bool is_older = named.cluster == 0 || (!is_restored() && named.version < first.version);
+  if (!is_older) return named;
+  named.cluster = first.cluster;
+  named.version = first.version;
+  named.members = first.members;
+  return named;
 }
 
 void Configurations::append(LogIndex index, Membership membership) {

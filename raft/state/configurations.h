@@ -12,9 +12,9 @@ namespace coracle::raft {
 // entry is appended, committed or not. If that entry is deleted, the one before it applies again.
 // (M3)
 //
-// In a log that was restored, they name only releases, because the members of the old cluster are
-// not those of the new one: see Membership. The members that found the new cluster count for the
-// whole log.
+// Members never go back. A server that joins begins its log with a committed configuration, and
+// then gets the entries from before it. Of their configurations only the cluster version counts
+// (M8). The same holds in a restored log, whose configurations are from the old cluster (M13).
 class Configurations {
  public:
   Configurations() = default;

@@ -5,7 +5,8 @@
 namespace coracle::raft {
 
 ChangeNumber DurableChanges::add(decltype(Change::what) what, TimePoint now) {
-  if (is_durable(last_)) stored_ = now;
+  if (is_durable(awaited_)) stored_ = now;
+  if (!std::holds_alternative<KnownStart>(what)) awaited_ = last_ + 1;
   to_store_.push_back({.number = ++last_, .what = std::move(what)});
   return last_;
 }

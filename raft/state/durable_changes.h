@@ -26,15 +26,15 @@ class DurableChanges {
   //   Requires   change <= last(); never lower than before.
   void durable_up_to(ChangeNumber change, TimePoint now);
   [[nodiscard]] bool is_durable(ChangeNumber change) const { return change <= durable_; }
-  // Returns    since when the disk has stored nothing, although there was something to store;
-  // kNever
-  //            if everything is durable.
-  [[nodiscard]] TimePoint waits_since() const { return is_durable(last_) ? kNever : stored_; }
+  // Returns    since when the disk has stored nothing, although Raft waits for it; kNever if
+  //            everything is durable, except perhaps known starts.
+  [[nodiscard]] TimePoint waits_since() const { return is_durable(awaited_) ? kNever : stored_; }
 
  private:
   ChangeNumber last_;
   ChangeNumber durable_;
-  TimePoint stored_{};  // when changes were last stored, or the first one since was made
+  ChangeNumber awaited_ = 0;  // the last change that is not a known start
+  TimePoint stored_{};        // when changes were last stored, or the first one since was made
   std::vector<Change> to_store_;
 };
 

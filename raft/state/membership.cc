@@ -1,9 +1,6 @@
 #include <coracle/raft/membership.h>
 
-#include <xxhash.h>
-
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include <coracle/raft/disk/little_endian.h>
@@ -35,6 +32,7 @@ Release read_release(std::span<const std::byte>& bytes) {
 bool is_valid(const Membership& membership) {
   const std::vector<Member>& members = membership.members;
   if (members.empty() || members.size() > kMembersMax) return false;
+  if (membership.state_machine.value_or("").size() > kStateMachineNameBytesMax) return false;
   ServerId last = kNobody;
   for (const Member& member : members) {
     const bool is_founded = member.directory != 0;
@@ -86,23 +84,6 @@ Membership founded_by(const Addresses& members) {
   return membership;
 }
 
-std::uint64_t derived_directory(std::uint64_t common, ServerId server) {
-  const std::array<std::uint64_t, 2> seed{common, server};
-  return XXH3_64bits(seed.data(), sizeof seed) | 1U;  // never 0
-}
-
-Membership members_of_first_release(ClusterId cluster, const Addresses& members) {
-  Membership membership{.release = {.number = 0, .behaviour = 0}};
-  std::vector<std::uint64_t> seed{cluster};
-  for (const auto& [id, address] : members) {
-    membership.members.push_back(
-        {.id = id, .directory = derived_directory(cluster, id), .address = address});
-    seed.push_back(id);
-  }
-  membership.cluster = XXH3_64bits(seed.data(), seed.size() * sizeof seed.front()) | 1U;
-  return membership;
-}
-
 SharedBytes encode(const Membership& membership) {
   CORACLE_CHECK(is_valid(membership), "a configuration must name 1 to 64 members");
   ValueWriter out;
@@ -110,6 +91,10 @@ SharedBytes encode(const Membership& membership) {
     out.number(kNamesRelease);
     out.number(membership.release.number);
     out.number(membership.release.behaviour);
+  }
+  if (names_state_machine(membership.release)) {
+    out.number(std::uint32_t{membership.state_machine.has_value()});
+    if (membership.state_machine) out.text(*membership.state_machine);
   }
   out.number(membership.cluster);
   out.number(membership.version);
@@ -132,6 +117,9 @@ std::optional<Membership> decode_membership(std::span<const std::byte> bytes) {
   const bool has_release = bytes.size() < size;
   if (membership.release.number > kNewestRelease) return std::nullopt;
   ValueReader in(bytes);
+  const auto names = names_state_machine(membership.release) ? in.number<std::uint32_t>() : 0;
+  if (names > 1) return std::nullopt;
+  if (names == 1) membership.state_machine = in.text();
   membership.cluster = in.number<std::uint64_t>();
   membership.version = in.number<std::uint64_t>();
   while (in.has_more()) {
@@ -157,6 +145,18 @@ std::string print_ids(const std::vector<ServerId>& servers) {
     text += std::to_string(server);
   }
   return text;
+}
+
+void Starts::note(const KnownStart& change, ServerId self) {
+  if (change.server == self && change.start == 0) {
+    if (!checkpoints.empty()) checkpoints.back() = change.checkpoint;
+    accuser = change.accuser;
+    return;
+  }
+  std::erase_if(known, [&](const KnownStart& one) { return one.server == change.server; });
+  if (change.start > 0) known.push_back(change);
+  // After a crash, there may still be starts of servers that have left.
+  if (known.size() > kMembersMax) known.erase(known.begin());
 }
 
 bool remembers(std::uint64_t start, std::span<const std::uint64_t> draws, const KnownStart& known) {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <coracle/raft/events.h>
+#include <coracle/raft/identity/binary.h>
 #include <coracle/raft/membership.h>
 #include <coracle/raft/state/progress.h>
 #include <coracle/raft/state/read_rounds.h>
@@ -18,11 +19,10 @@ namespace coracle::raft {
 
 struct Peer {
   std::uint64_t directory = 0;     // the only one that it may run on (D8)
-  KnownStart known;                // its latest start, as introduced by `hello`; durable here (D8)
-  std::uint64_t life = 0;          // its latest start that sent any message
+  KnownStart known;                // its latest checkpoint; stored here (D8)
+  std::uint64_t life = 0;          // its start that has sent the last message
   RequestId last_propose = 0;      // the last request of this life that forwarded commands
-  std::optional<Release> knows{};  // the newest release, as this life has introduced itself (U1)
-  std::optional<Release> accepts{};  // the newest one that the cluster may go on to
+  std::optional<Binary> binary{};  // as this life has introduced itself (U1)
   bool timing_reported = false;
   std::set<MessageFault> faults_reported{};  // of this life
   std::optional<Term> append_refused{};      // the last refused term, so that it is reported once
@@ -64,6 +64,12 @@ class Peers {
   // Returns    a member; for any other server, a single record for all strangers, so that they
   //            cannot make this table grow.
   [[nodiscard]] Peer& member_or_stranger(ServerId server);
+
+  // Returns    true once for each kind of fault and life of a sender, so that no peer can flood the
+  //            event log.
+  [[nodiscard]] bool is_new_fault(ServerId sender, MessageFault fault) {
+    return member_or_stranger(sender).faults_reported.insert(fault).second;
+  }
 
   // These are the members from now on. Of those that stay, everything is kept. Replication to new
   // ones begins at `next`, and they count as heard now.

@@ -8,10 +8,9 @@ namespace coracle::raft {
 
 State::State(const Identity& identity, const Options& options, const Addresses& started_with,
              Recovered recovered, Random& random, EventSink sink, TimePoint now,
-             TimeoutSource timeouts, std::uint64_t newest_behaviour)
+             TimeoutSource timeouts, std::uint64_t newest_behaviour, std::string state_machine)
     : identity_(identity),
       options_(options),
-      knows_{.number = options_.newest_release, .behaviour = newest_behaviour},
       configurations_(std::move(recovered.configurations)),
       configuration_(configurations_.latest().configuration()),
       log_(std::move(recovered.log)),
@@ -22,11 +21,11 @@ State::State(const Identity& identity, const Options& options, const Addresses& 
       hard_state_change_(recovered.change),
       changes_(recovered.change),
       peers_(configurations_.latest(), identity_.self, recovered.starts.known),
-      starts_(std::move(recovered.starts)) {
+      handshake_(identity, recovered.starts,
+                 ClusterVersion(options, newest_behaviour, std::move(state_machine))) {
   commit_index_ = std::max(recovered.snapshot.index, recovered.committed);
   // The new cluster begins with all that was restored (M13).
   if (configurations_.is_restored()) commit_index_ = log_.last().index;
-  newest_version_ = members().version;
   last_version_ = members().version;
   last_release_ = members().release;
   CORACLE_CHECK(validate(options_).empty(), "options must be valid before a server starts");
@@ -36,17 +35,18 @@ State::State(const Identity& identity, const Options& options, const Addresses& 
   election_deadline_ = kNever;
   if (has_configuration()) await_leader(now);
   emit({.kind = EventKind::started, .position = log_.last()});
-  if (recovered.first_release_cluster) {
-    join_from_first_release(*recovered.first_release_cluster, started_with, now);
-  }
-  check_start(started_with);
-  if (!has_configuration()) begin_founding(started_with, now);
+  handshake_.start(started_with, recovered, for_handshake(now));
 }
 
 void State::await_leader(TimePoint now) {
   draw_deadline(now);
   const bool is_alone = is_voter() && configuration_.majority() == 1;
   if (is_alone) election_deadline_ = now;  // nobody to wait for (V14)
+}
+
+bool State::is_voter() const {
+  const Member* const own = members().find(identity_.self);
+  return own != nullptr && own->votes && own->directory == identity_.incarnation.directory;
 }
 
 std::string_view State::role_name() const {
@@ -58,7 +58,7 @@ void State::durable_up_to(ChangeNumber change, TimePoint now) {
   log_.durable_up_to(change);
   if (role_ == Role::leader) {
     advance_commit_index();
-    go_on_to_newest_release(now);
+    finalize_upgrade(now);
   }
   forget_entries();
 }

@@ -19,7 +19,7 @@ void State::timeout(TimePoint now) {
     return;
   }
   leader_ = kNobody;
-  if (!is_voter() || !dismissal_.empty() || !may_stand_) {
+  if (!is_voter() || !takes_part() || !may_stand_) {
     draw_deadline(now);
   } else if (options_.pre_vote) {
     start_pre_vote(now);

@@ -16,12 +16,12 @@ constexpr Duration kTurn = std::chrono::milliseconds(2);
 }  // namespace
 
 void State::connection_ended(ServerId peer) {
-  if (founding_) founding_->leave(peer);
+  handshake_.lose(peer);
   if (peer == leader_) hinted_ = true;
 }
 
 void State::connection_refused(ServerId peer, TimePoint now) {
-  if (founding_) founding_->leave(peer);
+  handshake_.lose(peer);
   if (hinted_ && peer == leader_) forget_leader(now);
 }
 

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <tuple>
 #include <type_traits>
@@ -114,8 +115,9 @@ enum class Refusal : std::uint8_t {
   unreadable = 10,        // the receiver does not know the release that the entries need (U4)
 };
 
-// The first exchange on each connection: the server, its data directory and its timeouts. (N3, N4,
-// C6, D8) A server that has no configuration yet names cluster 0.
+// The first exchange on each connection, repeated at each checkpoint: the server, its data
+// directory and its timeouts. (N3, N4, C6, D8) A server that has no configuration yet names cluster
+// 0.
 struct Hello {
   static constexpr MessageKind kKind = MessageKind::hello;
   using Reply = struct HelloReply;
@@ -126,9 +128,13 @@ struct Hello {
   std::uint64_t version = 0;           // of the newest configuration that it knows
   std::optional<Release> knows{};      // the newest release; nothing: kUnnamedRelease (U1)
   std::optional<Release> accepts{};    // the newest one that the cluster may go on to; likewise
+  std::optional<std::string> state_machine{};               // its name (U6)
+  std::optional<std::vector<std::uint32_t>> checkpoints{};  // the last one of each start in `draws`
+  std::optional<bool> has_copy{};  // the addressee's directory was started a second time (D12)
 
   static auto fields(auto& self) {
-    return std::tie(self.header, self.timing, self.draws, self.version, self.knows, self.accepts);
+    return std::tie(self.header, self.timing, self.draws, self.version, self.knows, self.accepts,
+                    self.state_machine, self.checkpoints, self.has_copy);
   }
   friend bool operator==(const Hello&, const Hello&) = default;
 };
@@ -160,13 +166,18 @@ struct HelloReply {
   std::uint64_t version = 0;             // of the newest configuration that the server knows
   std::optional<Release> knows{};        // as in Hello
   std::optional<Release> accepts{};
-  std::optional<Release> needs{};    // if outdated: the cluster's release
-  std::optional<Origin> restored{};  // if new_server: of its data
+  std::optional<Release> needs{};              // if outdated: the cluster's release
+  std::optional<Origin> restored{};            // if new_server: of its data
+  std::optional<std::string> state_machine{};  // as in Hello
+  std::optional<std::vector<std::uint32_t>> checkpoints{};
+  std::optional<bool> is_final{};  // of a refusal: it has the authority of a leader
+  std::string address{};           // not sent: the transport says where the server has answered
 
   static auto fields(auto& self) {
     return std::tie(self.header, self.timing, self.draws, self.welcome, self.known,
                     self.started_with, self.configuration, self.term, self.version, self.knows,
-                    self.accepts, self.needs, self.restored);
+                    self.accepts, self.needs, self.restored, self.state_machine, self.checkpoints,
+                    self.is_final);
   }
   friend bool operator==(const HelloReply&, const HelloReply&) = default;
 };

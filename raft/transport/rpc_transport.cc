@@ -109,8 +109,10 @@ struct RpcTransport::Link {
   std::shared_ptr<net::RpcClient> client;  // set while connected and introduced
   TimePoint connected_at{};
   Condition connected;
-  Condition redial;     // the peer has sent a hello: dial it at once
-  coracle::Event dead;  // no reply for too long, or the peer knows a newer connection
+  bool waits = false;         // the last introduction ended with Meeting::waits
+  coracle::Event introduces;  // this server has news since its last hello
+  Condition redial;           // the peer has sent a hello: dial it at once
+  coracle::Event dead;        // no reply for too long, or the peer knows a newer connection
   std::optional<TimePoint> unanswered_since;
   bool fell_silent = false;  // the last connection did, and no attempt to connect has failed since
   std::string reported;
@@ -175,6 +177,17 @@ void RpcTransport::set_peers(const PeerAddresses& peers) {
   }
 }
 
+void RpcTransport::use_sizes(const Replication& sizes) {
+  limits_.message_bytes_max =
+      std::max(limits_.message_bytes_max, limits_of(sizes).message_bytes_max);
+  server_.raise_message_limit(limits_.message_bytes_max);
+}
+
+bool RpcTransport::introduce_again() {
+  for (const auto& [id, link] : links_) link->introduces.set();
+  return true;
+}
+
 Task<> RpcTransport::run(MessageHandler& handler) {
   handler_ = &handler;
   struct AtEnd {
@@ -182,7 +195,15 @@ Task<> RpcTransport::run(MessageHandler& handler) {
     ~AtEnd() { transport.running_ = nullptr; }
   } const at_end{*this};
   co_await task_group([this](TaskGroup& group) -> Task<> {
-    group.spawn("dial_peers", &RpcTransport::dial_peers, this, std::ref(group));
+    running_ = &group;
+    for (const auto& [self, addresses] : handler_->own_addresses()) {
+      for (const std::string& address : addresses) {
+        group.spawn("find_original", &RpcTransport::find_original, this, self, address);
+      }
+    }
+    for (const auto& [id, link] : links_) {
+      group.spawn("peer-" + std::to_string(id), &RpcTransport::serve_link, this, link);
+    }
     const net::ServeOptions encrypted{.encryption = options_.encryption};
     const auto serve = [this](net::TcpStream client) { return serve_one(std::move(client)); };
     co_await net::serve(listener_, serve, encrypted);
@@ -230,26 +251,11 @@ Task<> RpcTransport::finish_requests(TimePoint deadline) {
 
 // ---- Our requests ----
 
-// A copy must end before it meets anybody: a peer that cannot ask the original at present would
-// take the copy for a restart, and refuse the original from then on. (D12)
-Task<> RpcTransport::dial_peers(TaskGroup& group) {
-  const PeerAddresses own = handler_->own_addresses();
-  for (const auto& [self, addresses] : own) {
-    for (const std::string& address : addresses) {
-      if (address == listener_.local_address().to_string()) continue;
-      const bool is_copy = co_await finds_original(self, address);
-      if (is_copy) co_return;
-    }
-  }
-  running_ = &group;
-  for (const auto& [id, link] : links_) {
-    group.spawn("peer-" + std::to_string(id), &RpcTransport::serve_link, this, link);
-  }
-}
-
-Task<bool> RpcTransport::finds_original(ServerId self, const std::string& address) {
+// Images of all servers may be started with each other's addresses. Then no member ever sees them,
+// and they would be a second cluster with the same id. (D12)
+Task<> RpcTransport::find_original(ServerId self, std::string address) {
   const std::optional<net::HostPort> place = net::HostPort::parse(address);
-  if (!place) co_return false;
+  if (!place || address == listener_.local_address().to_string()) co_return;
   const Hello hello = handler_->make_hello(self);
   const OnWire<const Hello&> sent{hello};
   OnWire<HelloReply> reply;
@@ -259,11 +265,10 @@ Task<bool> RpcTransport::finds_original(ServerId self, const std::string& addres
         kDialTimeout,
         client.call<OnWire<HelloReply>>(method_for<Hello>(/*has_bare_names=*/false), sent));
   } catch (const Error&) {
-    co_return false;  // nobody is there, or this very process
+    co_return;  // nobody is there, or this very process
   }
-  if (reply.message.welcome != Welcome::copy) co_return false;
+  if (reply.message.welcome != Welcome::copy) co_return;
   co_await handler_->handle_hello_reply(hello, reply.message);
-  co_return true;
 }
 
 Task<> RpcTransport::serve_link(std::shared_ptr<Link> link) {
@@ -283,6 +288,7 @@ Task<> RpcTransport::keep_connected(Link& link) {
       was_connected = link.client != nullptr;
       link.client.reset();
       link.report(error);
+      if (std::exchange(link.waits, false)) handler_->connection_ended(link.id);
       const bool is_refused = error.code() == std::errc::connection_refused;
       if (is_refused && link.answered == link.address()) handler_->connection_refused(link.id);
       if (!was_connected) ++link.turn;
@@ -333,7 +339,8 @@ Task<> RpcTransport::connect_once(Link& link) {
   link.has_bare_names = false;
   for (Meeting meeting = Meeting::waits; meeting != Meeting::accepted;) {
     meeting = co_await introduce_to(link, *client);
-    if (meeting == Meeting::waits) co_await sleep_for(kMeetAgain);
+    link.waits = meeting == Meeting::waits;
+    if (link.waits) co_await sleep_for(kMeetAgain);
   }
 
   link.client = client;
@@ -347,13 +354,32 @@ Task<> RpcTransport::connect_once(Link& link) {
   if (std::exchange(link.fell_silent, false)) {
     running_->spawn("large_packets", &RpcTransport::explain_silence, this, link.id, link.address());
   }
-  const auto ended = co_await when_any(client->closed(), link.dead.wait());
-  const std::string why = ended.index == 0 ? *std::get<0>(ended.results) : "it no longer answers";
+  const auto ended =
+      co_await when_any(client->closed(), keep_introduced(link, *client), link.dead.wait());
+  const std::string why =
+      std::get<0>(ended.results)
+          .value_or(std::get<1>(ended.results).value_or("it no longer answers"));
   throw Error(ECONNRESET, "connection to", link.address().to_string() + " (" + why + ")");
+}
+
+// Returns why the connection must end. A hello may wait behind large messages, so a late answer is
+// no reason.
+Task<std::string> RpcTransport::keep_introduced(Link& link, net::RpcClient& client) {
+  for (;;) {
+    co_await link.introduces.wait();
+    try {
+      co_await introduce_to(link, client);
+    } catch (const TimedOut&) {
+      continue;
+    } catch (const Error& error) {
+      co_return error.what();
+    }
+  }
 }
 
 // Throws an Error if one refuses the other.
 Task<Meeting> RpcTransport::introduce_to(Link& link, net::RpcClient& client) {
+  link.introduces.reset();
   const Hello hello = handler_->make_hello(link.id);
   const OnWire<const Hello&> sent{hello};
   OnWire<HelloReply> reply;
@@ -368,6 +394,7 @@ Task<Meeting> RpcTransport::introduce_to(Link& link, net::RpcClient& client) {
       link.has_bare_names = true;
     }
   }
+  reply.message.address = link.address().to_string();
   const Meeting meeting = co_await handler_->handle_hello_reply(hello, reply.message);
   if (meeting == Meeting::refused) {
     throw Error(EPROTO, "introduce this server to",
@@ -457,13 +484,15 @@ Task<std::optional<AnyReply>> RpcTransport::exchange(const Request& request, Tim
 // ---- Requests of peers ----
 
 // Images of machines are started while the machines run. The process that peers are in touch with
-// is the original, so before they believe that it has been restarted, they ask it. (D12)
+// is the original, so before they believe that it has been restarted, they ask it. The original
+// then makes a checkpoint, which the copy will always lack. (D12)
 Task<bool> RpcTransport::still_runs(const Hello& successor) {
   const auto link = links_.find(successor.header.from);
   if (link == links_.end() || link->second->client == nullptr) co_return false;
   const std::shared_ptr<net::RpcClient> client = link->second->client;
   const std::string_view method = method_for<Hello>(link->second->has_bare_names);
-  const Hello hello = handler_->make_hello(successor.header.from);
+  Hello hello = handler_->make_hello(successor.header.from);
+  hello.has_copy = true;
   const OnWire<const Hello&> sent{hello};
   std::optional<OnWire<HelloReply>> answer;
   try {
@@ -478,6 +507,11 @@ Task<bool> RpcTransport::still_runs(const Hello& successor) {
 // earlier connection are not mistaken for new ones. (N3)
 Task<HelloReply> RpcTransport::answer_hello(net::RpcPeer& connection, const Hello& request) {
   const ServerId id = request.header.from;
+  const auto is_superseded = [&] {
+    const auto heard = heard_.find(id);
+    return heard != heard_.end() && connection.number() < heard->second.number;
+  };
+  if (is_superseded()) throw not_introduced();
   std::optional<HelloReply> reply;
   const bool is_copy = handler_->announces_restart(request) && co_await still_runs(request);
   if (is_copy) {
@@ -495,7 +529,7 @@ Task<HelloReply> RpcTransport::answer_hello(net::RpcPeer& connection, const Hell
   if (speaker != kNobody && speaker != id) {
     throw net::RpcError("ignored", "this connection belongs to server " + std::to_string(speaker));
   }
-  if (connection.number() < heard_[id].number) throw not_introduced();
+  if (is_superseded()) throw not_introduced();
   heard_[id] = {.number = connection.number(), .name = connection.name()};
   is_no_client(connection.name());
   connection.trust();

@@ -13,7 +13,8 @@ namespace {
 // Anyone may send a hello, so a server reads only small ones. The reply may contain a
 // configuration.
 constexpr std::size_t kHelloBytesMax = std::size_t{32} << 10;
-static_assert(kMembersMax * (kAddressBytesMax + 40) + kDrawsKept * 9 < kHelloBytesMax - 1024);
+static_assert(kMembersMax * (kAddressBytesMax + 40) + kDrawsKept * 14 + 600 <
+              kHelloBytesMax - 1024);
 
 bool is_known(EntryKind kind, const SharedBytes& data) {
   switch (kind) {

@@ -9,6 +9,7 @@
 #include <coracle/runtime/core/file_operation.h>
 #include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/files/draft.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/quote.h>
 
@@ -47,14 +48,20 @@ Task<std::string> read_path(std::string path, std::size_t bytes_max) {
   }
 }
 
-Task<> replace_path(std::string path, std::string_view content) {
-  const std::string draft = path + ".new";
+Task<> write_and_rename(File draft, std::string path, std::string_view content) {
+  const std::string name = draft.path();
   {
-    File file = co_await File::open(draft, OpenMode::replace);
+    File file = std::move(draft);
     co_await file.write_durably_at(std::as_bytes(std::span(content)), 0);
   }
-  co_await rename_file(draft, path);
+  co_await rename_file(name, path);
   co_await sync_directory(parent_directory(path));
+}
+
+Task<> replace_path(std::string path, std::string_view content) {
+  File draft = co_await make_draft_file(path);
+  const std::string name = draft.path();
+  co_await finish_draft(name, write_and_rename(std::move(draft), path, content));
 }
 
 Task<> rename_path(std::string from, std::string to) {

@@ -148,6 +148,11 @@ Task<> send_half_a_backup(net::TcpListener& listener, Event& halfway) {
   co_await net::serve(listener, [&](net::TcpStream peer) { return server.serve(std::move(peer)); });
 }
 
+std::ptrdiff_t files_beside(const std::string& file) {
+  const std::filesystem::directory_iterator files(std::filesystem::path(file).parent_path());
+  return std::distance(begin(files), end(files));
+}
+
 Task<> interrupt_backup(std::string file, ExitStatus& status) {
   net::TcpListener listener = net::TcpListener::listen(net::Address::loopback(0));
   Event halfway;
@@ -158,7 +163,7 @@ Task<> interrupt_backup(std::string file, ExitStatus& status) {
         {"backup", file, "--server", listener.local_address().to_string(), "--timeout", "1m"});
     Process backup = Process::spawn(options);
     co_await halfway.wait();
-    EXPECT_TRUE(std::filesystem::exists(file + ".new"));
+    EXPECT_EQ(files_beside(file), 3) << "the draft, too";
     backup.kill(SIGINT);
     status = co_await backup.wait();
     group.cancel();
@@ -168,11 +173,13 @@ Task<> interrupt_backup(std::string file, ExitStatus& status) {
 TEST(Interrupted, ABackupLeavesTheOldFileAndNoOther) {
   const TemporaryDirectory directory;
   std::ofstream(directory / "backup") << "old";
+  std::ofstream(directory / "backup.new") << "the user's";
   ExitStatus status;
   run(interrupt_backup(directory / "backup", status));
   EXPECT_EQ(status.signal, SIGINT);
   EXPECT_EQ(contents_of(directory / "backup"), "old");
-  EXPECT_FALSE(std::filesystem::exists((directory / "backup") + ".new"));
+  EXPECT_EQ(contents_of(directory / "backup.new"), "the user's");
+  EXPECT_EQ(files_beside(directory / "backup"), 2);
 }
 
 TEST(Interrupted, TenStepsRemoveTheirServersData) {

@@ -129,7 +129,8 @@ TEST(RandomScripts, SayWhatTheirFaultsAre) {
                                                          {"connections", " -> "},
                                                          {"upgrade", "program "},
                                                          {"restore", "restore "},
-                                                         {"clone", "try clone "}};
+                                                         {"clone", "try clone "},
+                                                         {"image", " latest\n"}};
   EXPECT_EQ(statements.size(), kFaultKinds);
   for (const auto& [kind, statement] : statements) {
     const RandomScript drawn(setup_of(2, 60s, *parse_fault_kinds(kind)));

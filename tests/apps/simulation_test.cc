@@ -150,6 +150,19 @@ TEST(ReplayPages, ExistEvenIfACheckAborts) {
   EXPECT_EQ(html.find(R"({"is":"server",)", begin), std::string::npos);
 }
 
+TEST(ReplayPages, ReplaceTheirOwnPagesButNoOthers) {
+  const TextFile good("good.txt", kGood);
+  const TextFile foreign("index.html", "<h1>My site</h1>");
+  const std::string site = std::filesystem::path(foreign.path()).parent_path() / "";
+  const Ended refused = coracle({"scenario", good.path(), "--html", site});
+  EXPECT_EQ(refused.status, 1);
+  EXPECT_TRUE(contains(refused.printed, "index.html (coracle did not write it")) << refused.printed;
+  EXPECT_EQ(std::filesystem::file_size(foreign.path()), 16U);
+  for (int run = 0; run < 2; ++run) {
+    EXPECT_EQ(coracle({"scenario", good.path(), "--html", site + "pages/"}).status, 0);
+  }
+}
+
 TEST(ReplayPages, OfSeveralScriptsHaveAnIndex) {
   const TextFile good("05_good.txt", kGood);
   const TextFile bad("bad.txt", "# B < A.\ncluster 3 names=A,B,C\nelect A\nexpect leader B\n");

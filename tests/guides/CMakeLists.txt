@@ -50,6 +50,21 @@ coracle_guide(http net/http.md USES http json)
 coracle_guide(raft raft/README.md)
 coracle_guide(upgrades raft/upgrades.md)
 
+# The commands for operators work on the service of raft/README.md.
+set(service_test ${CMAKE_CURRENT_SOURCE_DIR}/service_test.py)
+add_custom_command(OUTPUT service.h VERBATIM
+  COMMAND /usr/bin/python3 -B ${service_test} --extract service.h
+  DEPENDS ${PROJECT_SOURCE_DIR}/raft/README.md ${service_test})
+coracle_app(guide_service SOURCES service.cc ${CMAKE_CURRENT_BINARY_DIR}/service.h
+  USES raft_sim)
+target_include_directories(guide_service PRIVATE ${PROJECT_BINARY_DIR})
+target_compile_options(guide_service PRIVATE -O0 -g0
+  $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
+add_test(NAME guides:service COMMAND /usr/bin/python3 -B ${service_test} $<TARGET_FILE:coracle>
+  $<TARGET_FILE:guide_service>)
+set_tests_properties(guides:service PROPERTIES TIMEOUT 600)
+coracle_test_part(long:guides PROGRAMS coracle guide_service TESTS guides:service)
+
 add_test(NAME guides:checker COMMAND Python3::Interpreter -B -m unittest check_test
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
 add_test(NAME guides:references COMMAND Python3::Interpreter -B -m unittest references_test

@@ -15,6 +15,8 @@ coracle_test(raft_tests
     disk/restore_test.cc
     disk/snapshot_test.cc
     disk/storage_history.cc
+    identity/incarnations_test.cc
+    identity/verdict_test.cc
     limits_test.cc
     map/copy_on_write_map_test.cc
     map/replicated_map_test.cc
@@ -82,6 +84,7 @@ coracle_test(raft_sim_tests
     sim/replication_test.cc
     sim/scenarios_test.cc
     sim/script_test.cc
+    sim/service_test.cc
     sim/statistics_test.cc
   USES raft_sim rapidcheck)
 target_compile_definitions(raft_sim_tests PRIVATE

@@ -70,13 +70,13 @@ def forgotten_option(program: str, directory: pathlib.Path) -> None:
         cluster.start(2, 3)
         leader = cluster.leader()
         await_text(status_of(leader),
-                   "waits_for=1 (to be up, know release 2, and have no --keep-release)")
+                   "waits_for=1 (to be up, know release 3, and have no --keep-release)")
         follower = next(server for server in SERVERS if server != leader)
         await_text(status_of(follower), f"(server {leader} leads: ")
 
         cluster.stop(1)
         cluster.start(1)
-        await_text(status_of(1), "release=2 knows=2\n")
+        await_text(status_of(1), "release=3 knows=3\n")
         leader = cluster.leader()
         late = next(server for server in SERVERS if server != leader)
         last_index = cluster.status(leader)[6]

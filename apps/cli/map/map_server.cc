@@ -70,11 +70,8 @@ Task<> run_map_server(MapServerSetup setup) {
   if (!setup.listen) setup.listen = co_await address_of(own);
   check_is_safe(setup, *setup.listen);
   if (setup.http) check_is_safe(setup, *setup.http);
-  raft::DiskLogOptions log;
-  log.release = setup.options.keep_release;
-  raft::DiskStorage storage = co_await raft::DiskStorage::open(setup.data, setup.id, log);
+  raft::DiskStorage storage = co_await raft::DiskStorage::open(setup.data, setup.id);
   raft::RpcTransportOptions wire;
-  wire.sizes = setup.options.replication;
   wire.encryption = setup.encryption;
   raft::RpcTransport rpc(net::TcpListener::listen(*setup.listen), wire);
   ServerObserver observer(setup.id);
@@ -86,7 +83,7 @@ Task<> run_map_server(MapServerSetup setup) {
   MapService service(node, map);
   service.add_to(rpc.server());
   observer.serve(rpc.server(), node, transport, setup.breakable);
-  rpc.server().handle("status", [&node] { return status_of(node); });
+  rpc.server().handle("status", [&node] { return status_of(node); });  // its earlier name
   rpc.server().handle("tasks", tasks_as_text);
 
   if (!setup.http) co_return co_await node.run();

@@ -85,18 +85,25 @@ Release release_of(const Words& words, const std::string& text) {
 Action parse_program(Words& words) {
   const std::vector<ServerId> servers = words.servers();
   Release newest;
+  std::optional<std::string> name;
   while (const std::optional<Comparison> given = words.comparison()) {
     if (given->name == "release") {
       newest = release_of(words, given->value);
       if (newest.number == 0) words.fail("the program of release 0 cannot be simulated");
     } else if (given->name == "behaviour") {
       newest.behaviour = words.number_of(given->value);
+    } else if (given->name == "name") {
+      name = given->value == "none" ? "" : given->value;
+      if (name->size() > kStateMachineNameBytesMax) words.fail("the name is too long");
     } else {
-      words.fail("a program has release= and behaviour=");
+      words.fail("a program has release=, behaviour= and name=");
     }
   }
-  return [servers, newest](ScenarioRun& run) {
-    for (const ServerId id : servers) run.cluster().set_program(id, newest);
+  return [servers, newest, name](ScenarioRun& run) {
+    for (const ServerId id : servers) {
+      run.cluster().set_program(id, newest);
+      if (name) run.cluster().set_state_machine(id, *name);
+    }
   };
 }
 
@@ -203,8 +210,9 @@ constexpr std::array<Statement, 11> kBasicStatements = {{
      "voters A,B C,D   (when A and B next start, their members are C and D) | voters A none",
      parse_voters},
     {"program",
-     "program A,B [release=1] [behaviour=1]   (from their next start on, they know no newer "
-     "release of Coracle, and no later behaviour of its service)",
+     "program A,B [release=1] [behaviour=1] [name=map|none]   (from their next start on, they know "
+     "no newer release of Coracle, and no later behaviour of its service; and their state machine "
+     "has this name)",
      parse_program},
     {"timeouts", "timeouts A 202ms,250ms   (the next election timeouts of A)", parse_timeouts},
     {"hard_state", "hard_state A term=3 vote=B   (on A's disk before the first start)",

@@ -51,17 +51,17 @@ test('the page says whom the next release waits for', async () => {
   try {
     await untilServed(links[0]);
     await visit(links[0], async (page) => {
-      await see(page, '#release:not([hidden])', 'The cluster works by release 1, and goes on to release 2 ' +
+      await see(page, '#release:not([hidden])', 'The cluster works by release 1, and goes on to release 3 ' +
         'once server 3 runs without --keep-release.');
-      await see(page, '#server p', 'Its program knows release 2.');
+      await see(page, '#server p', 'Its program knows release 3.');
 
       await end(servers[2]);
       kept = [];
       servers[2] = start(3);
-      await see(page, '#timing', 'release 2');
+      await see(page, '#timing', 'release 3');
       await see(page, '#release[hidden]');
       await see(page, '#timeline li[data-about=members]',
-        'From the next entry on, server 1 works by the rules of release 2.');
+        'From the next entry on, server 1 works by the rules of release 3.');
     });
   } finally {
     await Promise.all(servers.map(end));

@@ -276,14 +276,12 @@ TEST(DiskLogTest, GoesOnInANewFormatFromAChangeOfTheReleaseOn) {
     };
     host.start([&]() -> Task<> {
       co_await make_directory("/data");
-      DiskLogOptions earlier = kSmall;
-      earlier.release = 1;
-      DiskLog log = co_await DiskLog::open("/data", kNewServer, earlier);
+      DiskLog log = co_await DiskLog::open("/data", kNewServer, kSmall);
       co_await append(log, command);
       if (has_reserved) co_await log.reserve();
       EXPECT_EQ(formats_on(host), (has_reserved ? Formats{3, 3} : Formats{3}));
       co_await append(log, change);
-      EXPECT_EQ(formats_on(host), (Formats{3, 4}));
+      EXPECT_EQ(formats_on(host), (Formats{3, 5}));
     });
     world.run();
     EXPECT_EQ(host.failure(), nullptr);
@@ -291,7 +289,7 @@ TEST(DiskLogTest, GoesOnInANewFormatFromAChangeOfTheReleaseOn) {
       DiskLog log = co_await DiskLog::open("/data", kServer, kSmall);
       EXPECT_EQ(log.last_index(), 2U);
       while (formats_on(host).size() == 2) co_await append(log, command);
-      EXPECT_EQ(formats_on(host), (Formats{3, 4, 4}));
+      EXPECT_EQ(formats_on(host), (Formats{3, 5, 5}));
     });
     world.run();
     EXPECT_EQ(host.failure(), nullptr);

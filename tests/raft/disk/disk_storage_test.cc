@@ -61,16 +61,17 @@ TEST(DiskStorageTest, IsMovedToWhereItIsNeeded) {
 TEST(DiskStorageTest, NotesWhatIsCommittedWithEachEntry) {
   for (const std::uint64_t release : {1U, 2U}) {
     run_with_directory([release](std::string directory) -> Task<> {
-      const DiskLogOptions options{.release = release};
+      Membership members = founded_by({{kSelf, "a:1"}});
+      members.release.number = release;
       {
-        DiskStorage storage = co_await DiskStorage::open(directory, kSelf, options);
+        DiskStorage storage = co_await DiskStorage::open_founded(directory, kSelf, members);
         EXPECT_EQ(storage.recovered().committed, 0U);
-        std::vector<Change> batch{vote(1, 1), append(2, 1, 1), append(3, 2, 1), append(4, 3, 1)};
+        std::vector<Change> batch{vote(2, 1), append(3, 1, 1), append(4, 2, 1), append(5, 3, 1)};
         std::get<AppendedEntry>(batch[3].what).committed = 2;
-        batch.push_back({.number = 5, .what = Truncation{.last = {1, 2}}});
+        batch.push_back({.number = 6, .what = Truncation{.last = {1, 2}}});
         co_await storage.write(batch);
       }
-      DiskStorage storage = co_await DiskStorage::open(directory, kSelf, options);
+      DiskStorage storage = co_await DiskStorage::open(directory, kSelf);
       EXPECT_EQ(storage.recovered().committed, release == 1 ? 0U : 2U)
           << "programs of release 1 could not read it";
     });

@@ -221,7 +221,9 @@ void interrupt_each_operation(Interruption by) {
     a.host.disk().heal();
     if (!reached) break;
     if (by != Interruption::crash) {
-      EXPECT_FALSE(a.host.disk().exists(std::string(kNewDirectory) + ".new"));
+      for (const std::string& name : a.host.disk().list("/srv")) {
+        EXPECT_FALSE(name.starts_with("new.")) << "a draft is left";
+      }
       EXPECT_EQ(a.host.disk().exists(kNewDirectory), a.has_new_directory());
     }
     a.failure.clear();
@@ -245,6 +247,37 @@ TEST(Restore, IsDoneAsAWholeOrNotAtAllWhenTheDiskFails) {
 
 TEST(Restore, IsDoneAsAWholeOrNotAtAllWhenItIsCanceled) {
   interrupt_each_operation(Interruption::cancellation);
+}
+
+TEST(Restore, RemovesNothingThatItDidNotMake) {
+  OneHost a;
+  const std::vector<std::string> files{
+      "/srv/new.new/precious", "/srv/old/log/000000000000009.log.new",
+      "/srv/old/snapshots/000000000000008.snapshot", "/srv/old/snapshots/received.new"};
+  for (const std::string& file : files) a.host.disk().write_file(file, "precious");
+  a.run(restore_log);
+  EXPECT_EQ(a.failure, "");
+  EXPECT_TRUE(a.has_new_directory());
+  for (const std::string& file : files)
+    EXPECT_EQ(a.host.disk().read_file(file), "precious") << file;
+}
+
+// The second one is a backup that somebody has put there, hoping that the server would use it.
+TEST(Restore, ABackupSurvivesInTheDirectoryOfAServer) {
+  OneHost a;
+  const std::string name = "/snapshots/" + snapshot_name(6);
+  const std::string backup = a.host.disk().read_file("/srv/old" + name).value();
+  const std::vector<std::string> files{"/srv/old/snapshots/monday.snapshot",
+                                       "/srv/old/snapshots/notes.new", "/srv/new" + name};
+  for (const std::string& file : files) a.host.disk().write_file(file, backup);
+  a.run([]() -> Task<> {
+    const DiskLogOptions small{.segment_bytes = 8 << 10};
+    for (const std::string_view directory : {kOldDirectory, kNewDirectory}) {
+      const DiskStorage storage = co_await DiskStorage::open(directory, 1, small);
+    }
+  });
+  EXPECT_EQ(a.failure, "");
+  for (const std::string& file : files) EXPECT_TRUE(a.host.disk().exists(file)) << file;
 }
 
 TEST(Restore, NamesADamagedBackup) {

@@ -24,10 +24,10 @@ std::set<std::string_view> names_of() {
 }
 
 TEST(Events, EachHasANameOfItsOwn) {
-  EXPECT_EQ(names_of<EventKind>().size(), 38U);
+  EXPECT_EQ(names_of<EventKind>().size(), 40U);
   EXPECT_EQ(names_of<Refusal>().size(), 11U);
-  EXPECT_EQ(names_of<StepDown>().size(), 8U);
-  EXPECT_EQ(names_of<MessageFault>().size(), 14U);
+  EXPECT_EQ(names_of<StepDown>().size(), 9U);
+  EXPECT_EQ(names_of<MessageFault>().size(), 15U);
 }
 
 TEST(Events, EachIsFormattedUnderItsName) {

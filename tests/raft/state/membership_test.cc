@@ -8,7 +8,6 @@
 #include <utility>
 #include <vector>
 
-#include <coracle/raft/state/founding.h>
 #include "tests/raft/state/server.h"
 #include "tests/raft/transport/any_bytes.h"
 
@@ -24,6 +23,14 @@ TEST(MembershipTest, ComesBackAsItWas) {
   members.members[1].address = "db-2.example.com:7000";
   EXPECT_EQ(decode_membership(encode(members)), members);
   EXPECT_EQ(members.configuration(), Configuration({1, 2, 7}, {4}));
+}
+
+TEST(MembershipTest, NamesItsStateMachineOrDoesNot) {
+  Membership members = members_of({1});
+  for (const std::string name : {"jobs", ""}) {
+    members.state_machine = name;
+    EXPECT_EQ(decode_membership(encode(members)), members);
+  }
 }
 
 TEST(MembershipTest, OtherBytesAreRefused) {
@@ -348,7 +355,8 @@ TEST(Dismissal, OfAServerThatLostItsDirectory) {
   Server member({.id = 2});
   Server lost({.id = 1, .voters = {}, .started_with = kThree});
   const Hello hello = lost.state.compose_hello(2);
-  const HelloReply reply{.header = answer(hello.header), .welcome = Welcome::lost_directory};
+  const HelloReply reply{
+      .header = answer(hello.header), .welcome = Welcome::lost_directory, .is_final = true};
   EXPECT_EQ(lost.state.handle(hello, reply, at(1ms)), Meeting::refused);
   EXPECT_TRUE(
       lost.state.dismissal().starts_with("server 2 knows a different data directory of server 1"))
@@ -368,9 +376,9 @@ TEST(Dismissal, OfACopyWhoseOriginalRuns) {
   EXPECT_TRUE(peer.state.announces_restart(hello));
   const HelloReply refusal = peer.state.refuse_copy(hello);
   EXPECT_EQ(copy.state.handle(hello, refusal, at(1ms)), Meeting::refused);
-  EXPECT_TRUE(copy.state.dismissal().starts_with("this is a copy of the directory of server 1"))
-      << copy.state.dismissal();
-  EXPECT_TRUE(copy.state.take_changes().empty()) << "it may be needed one day";
+  const std::string objection = copy.state.handshake().verdict().objection();
+  EXPECT_NE(objection.find("this is a copy of the directory of server 1"), objection.npos);
+  EXPECT_FALSE(copy.state.handle(vote_request(3, 1), at(1ms)));
   Server without_it({.id = 2, .voters = {2, 3}});
   EXPECT_EQ(without_it.state.refuse_copy(hello).welcome, Welcome::copy)
       << "server 1 was removed while its original was asked";
@@ -392,18 +400,15 @@ TEST(Dismissal, OfAnOldCopyIsNotForgotten) {
                           .known = {{.server = 1, .directory = 1001, .start = 5, .drawn = 50}}}});
   Server copy({.start = 6, .starts = {.draws = {40, 51, 60}}});
   EXPECT_EQ(introduce(copy, peer), Meeting::refused);
-  EXPECT_EQ(copy.take_events().back(), "event=dismissed peer=2 reason=old_copy");
+  EXPECT_TRUE(
+      copy.take_events().back().starts_with("event=objection_raised peer=2 reason=old_copy"));
   EXPECT_FALSE(copy.state.handle(vote_request(3, 1), at(1ms))) << "it must not vote any more";
-  const std::vector<Change> changes = copy.state.take_changes();
-  ASSERT_EQ(changes.size(), 1U);
-  EXPECT_EQ(std::get<KnownStart>(changes[0].what),
-            (KnownStart{.server = 1, .directory = 1001, .start = 5, .drawn = 50}));
-  EXPECT_EQ(copy.state.known_change(), changes[0].number);
 
-  Server again({.start = 7,
-                .starts = {.draws = {40, 51, 60, 70},
-                           .known = {{.server = 1, .directory = 1001, .start = 5, .drawn = 50}}}});
-  EXPECT_NE(again.state.dismissal(), "") << "also if no peer is up";
+  Server refused(
+      {.start = 7,
+       .starts = {.draws = {40, 51, 60, 70},
+                  .known = {{.server = 1, .directory = 1001, .start = 5, .drawn = 50}}}});
+  EXPECT_NE(refused.state.dismissal(), "") << "as 0.2 has stored it";
 
   Server original({.start = 6, .starts = {.draws = {40, 50, 61}}});
   EXPECT_EQ(introduce(original, peer), Meeting::accepted);
@@ -418,14 +423,13 @@ TEST(Introductions, DoNotHoldAStartOfThePredecessorAgainstAServer) {
   EXPECT_EQ(introduce(peer, server), Meeting::accepted);
 }
 
-// D8: what a server learns about a peer's start is durable before it acts on it.
-TEST(Introductions, WaitUntilThePeersStartIsDurable) {
+// D8: a peer that counts no checkpoints does not introduce itself again.
+TEST(Introductions, StoreThePeersStartAtOnceIfItCountsNoCheckpoints) {
   Server server;
   Server peer({.id = 2, .start = 3, .starts = {.draws = {7, 8, 9}}});
   const Hello hello = peer.state.compose_hello(1);
   const auto reply = server.state.handle(hello, at(1ms));
   ASSERT_TRUE(reply);
-  EXPECT_EQ(reply->durable_first, server.state.last_change());
   const std::vector<Change> changes = server.state.take_changes();
   ASSERT_EQ(changes.size(), 1U);
   EXPECT_EQ(std::get<KnownStart>(changes[0].what),

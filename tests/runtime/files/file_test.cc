@@ -50,12 +50,16 @@ TEST(File, ReadsWhatWasWritten) {
 TEST(File, IsReadAndReplacedAsAWhole) {
   const TemporaryDirectory directory;
   run([](std::string path) -> Task<> {
+    co_await replace_file(path + ".new", "of the user");
     for (const std::size_t size : {0U, 1U, 64U << 10U, 300'000U}) {
       const std::string content(size, 'x');
       co_await replace_file(path, content);
       EXPECT_TRUE(co_await read_file(path) == content) << size;
     }
-    EXPECT_FALSE(co_await file_exists(path + ".new"));
+    const std::string other = co_await read_file(path + ".new");
+    EXPECT_EQ(other, "of the user");
+    const std::vector<std::string> names = co_await list_directory(parent_directory(path));
+    EXPECT_EQ(names.size(), 2U) << "no draft is left";
     EXPECT_TRUE(co_await read_file(path, 300'000) == std::string(300'000, 'x'));
     const std::string said = co_await error_of(read_file(path, 299'999));
     EXPECT_EQ(said, "read " + path + ": File too large");

@@ -1,4 +1,4 @@
-#include <coracle/raft/state/founding.h>
+#include <coracle/raft/identity/bootstrap.h>
 
 #include <algorithm>
 #include <utility>
@@ -7,27 +7,27 @@
 
 namespace coracle::raft {
 
-std::vector<ServerId> Founding::ids() const {
+std::vector<ServerId> Bootstrap::ids() const {
   std::vector<ServerId> ids;
   for (const auto& [id, address] : members_) ids.push_back(id);
   return ids;
 }
 
-bool Founding::meet(ServerId member, const Newcomer& newcomer,
-                    const std::vector<ServerId>& members) {
+bool Bootstrap::meet(ServerId member, const Newcomer& newcomer,
+                     const std::vector<ServerId>& members) {
   return note(member, {.newcomer = newcomer, .members = members});
 }
 
-bool Founding::meet_member_of_another(ServerId member) {
+bool Bootstrap::meet_member_of_another(ServerId member) {
   return note(member, {.has_cluster = true});
 }
 
-bool Founding::note(ServerId member, Answer answer) {
+bool Bootstrap::note(ServerId member, Answer answer) {
   const auto [met, is_new] = met_.try_emplace(member, answer);
   return is_new || std::exchange(met->second, answer) != answer;
 }
 
-Obstacle Founding::obstacle(ServerId member) const {
+Obstacle Bootstrap::obstacle(ServerId member) const {
   if (member == self_) return Obstacle::none;
   const auto met = met_.find(member);
   if (met == met_.end()) return Obstacle::is_missing;
@@ -36,19 +36,22 @@ Obstacle Founding::obstacle(ServerId member) const {
   if (!fits(other, members)) return Obstacle::other_members;
   const std::optional<Origin>& own = about_self_.restored;
   if (own && other.restored && *other.restored != *own) return Obstacle::other_data;
-  if (own && other.knows.number < 2) return Obstacle::is_too_old;
-  return Obstacle::none;
+  const bool reads_data = other.knows.number >= 2 && other.knows.includes(about_self_.needs);
+  if (own && !reads_data) return Obstacle::is_too_old;
+  const bool differs = names_state_machine(common(other.knows, about_self_.knows)) &&
+                       other.state_machine != about_self_.state_machine;
+  return differs ? Obstacle::other_state_machine : Obstacle::none;
 }
 
 // Restored data says who the members are. A server without data gets that list with it, so its own
 // need only show that it is meant to be there: it may be the one from before the members changed,
 // or none at all, with --join.
-bool Founding::fits(const Newcomer& other, const std::vector<ServerId>& members) const {
+bool Bootstrap::fits(const Newcomer& other, const std::vector<ServerId>& members) const {
   if (about_self_.restored.has_value() == other.restored.has_value()) return members == ids();
   return members.empty() || std::ranges::count(members, self_) > 0;
 }
 
-std::string Founding::problem() const {
+std::string Bootstrap::problem() const {
   std::string text;
   for (const auto& [id, address] : members_) {
     const std::string_view advice = advice_for(obstacle(id));
@@ -59,7 +62,7 @@ std::string Founding::problem() const {
   return text;
 }
 
-std::vector<ServerId> Founding::awaited() const {
+std::vector<ServerId> Bootstrap::awaited() const {
   std::vector<ServerId> awaited;
   for (const auto& [id, address] : members_) {
     if (obstacle(id) != Obstacle::none) awaited.push_back(id);
@@ -68,7 +71,7 @@ std::vector<ServerId> Founding::awaited() const {
   return awaited;
 }
 
-ServerId Founding::founder() const {
+ServerId Bootstrap::founder() const {
   const auto has_data = [this](const auto& member) {
     return newcomer(member.first).restored.has_value();
   };
@@ -76,9 +79,9 @@ ServerId Founding::founder() const {
   return first == members_.end() ? members_.begin()->first : first->first;
 }
 
-bool Founding::is_due() const { return !members_.empty() && awaited().empty(); }
+bool Bootstrap::is_due() const { return !members_.empty() && awaited().empty(); }
 
-Membership Founding::found(ClusterId cluster) const {
+Membership Bootstrap::found(ClusterId cluster) const {
   CORACLE_CHECK(is_due(), "all members of a new cluster must have met");
   const bool is_restored = about_self_.restored.has_value();
   Membership first{
@@ -86,13 +89,16 @@ Membership Founding::found(ClusterId cluster) const {
   for (const auto& [id, address] : members_) {
     const Newcomer& member = newcomer(id);
     const bool lacks_data = is_restored && !member.restored;
+    const bool has_moved =
+        is_restored && !member.address.empty() && member.address.size() <= kAddressBytesMax;
     first.members.push_back({.id = id,
                              .directory = member.directory,
-                             .address = address,
+                             .address = has_moved ? member.address : address,
                              .votes = !lacks_data,
                              .joins = lacks_data});
     first.release = common(first.release, member.accepts);
   }
+  if (names_state_machine(first.release)) first.state_machine = about_self_.state_machine;
   return first;
 }
 

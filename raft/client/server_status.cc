@@ -1,0 +1,27 @@
+#include <coracle/raft/server_status.h>
+
+namespace coracle::raft {
+
+ServerStatus status_of(const Node& node) {
+  const Status status = node.status();
+  return {.id = status.id,
+          .role = std::string(status.role),
+          .term = status.term,
+          .leader = status.leader,
+          .vote = status.vote,
+          .commit_index = status.commit_index,
+          .last_index = status.last_index,
+          .applied_index = status.applied_index,
+          .first_index = status.first_index,
+          .snapshot_index = status.snapshot_index,
+          .snapshot_bytes = status.snapshot_bytes,
+          .members = status.members,
+          .awaited_members = status.awaited_members,
+          .release = status.release,
+          .known_release = status.known_release,
+          .release_waits_for = status.release_waits_for,
+          .founding_problem = status.founding_problem,
+          .objection = status.objection};
+}
+
+}  // namespace coracle::raft

@@ -1,0 +1,26 @@
+// What a server says about the binary that it runs. (U1, U6)
+#pragma once
+
+#include <string>
+
+#include <coracle/raft/release.h>
+
+namespace coracle::raft {
+
+struct Binary {
+  Release knows = kUnnamedRelease;    // the newest version
+  Release accepts = kUnnamedRelease;  // the newest version that the cluster may be upgraded to
+  std::string state_machine{};        // its name; empty if it has none
+
+  // Returns    what a Hello or a HelloReply says.
+  template <class Introduction>
+  [[nodiscard]] static Binary of(const Introduction& message) {
+    return {.knows = message.knows.value_or(kUnnamedRelease),
+            .accepts = message.accepts.value_or(kUnnamedRelease),
+            .state_machine = message.state_machine.value_or("")};
+  }
+
+  friend bool operator==(const Binary&, const Binary&) = default;
+};
+
+}  // namespace coracle::raft

@@ -1,0 +1,58 @@
+// Which binaries may serve a cluster, and when its upgrade is finalized. The cluster version
+// (release.h) and the name of the state machine are part of the configuration. So a leader changes
+// them with an entry, each server works by them from the next entry on, and if the entry is
+// deleted, the earlier ones hold again. (U1 to U3, U6)
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <coracle/raft/identity/binary.h>
+#include <coracle/raft/identity/verdict.h>
+#include <coracle/raft/membership.h>
+#include <coracle/raft/options.h>
+#include <coracle/raft/state/peers.h>
+#include <coracle/runtime/time.h>
+
+namespace coracle::raft {
+
+class ClusterVersion {
+ public:
+  //   Requires   a name of at most kStateMachineNameBytesMax bytes.
+  ClusterVersion(const Options& options, std::uint64_t newest_behaviour, std::string state_machine);
+
+  // Returns    the binary of this server.
+  [[nodiscard]] const Binary& binary() const { return own_; }
+
+  // Return     why this server cannot work by a configuration; nothing if it can. An encoded
+  //            configuration may be from a later version.
+  [[nodiscard]] std::optional<Objection> objection_to(const Membership& members) const;
+  [[nodiscard]] std::optional<Objection> objection_to(const SharedBytes& configuration) const;
+
+  // ---- As leader ----
+  // Returns    why a new server cannot be added, as "is too old: ..."; empty if it can.
+  [[nodiscard]] std::string refusal_of(const Binary& newcomer, const Membership& members) const;
+  // Returns    whether this server would accept a later version than the cluster has.
+  [[nodiscard]] bool is_ahead_of(const Membership& members) const {
+    return !members.release.includes(own_.accepts);
+  }
+  // Returns    the configuration that finalizes the upgrade to the newest version that all members
+  //            accept; nothing while a member is silent, or has another state machine.
+  [[nodiscard]] std::optional<Membership> finalized(const Membership& members, const Peers& peers,
+                                                    TimePoint now) const;
+  // Returns    the members, this server included, that hold up the upgrade to the newest version
+  //            that this server knows.
+  [[nodiscard]] std::vector<ServerId> waits_for(const Membership& members, const Peers& peers,
+                                                TimePoint now) const;
+
+ private:
+  // Returns    the binary of a member; nothing if the member is silent.
+  [[nodiscard]] const Binary* binary_of(ServerId member, const Peers& peers, TimePoint now) const;
+
+  Binary own_;
+  Duration silence_max_;
+};
+
+}  // namespace coracle::raft
