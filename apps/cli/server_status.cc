@@ -83,9 +83,10 @@ std::string describe_log(const ServerStatus& status) {
                         status.known_release.behaviour);
   }
   if (!status.release_waits_for.empty()) {
-    text += fmt::format(" waits_for={} (to be up, know {}, and have no --keep-release)",
-                        raft::print_ids(status.release_waits_for),
-                        raft::to_string(status.known_release));
+    text += fmt::format(
+        " waits_for={} (to be up, know {}, and have no --keep-release; all need the same state "
+        "machine)",
+        raft::print_ids(status.release_waits_for), raft::to_string(status.known_release));
   } else if (status.leader != 0 && status.leader != status.id &&
              !status.release.includes(status.known_release)) {
     text += fmt::format(" (server {} leads: its status shows what the cluster waits for)",

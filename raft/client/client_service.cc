@@ -92,9 +92,7 @@ Task<Result> ClientService::with_codes(Task<Result> task) {
   try {
     co_return co_await std::move(task);
   } catch (const NotLeader& refused) {
-    const std::vector<Member>& members = node_.state().members().members;
-    const auto leader = std::ranges::find(members, refused.leader(), &Member::id);
-    throw net::RpcError(kNotLeader, leader == members.end() ? "" : leader->address);
+    throw net::RpcError(kNotLeader, node_.state().address_of(refused.leader()));
   } catch (const OutcomeUnknown& lost) {
     throw net::RpcError(kOutcomeUnknown, lost.what());
   } catch (const SessionExpired& expired) {

@@ -65,6 +65,8 @@ class DiskLog {
   //            an empty one if there is none yet.
   [[nodiscard]] const Configurations& configurations() const { return configurations_; }
   [[nodiscard]] const Membership& members() const { return members_; }
+  // Returns    the format of the segment that is appended to.
+  [[nodiscard]] std::uint64_t format() const { return header_of(current_).format; }
   // Returns    the last change that is durable; 0 for none.
   [[nodiscard]] ChangeNumber change() const { return change_; }
   // Returns    the damage that was found and repaired, one sentence each.

@@ -135,6 +135,7 @@ Task<> DiskStorage::write_runs(std::span<const Change> changes) {
   while (!changes.empty()) {
     const std::span<const Change> run = first_run(changes);
     const Change& last = run.back();
+    if (log_.format() >= log_format_for({.number = 3})) hard_state_.need_release_3();
     switch (kind_of(last)) {
       case Kind::hard_state:
         co_await hard_state_.save(std::get<HardState>(last.what), last.number, log_.change());

@@ -15,6 +15,7 @@ namespace {
 constexpr std::uint64_t kSlotMagic = 0x56454C4341524F43U;  // "CORACLEV"
 constexpr std::uint64_t kFormat = 5;
 constexpr std::uint64_t kFormatOfConverted = 6;
+constexpr std::uint64_t kFormatOfRelease3 = 7;
 constexpr std::size_t kSlotChecked = kSlotBytes - 8;         // and then the checksum
 constexpr std::size_t kFirstRelease = kSlotChecked / 8 - 2;  // the last two words before it
 
@@ -83,7 +84,7 @@ void put_starts(std::span<std::byte> slot, const Starts& starts) {
 
 HardStateRecord record_of(std::span<const std::byte> slot) {
   if (get(slot, 1) == release_0_0::kHardStateFormat) return release_0_0::read_record(slot);
-  const bool is_converted = get(slot, 1) == kFormatOfConverted;
+  const bool is_converted = get(slot, 1) >= kFormatOfConverted;
   return {.server = get(slot, 2),
           .incarnation = {.directory = get(slot, 3), .start = get(slot, 4)},
           .hard_state = {.term = get(slot, 7), .vote = get(slot, 8)},
@@ -92,13 +93,16 @@ HardStateRecord record_of(std::span<const std::byte> slot) {
           .log = {.made = get(slot, 9) != 0, .change = get(slot, 10)},
           .starts = starts_of(slot),
           .first_release = {.cluster = is_converted ? get(slot, kFirstRelease) : 0,
-                            .directory = is_converted ? get(slot, kFirstRelease + 1) : 0}};
+                            .directory = is_converted ? get(slot, kFirstRelease + 1) : 0},
+          .needs_release_3 = get(slot, 1) == kFormatOfRelease3};
 }
 
 void put_record(std::span<std::byte> slot, const HardStateRecord& record) {
   const bool is_converted = record.first_release.directory != 0;
+  std::uint64_t format = is_converted ? kFormatOfConverted : kFormat;
+  if (record.needs_release_3) format = kFormatOfRelease3;
   const std::array<std::uint64_t, kDraws> words = {kSlotMagic,
-                                                   is_converted ? kFormatOfConverted : kFormat,
+                                                   format,
                                                    record.server,
                                                    record.incarnation.directory,
                                                    record.incarnation.start,
@@ -121,8 +125,8 @@ bool is_intact(std::span<const std::byte> slot) {
 }
 
 bool is_known_format(std::uint64_t format) {
-  return format == release_0_0::kHardStateFormat || format == kFormat ||
-         format == kFormatOfConverted;
+  return format == release_0_0::kHardStateFormat ||
+         (format >= kFormat && format <= kFormatOfRelease3);
 }
 
 std::vector<std::byte> copies_of(const HardStateRecord& record, std::size_t slots) {
@@ -169,7 +173,7 @@ ReadHardState read_hard_state(std::span<const std::byte> file, ServerId self) {
     } else if (!is_known_format(get(slot, 1))) {
       result.refusal = at_byte(offset) + " is of format " + std::to_string(get(slot, 1)) +
                        ", and this program knows formats up to " +
-                       std::to_string(kFormatOfConverted) +
+                       std::to_string(kFormatOfRelease3) +
                        ": a later release of Coracle wrote it, whose program must be used here";
       return result;
     } else if (!newest || newest->saved < record_of(slot).saved) {

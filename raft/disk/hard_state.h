@@ -11,7 +11,7 @@
 //
 // Record (little endian, 8 bytes each; zeros up to the checksum):
 //    0  magic "CORACLEV"        40  change      (its number)      80  change of the log
-//    8  format, 5 or 6          48  saved       (saves before)    88  how many draws: d, up to 128
+//    8  format, 5 to 7          48  saved       (saves before)    88  how many draws: d, up to 128
 //   16  server                  56  term                          96  d draws, the latest last
 //   24  directory               64  vote                        1120  how many known starts: k
 //   32  start                   72  1 if a log was made, else 0 1128  k times server, directory,
@@ -20,7 +20,9 @@
 // 3184  d checkpoints, 4 bytes each    3696  k checkpoints, likewise    4088  XXH3 of all before
 // Releases before 0.3 ignore the accuser and the checkpoints, and write zeros there, which mean
 // that nothing is known. Format 6 is for directories that were made by 0.0 (release_0_0.h). It also
-// has the numbers of the cluster and of the directory from then: 4072 and 4080.
+// has the numbers of the cluster and of the directory from then: 4072 and 4080. Format 7 is the
+// same as format 6, for all directories whose log needs release 3: earlier binaries refuse it
+// before they can erase the checkpoints.
 #pragma once
 
 #include <array>
@@ -60,6 +62,7 @@ struct HardStateRecord {
   LogMark log{};
   Starts starts{};
   FirstRelease first_release{};
+  bool needs_release_3 = false;
 
   friend bool operator==(const HardStateRecord&, const HardStateRecord&) = default;
 };

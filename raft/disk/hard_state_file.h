@@ -46,6 +46,9 @@ class HardStateFile {
   // Returns    the damage that was found and repaired, one sentence each.
   [[nodiscard]] const std::vector<std::string>& repairs() const { return repairs_; }
 
+  // From the next save on, binaries before 0.3 refuse the file.
+  void need_release_3() { newest_.needs_release_3 = true; }
+
   // Stores term and vote as one record, with the number of the last change in it, and how far the
   // log is durable.
   //   Returns    when the record would survive any crash.

@@ -194,11 +194,12 @@ std::optional<HelloReply> Handshake::answer_copy(const Hello& request, HelloRepl
                                 request.header.incarnation.directory == own_.current().directory &&
                                 request.draws != own_.draws();
   if (!is_other_process || !verdict_.takes_part()) return std::nullopt;
-  const KnownStart announced = Incarnations::of(request).last_known();
-  if (announced.checkpoint > 0 && own_.lacks(announced)) return std::nullopt;
+  const Incarnations caller = Incarnations::of(request);
+  const bool counts_checkpoints = caller.checkpoint() > 0;  // else nothing can be proved
+  if (counts_checkpoints && own_.lacks(caller.last_known())) return std::nullopt;
   is_checkpoint_due_ = true;
   reply.welcome = Welcome::copy;
-  reply.is_final = true;
+  reply.is_final = counts_checkpoints;
   return reply;
 }
 
@@ -220,6 +221,10 @@ Meeting Handshake::handle(const HelloReply& reply, const Server& server) {
     meet_new_server(reply, server);
     return Meeting::waits;
   }
+  // A process of 0.2 at this server's own address objects even if it is the older one.
+  const bool is_predecessor = peer == server.identity.self && own_.is_tentative() &&
+                              reply.header.incarnation.start < own_.last_known().start;
+  if (is_predecessor) return Meeting::waits;
   if (reply.welcome != Welcome::member) {
     hear_objection(reply, server);
     return Meeting::refused;
@@ -232,6 +237,7 @@ Meeting Handshake::handle(const HelloReply& reply, const Server& server) {
     return Meeting::refused;
   }
   accept(reply, server);
+  if (Peer* const met = server.peers.find(peer)) met->address = reply.address;
   withdraw_objection(peer, server);
   const bool is_outdated = server.peers.find(peer) != nullptr &&
                            !Binary::of(reply).knows.includes(committed_members_of(server).release);
@@ -247,12 +253,11 @@ void Handshake::accept(const Introduction& message, const Server& server) const 
   if (message.timing != server.options.timing && !std::exchange(peer->timing_reported, true)) {
     server.emit({.kind = EventKind::found_other_timing, .peer = message.header.from});  // (C6)
   }
-  const Incarnations history = Incarnations::of(message);
-  const KnownStart latest = history.last_known();
+  const KnownStart latest = Incarnations::of(message).last_known();
   const bool is_next_start = latest.start > peer->known.start;
-  if (history.is_tentative() || (!is_next_start && latest.checkpoint <= peer->known.checkpoint)) {
-    return;
-  }
+  const bool is_next_checkpoint =
+      latest.start == peer->known.start && latest.checkpoint > peer->known.checkpoint;
+  if (!is_next_start && !is_next_checkpoint) return;
   peer->known = latest;
   if (is_next_start || server.has_space) server.changes.add(latest, server.now);
 }
@@ -321,9 +326,9 @@ void Handshake::store_own_record(const Server& server) const {
 
 // On a file system that copies on write, a full disk may refuse even a write in place, which would
 // end the server. The first checkpoint is worth that risk.
-bool Handshake::begin_checkpoint(const Server& server) {
-  is_checkpoint_due_ = false;
-  if (bootstrap_ || !verdict_.takes_part()) return false;
+bool Handshake::begin_checkpoint(bool has_promised, const Server& server) {
+  const bool is_due = std::exchange(is_checkpoint_due_, false) || has_promised;
+  if (!verdict_.takes_part() || (stored_checkpoint_ == 1 && !is_due)) return false;
   if (!server.has_space && stored_checkpoint_ > 1) return false;
   ++stored_checkpoint_;
   store_own_record(server);
@@ -343,7 +348,13 @@ void Handshake::begin_bootstrap(const Addresses& started_with, const Server& ser
     own.restored = Origin{.source = found.source(), .last = server.last};
     own.needs = found.at(server.last.index).release;
     members = found.founders();
-    if (started_with.contains(self)) own.address = started_with.at(self);
+    // If this server has moved, the addresses in the data may be those of a cluster that still
+    // runs.
+    const bool has_moved = started_with.contains(self) && members.contains(self) &&
+                           started_with.at(self) != members.at(self);
+    for (auto& [id, address] : members) {
+      if (has_moved && started_with.contains(id)) address = started_with.at(id);
+    }
   }
   bootstrap_.emplace(self, own, std::move(members));
   if (server.options.joins && !found.is_restored()) {

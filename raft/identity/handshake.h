@@ -90,14 +90,16 @@ class Handshake {
   // Called before the first hello, if the transport can introduce this server again. Otherwise
   // members remember each start at once.
   void count_checkpoints() { own_.set_checkpoint(stored_checkpoint_ = 1); }
-  // Returns    whether the next checkpoint should not wait for its time.
-  [[nodiscard]] bool needs_checkpoint(bool has_leader) const {
-    return verdict_.takes_part() && (is_checkpoint_due_ || (has_leader && stored_checkpoint_ == 1));
+  // Returns    whether the next checkpoint should not wait for its time. `has_promised`: the
+  //            server has voted or known a leader since it started. Until then it makes none.
+  [[nodiscard]] bool needs_checkpoint(bool has_promised) const {
+    return verdict_.takes_part() &&
+           (is_checkpoint_due_ || (has_promised && stored_checkpoint_ == 1));
   }
   // Begin the next checkpoint, which may be announced once the last change is durable; and say that
   // it is.
   //   Returns    false if there is none now.
-  [[nodiscard]] bool begin_checkpoint(const Server& server);
+  [[nodiscard]] bool begin_checkpoint(bool has_promised, const Server& server);
   void end_checkpoint() { own_.set_checkpoint(stored_checkpoint_); }
 
   // ---- A server that is to be added ----

@@ -1,8 +1,9 @@
 // The history of a data directory, by which members recognize copies of it. (D8, D12)
 //
 // Each start draws a random number, and counts its checkpoints: the first is the start itself, the
-// second says that the server takes part, and more follow while it runs. Members remember the last
-// checkpoint that they were told. A copy lacks the checkpoints that came after it was made.
+// second says that the server has promised something, and more follow while it runs. Members
+// remember the last checkpoint that they were told. A copy lacks the checkpoints that came after it
+// was made.
 #pragma once
 
 #include <chrono>

@@ -93,7 +93,7 @@ Task<> Node::await_dismissal() {
 // (D8) A checkpoint is announced once it is durable: no restart may lack one that members know.
 Task<> Node::keep_checkpoints() {
   for (;;) {
-    if (!needs_checkpoint()) {
+    if (!state_.needs_checkpoint()) {
       co_await checkpoint_needed_.wait_until(deadline_after(now(), kCheckpointEvery));
     }
     if (!state_.begin_checkpoint(now())) continue;
@@ -102,10 +102,6 @@ Task<> Node::keep_checkpoints() {
     state_.handshake().end_checkpoint();
     core_.transport.introduce_again();
   }
-}
-
-bool Node::needs_checkpoint() const {
-  return state_.handshake().needs_checkpoint(state_.leader() != kNobody);
 }
 
 Task<> Node::run_roles() {
@@ -149,7 +145,7 @@ void Node::state_changed() {
   if (state_.commit_index() > state_.applied_index()) core_.committed.notify_one();
   if (state_.read_round_began()) core_.read_round.notify_all();
   if (state_.lacks_entries_for_followers()) snapshots_.is_needed();
-  if (needs_checkpoint()) checkpoint_needed_.notify_one();
+  if (state_.needs_checkpoint()) checkpoint_needed_.notify_one();
   core_.to_send.notify_all();
   core_.read_confirmed.notify_all();
   core_.room.notify_all();

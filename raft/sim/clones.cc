@@ -51,7 +51,6 @@ Task<> serve_clone(coracle::sim::Host& host, ServerId self, Addresses members, O
 }  // namespace
 
 void Clones::start(RaftCluster& cluster, const std::vector<ServerId>& servers, CloneSetup setup) {
-  cluster.has_clones_ = true;
   std::map<ServerId, coracle::sim::Host*> made;
   for (const ServerId id : servers) {
     const std::string name =

@@ -554,9 +554,9 @@ void RaftCluster::check_addresses(const SimulatedServer& server) const {
 
 // Only a firewall that refuses connections on its behalf can make a living leader look dead. (H2,
 // H3)
-// A refusal may arrive when the firewall is gone again. A clone looks like a restart.
+// A refusal may arrive when the firewall is gone again.
 void RaftCluster::check_is_gone(const SimulatedServer& server, const Event& lost) const {
-  const bool leads = !has_clones_ && is_up(lost.peer) && state(lost.peer).role() == Role::leader &&
+  const bool leads = is_up(lost.peer) && state(lost.peer).role() == Role::leader &&
                      state(lost.peer).term() == lost.own_term;
   CORACLE_CHECK(!leads || server.lost_by_firewall || is_rejected(server.id, lost.peer),
                 "a server must not give up a leader whose process lives (H2)");

@@ -267,8 +267,7 @@ class RaftCluster final : private WireObserver {
   std::unique_ptr<Invariants> invariants_;                 // null if they are not checked
   std::vector<EventRecord> events_;
   ClusterObserver* observer_ = nullptr;
-  std::uint16_t port_;  // of all servers
-  bool has_clones_ = false;
+  std::uint16_t port_;        // of all servers
   bool is_restored_ = false;  // and the new cluster is not founded yet
   bool started_by_hand_ = false;
   bool started_ = false;

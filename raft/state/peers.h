@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string>
 #include <vector>
 
 #include <coracle/raft/events.h>
@@ -23,6 +24,7 @@ struct Peer {
   std::uint64_t life = 0;          // its start that has sent the last message
   RequestId last_propose = 0;      // the last request of this life that forwarded commands
   std::optional<Binary> binary{};  // as this life has introduced itself (U1)
+  std::string address{};           // where it has answered last; empty if that is not known
   bool timing_reported = false;
   std::set<MessageFault> faults_reported{};  // of this life
   std::optional<Term> append_refused{};      // the last refused term, so that it is reported once

@@ -98,6 +98,7 @@ void State::end_pre_vote() {
 // (V2) Term and vote are one record, with one number.
 void State::change_hard_state(HardState changed, TimePoint now) {
   hard_state_ = changed;
+  has_voted_ = has_voted_ || changed.vote != kNobody;
   hard_state_change_ = changes_.add(changed, now);
 }
 

@@ -64,6 +64,13 @@ Meeting State::handle(const Hello& request, const HelloReply& reply, TimePoint n
   return meeting;
 }
 
+std::string State::address_of(ServerId member) const {
+  const Peer* const peer = peers_.find(member);
+  if (peer != nullptr && !peer->address.empty()) return peer->address;
+  const Member* const recorded = members().find(member);
+  return recorded == nullptr ? "" : recorded->address;
+}
+
 bool State::announces_restart(const Hello& request) const {
   const Peer* const peer = peers_.find(request.header.from);
   const Incarnation& life = request.header.incarnation;
@@ -76,7 +83,7 @@ HelloReply State::refuse_copy(const Hello& request, TimePoint now) {
 }
 
 bool State::begin_checkpoint(TimePoint now) {
-  return handshake_.begin_checkpoint(for_handshake(now));
+  return handshake_.begin_checkpoint(has_promised(), for_handshake(now));
 }
 
 void State::meet(ServerId member, const Incarnation& incarnation, TimePoint now) {

@@ -195,15 +195,7 @@ Task<> RpcTransport::run(MessageHandler& handler) {
     ~AtEnd() { transport.running_ = nullptr; }
   } const at_end{*this};
   co_await task_group([this](TaskGroup& group) -> Task<> {
-    running_ = &group;
-    for (const auto& [self, addresses] : handler_->own_addresses()) {
-      for (const std::string& address : addresses) {
-        group.spawn("find_original", &RpcTransport::find_original, this, self, address);
-      }
-    }
-    for (const auto& [id, link] : links_) {
-      group.spawn("peer-" + std::to_string(id), &RpcTransport::serve_link, this, link);
-    }
+    group.spawn("dial_peers", &RpcTransport::dial_peers, this, std::ref(group));
     const net::ServeOptions encrypted{.encryption = options_.encryption};
     const auto serve = [this](net::TcpStream client) { return serve_one(std::move(client)); };
     co_await net::serve(listener_, serve, encrypted);
@@ -251,11 +243,27 @@ Task<> RpcTransport::finish_requests(TimePoint deadline) {
 
 // ---- Our requests ----
 
-// Images of all servers may be started with each other's addresses. Then no member ever sees them,
-// and they would be a second cluster with the same id. (D12)
-Task<> RpcTransport::find_original(ServerId self, std::string address) {
+// A copy must end before it meets anybody. Images of all servers may be started with each other's
+// addresses, and would be a second cluster with the same id. And a member of 0.2 that cannot ask
+// the original would take the copy for a restart, and refuse the original from then on. (D12)
+Task<> RpcTransport::dial_peers(TaskGroup& group) {
+  const PeerAddresses own = handler_->own_addresses();
+  for (const auto& [self, addresses] : own) {
+    for (const std::string& address : addresses) {
+      if (address == listener_.local_address().to_string()) continue;
+      const bool is_copy = co_await finds_original(self, address);
+      if (is_copy) co_return;
+    }
+  }
+  running_ = &group;
+  for (const auto& [id, link] : links_) {
+    group.spawn("peer-" + std::to_string(id), &RpcTransport::serve_link, this, link);
+  }
+}
+
+Task<bool> RpcTransport::finds_original(ServerId self, const std::string& address) {
   const std::optional<net::HostPort> place = net::HostPort::parse(address);
-  if (!place || address == listener_.local_address().to_string()) co_return;
+  if (!place) co_return false;
   const Hello hello = handler_->make_hello(self);
   const OnWire<const Hello&> sent{hello};
   OnWire<HelloReply> reply;
@@ -265,10 +273,11 @@ Task<> RpcTransport::find_original(ServerId self, std::string address) {
         kDialTimeout,
         client.call<OnWire<HelloReply>>(method_for<Hello>(/*has_bare_names=*/false), sent));
   } catch (const Error&) {
-    co_return;  // nobody is there, or this very process
+    co_return false;  // nobody is there, or this very process
   }
-  if (reply.message.welcome != Welcome::copy) co_return;
-  co_await handler_->handle_hello_reply(hello, reply.message);
+  if (reply.message.welcome != Welcome::copy) co_return false;
+  const Meeting meeting = co_await handler_->handle_hello_reply(hello, reply.message);
+  co_return meeting == Meeting::refused;
 }
 
 Task<> RpcTransport::serve_link(std::shared_ptr<Link> link) {

@@ -70,7 +70,7 @@ def forgotten_option(program: str, directory: pathlib.Path) -> None:
         cluster.start(2, 3)
         leader = cluster.leader()
         await_text(status_of(leader),
-                   "waits_for=1 (to be up, know release 3, and have no --keep-release)")
+                   "waits_for=1 (to be up, know release 3, and have no --keep-release;")
         follower = next(server for server in SERVERS if server != leader)
         await_text(status_of(follower), f"(server {leader} leads: ")
 

@@ -161,12 +161,12 @@ TEST(HardStateFile, OfALaterFormatIsRefused) {
   FileBytes file = two_saves();
   for (std::size_t slot = 0; slot < kSlots; ++slot) {
     const std::span<std::byte> block = std::span(file).subspan(slot * kSlotBytes, kSlotBytes);
-    block[8] = std::byte{7};
+    block[8] = std::byte{8};
     const std::uint64_t checksum = XXH3_64bits(block.data(), kSlotBytes - 8);
     std::memcpy(&block[kSlotBytes - 8], &checksum, sizeof checksum);
   }
   EXPECT_TRUE(read_hard_state(file, 1).refusal.starts_with(
-      "the record at byte 0 of hard_state is of format 7, and this program knows formats up to 6"));
+      "the record at byte 0 of hard_state is of format 8, and this program knows formats up to 7"));
 }
 
 // ---- A disk that crashes ----

@@ -124,5 +124,37 @@ TEST(Original, DoesNotRefuseASuccessorThatHasTakenPart) {
   }
 }
 
+// The same if the successor has run 0.2, which counts no checkpoints, or the earlier process does.
+TEST(Original, IsNoProcessThatLacksAStartOf0_2) {
+  Server earlier({.start = 1, .starts = {.draws = {11}}});
+  Server later({.start = 3, .starts = {.draws = {11, 12, 13}}});
+  later.state.handshake().count_checkpoints();
+  const Hello hello = later.state.compose_hello(1);
+  EXPECT_FALSE(earlier.state.handle(hello, at(1ms)));
+  const HelloReply of_0_2{.header = answer(hello.header), .welcome = Welcome::copy};
+  EXPECT_EQ(later.state.handle(hello, of_0_2, at(1ms)), Meeting::waits);
+  EXPECT_EQ(later.state.dismissal(), "");
+}
+
+// M13: there, a server may wait to join the cluster that the data is from.
+TEST(RestoredServer, ThatHasMovedDialsNoAddressOfItsData) {
+  const Addresses trial{{1, "trial:1"}, {2, "trial:2"}};
+  const Server server({.voters = {},
+                       .hard_state = {.term = 4},
+                       .beginning = {4, 9},
+                       .started_with = trial,
+                       .source = 7,
+                       .restored_for = {{1, "production:1"}, {2, "production:2"}}});
+  EXPECT_EQ(server.state.founders(), trial);
+}
+
+TEST(Hints, NameTheAddressWhereAMemberHasAnswered) {
+  Server server;
+  const Hello hello = server.state.compose_hello(2);
+  const HelloReply reply{.header = answer(hello.header), .knows = Release(), .address = "moved:2"};
+  EXPECT_EQ(server.state.handle(hello, reply, at(1ms)), Meeting::accepted);
+  EXPECT_EQ(server.state.address_of(2), "moved:2");
+}
+
 }  // namespace
 }  // namespace coracle::raft

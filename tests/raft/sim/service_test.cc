@@ -128,6 +128,8 @@ TEST(ServiceSettings, KeepReleaseAloneKeepsTheFormatOfTheLog) {
         at.hosts[0]->disk().read_file("/data/log/" + segment_name(1)).value();
     EXPECT_EQ(static_cast<std::uint64_t>(segment[8]), release + 2) << "its format";
     EXPECT_EQ(static_cast<std::uint64_t>(segment[48]), release == 1 ? 0 : release);
+    const std::string slots = at.hosts[0]->disk().read_file("/data/hard_state").value();
+    EXPECT_EQ(std::max(slots[8], slots[kPairBytes + 8]), release < 3 ? 5 : 7) << "its format";
   }
 }
 
