@@ -181,7 +181,8 @@ std::string RandomScript::restore_all(const std::string& limit) const {
   };
   std::string text = "propose 1 before=1 as before\nrun until answer before is=done within 10s\n";
   if (restore_.renewed != kNobody) {
-    text += fmt::format("operator renew {}\nrun until operator done within 30s\n", restore_.renewed);
+    text +=
+        fmt::format("operator renew {}\nrun until operator done within 30s\n", restore_.renewed);
   }
   text += fmt::format("run until applied equal on {} within 10s\n", list_of(all_));
   text += fmt::format("crash all\ndisk {} copied\n{}", restore_.from, agree());
