@@ -105,6 +105,8 @@ Task<DiskStorage> DiskStorage::open_path(std::string directory, ServerId self, M
   HardStateFile hard_state =
       co_await HardStateFile::open(directory, self, members.empty() ? 0 : own->directory);
   DiskLog log = co_await DiskLog::open(directory, hard_state.record(), options);
+  // The restore may have been killed after it had renamed its draft, and before it synced that.
+  if (log.configurations().is_restored()) co_await hard_state.sync_name();
   co_await hard_state.start({.made = true, .change = log.change()});
   if (!members.empty() && log.members().empty()) {
     const std::vector<Change> first{{.number = std::max(hard_state.change(), log.change()) + 1,

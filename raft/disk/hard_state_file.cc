@@ -109,6 +109,8 @@ Task<HardStateFile> HardStateFile::recover(DirectoryLock lock, std::string path,
   co_return storage;
 }
 
+Task<> HardStateFile::sync_name() const { return sync_names_above(directory_); }
+
 Task<> HardStateFile::start(LogMark log) {
   HardStateRecord record = newest_;
   ++record.incarnation.start;

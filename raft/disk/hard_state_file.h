@@ -46,6 +46,10 @@ class HardStateFile {
   // Returns    the damage that was found and repaired, one sentence each.
   [[nodiscard]] const std::vector<std::string>& repairs() const { return repairs_; }
 
+  // Returns    when the name of the directory would survive any crash.
+  //   Throws     Error when the disk fails.
+  [[nodiscard]] Task<> sync_name() const;
+
   // From the next save on, binaries before 0.3 refuse the file.
   void need_release_3() { newest_.needs_release_3 = true; }
 

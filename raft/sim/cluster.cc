@@ -334,6 +334,13 @@ void RaftCluster::cut(ServerId from, ServerId to) { network_.cut(host(from), hos
 
 void RaftCluster::mend(ServerId from, ServerId to) { network_.mend(host(from), host(to)); }
 
+void RaftCluster::reject(ServerId from, ServerId to) {
+  network_.reject(host(from), host(to));
+  for (const auto& [one, other] : {std::pair(from, to), std::pair(to, from)}) {
+    if (simulated(one).lost_connection_to == other) simulated(one).lost_by_firewall = true;
+  }
+}
+
 void RaftCluster::heal() {
   network_.heal();
   message_faults_.deliver_all();

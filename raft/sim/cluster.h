@@ -177,7 +177,8 @@ class RaftCluster final : private WireObserver {
   void isolate(ServerId server);
   void cut(ServerId from, ServerId to);  // one way
   void mend(ServerId from, ServerId to);
-  void heal();    // mends all cables, and ends message faults
+  void reject(ServerId from, ServerId to);  // a firewall refuses its connections
+  void heal();                              // mends all cables, and ends message faults
   void repair();  // also repairs links, clocks, disks and member lists, and resumes paused servers
   [[nodiscard]] MessageFaults& message_faults() { return message_faults_; }
   // Passes a request to a server as if the server in `request.header` had sent it; see header().

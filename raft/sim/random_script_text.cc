@@ -202,8 +202,8 @@ std::string RandomScript::restore_all(const std::string& limit) const {
   }
   text += restore_.crashes + "start all\nrun 1s\nspare all\n" + agree();
   text +=
-      "propose 1 new=1 session=old number=2 as late\nrun until answer late is=expired within 10s\n"
       "session 1 for 60s as young\nrun until answer young is=done within 10s\n"
+      "propose 1 new=1 session=old number=2 as late\nrun until answer late is=expired within 10s\n"
       "propose 1 found+=1; session=young number=1 as young1\n"
       "run until answer young1 is=done within 10s\n";
   text += fmt::format("run until applied equal on {} within 10s\n", list_of(all_));

@@ -71,9 +71,8 @@ Action parse_mend(Words& words) {
 }
 
 Action parse_reject(Words& words) {
-  return on_cables(words, [](RaftCluster& cluster, ServerId from, ServerId to) {
-    cluster.network().reject(cluster.host(from), cluster.host(to));
-  });
+  return on_cables(
+      words, [](RaftCluster& cluster, ServerId from, ServerId to) { cluster.reject(from, to); });
 }
 
 Action parse_reset(Words& words) {

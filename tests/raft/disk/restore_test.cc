@@ -249,6 +249,21 @@ TEST(Restore, IsDoneAsAWholeOrNotAtAllWhenItIsCanceled) {
   interrupt_each_operation(Interruption::cancellation);
 }
 
+// D1: else the server would lose its votes with the name of its directory.
+TEST(Restore, IsDurableOnceAServerHasStartedEvenIfItWasKilledBeforeItsLastSync) {
+  OneHost a;
+  a.host.disk().observe([&](std::uint64_t, const FileCall& call) {
+    if (call.action == FileAction::rename && *call.to == kNewDirectory) a.host.crash();
+  });
+  a.run(restore_log);
+  a.host.disk().observe({});
+  const std::string file = std::string(kNewDirectory) + "/hard_state";
+  EXPECT_FALSE(a.host.disk().read_file(file, sim::DiskView::durable));
+  a.run([]() -> Task<> { co_await check_new_directory(5); });
+  EXPECT_EQ(a.failure, "");
+  EXPECT_TRUE(a.host.disk().read_file(file, sim::DiskView::durable));
+}
+
 TEST(Restore, RemovesNothingThatItDidNotMake) {
   OneHost a;
   const std::vector<std::string> files{
