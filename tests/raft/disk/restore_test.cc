@@ -250,10 +250,11 @@ TEST(Restore, IsDoneAsAWholeOrNotAtAllWhenItIsCanceled) {
 }
 
 // D1: else the server would lose its votes with the name of its directory.
-TEST(Restore, IsDurableOnceAServerHasStartedEvenIfItWasKilledBeforeItsLastSync) {
+TEST(Restore, IsDurableOnceAServerHasStartedEvenWithoutItsLastSync) {
   OneHost a;
   a.host.disk().observe([&](std::uint64_t, const FileCall& call) {
-    if (call.action == FileAction::rename && *call.to == kNewDirectory) a.host.crash();
+    if (call.action != FileAction::rename || *call.to != kNewDirectory) return;
+    a.host.disk().fail({.action = FileAction::sync_directory, .error = EIO, .nth = 1});
   });
   a.run(restore_log);
   a.host.disk().observe({});
