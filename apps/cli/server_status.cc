@@ -13,26 +13,25 @@
 namespace coracle::app {
 namespace {
 
-template <class Result>
-Task<Result> ask(net::HostPort server, std::string method, const net::Encryption* encryption) {
+Task<net::RpcClient> connect_to(net::HostPort server, const net::Encryption* encryption) {
   net::RpcClientOptions options;
   options.encryption = encryption;
-  net::RpcClient client = co_await net::RpcClient::connect(server, options);
-  co_return co_await client.call<Result>(method);
+  co_return co_await net::RpcClient::connect(server, options);
+}
+
+Task<std::string> ask_for_tasks(net::HostPort server, const net::Encryption* encryption) {
+  net::RpcClient client = co_await connect_to(server, encryption);
+  co_return co_await client.call<std::string>("tasks");
 }
 
 // Before 0.3, only `coracle serve` had this method, under its bare name.
 Task<ServerStatus> ask_for_status(net::HostPort server, const net::Encryption* encryption) {
-  net::RpcClientOptions options;
-  options.encryption = encryption;
-  net::RpcClient client = co_await net::RpcClient::connect(server, options);
+  net::RpcClient client = co_await connect_to(server, encryption);
   co_return co_await client.call_reserved<ServerStatus>("status");
 }
 
 Task<> ask_to_read(net::HostPort server, const net::Encryption* encryption) {
-  net::RpcClientOptions options;
-  options.encryption = encryption;
-  net::RpcClient client = co_await net::RpcClient::connect(server, options);
+  net::RpcClient client = co_await connect_to(server, encryption);
   try {
     co_await client.call_reserved("read_barrier");
   } catch (const net::RpcError& refusal) {
@@ -145,7 +144,7 @@ Task<ServerStatus> ask_status(net::HostPort server, Duration timeout,
 
 Task<std::string> ask_tasks(net::HostPort server, Duration timeout,
                             const net::Encryption* encryption) {
-  co_return co_await with_timeout(timeout, ask<std::string>(server, "tasks", encryption));
+  co_return co_await with_timeout(timeout, ask_for_tasks(server, encryption));
 }
 
 }  // namespace coracle::app

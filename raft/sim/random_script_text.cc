@@ -120,18 +120,19 @@ std::string RandomScript::text(const std::set<std::size_t>& without) const {
   return text + (restores ? restore_all(limit) : "");
 }
 
-// One server after the other gets the newest program. Then the cluster goes on.
+// One server after the other is replaced, or gets the newest binary. Then the upgrade is finalized.
 std::string RandomScript::upgrade_all(const std::string& limit) const {
-  std::string text = replacements_;
+  const std::string finalized = fmt::format("run until on {}: release={} behaviour=2 within 10s\n",
+                                            list_of(all_), kNewestRelease);
+  if (!replacements_.empty()) return replacements_ + finalized;
+  std::string text;
   for (const ServerId server : all_) {
-    if (!replacements_.empty()) break;
     text += fmt::format(
         "program {0}{1}\nstop {0}\nrun until down {0} within 10s\nstart {0}\n"
         "run until agreed on {2} within {3}\n",
         server, kNewestProgram, list_of(all_), limit);
   }
-  return text + fmt::format("run until on {}: release={} behaviour=2 within 10s\n", list_of(all_),
-                            kNewestRelease);
+  return text + finalized;
 }
 
 // The image is refused at each start, and does the real directory no harm.
