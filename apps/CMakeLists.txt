@@ -20,8 +20,8 @@ add_custom_command(OUTPUT ${page_document}
   DEPENDS ${page_paths} page/embed.cmake page/index.html page/style.css
   VERBATIM)
 set_source_files_properties(${page_document} PROPERTIES COMPILE_OPTIONS -Wno-overlength-strings)
-add_library(coracle_page STATIC page/json.cc page/leader_gaps.cc page/page.cc page/records.cc
-  ${page_document})
+add_library(coracle_page STATIC page/json.cc page/leader_gaps.cc page/page.cc page/page_index.cc
+  page/records.cc ${page_document})
 coracle_compile_options(coracle_page)
 coracle_use(coracle_page raft json)
 
@@ -56,7 +56,6 @@ add_library(coracle_recorder STATIC
   recorder/cables.cc
   recorder/fault_sentences.cc
   recorder/messages_in_flight.cc
-  page/page_index.cc
   recorder/recorder.cc
   recorder/recording.cc
   recorder/tree_changes.cc)

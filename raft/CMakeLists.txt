@@ -1,4 +1,4 @@
-# raft: consensus. Of net/, only the RPC transport (rpc_transport, wire) and the client (client*) use
+# raft: consensus. Of net/, only the RPC transport (rpc_*, wire) and the client (client*) use
 # sockets; snapshots use its codec.
 coracle_library(raft
   SOURCES
@@ -78,6 +78,8 @@ coracle_library(raft
     state/term_runs.cc
     transport/breakable_transport.cc
     transport/large_packets.cc
+    transport/rpc_answers.cc
+    transport/rpc_requests.cc
     transport/rpc_transport.cc
     transport/wire.cc
   HEADERS
@@ -163,6 +165,8 @@ coracle_library(raft_sim
   SOURCES
     sim/clones.cc
     sim/cluster.cc
+    sim/cluster_directories.cc
+    sim/cluster_events.cc
     sim/disk_inspector.cc
     sim/handler_rules.cc
     sim/invariants.cc
@@ -186,6 +190,7 @@ coracle_library(raft_sim
 
 # Code that reads and writes text, once per script: not optimized, which halves the compile time.
 add_library(coracle_raft_scripts OBJECT
+  sim/fault_kinds.cc
   sim/linearizability/history_excerpt.cc
   sim/linearizability/history_json.cc
   sim/map_verdict.cc

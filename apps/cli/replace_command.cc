@@ -6,12 +6,34 @@
 #include <string>
 #include <vector>
 
+#include <coracle/raft/identity/cluster_version.h>
 #include <coracle/runtime/error.h>
 #include "apps/cli/commands.h"
 #include "apps/cli/flags/membership_flags.h"
 
 namespace coracle::app {
 namespace {
+
+// The leader meets the new server only after the old one has been removed. So this asks the first
+// listed member that answers what the leader will demand.
+Task<> check_program(const MemberFlags& flags, const ServerStatus& newcomer) {
+  const raft::Binary binary{.knows = newcomer.known_release,
+                            .state_machine = newcomer.state_machine};
+  for (const net::HostPort& server : flags.addresses()) {
+    ServerStatus member;
+    try {
+      member = co_await ask_status(server, kStatusTimeout, flags.tls.encryption());
+    } catch (const Error&) {
+      continue;  // it may be the server that has failed
+    }
+    if (member.leader == raft::kNobody) continue;
+    const std::string refusal = raft::why_cannot_join(binary, member.release, member.state_machine);
+    if (refusal.empty()) co_return;
+    throw Error(
+        EINVAL, "replace",
+        fmt::format("server {} (the new one {}; nothing has been changed)", flags.id, refusal));
+  }
+}
 
 // May be repeated: a server that is joining already is not removed again.
 Task<> replace_server(const MemberFlags& flags) {
@@ -35,6 +57,7 @@ Task<> replace_server(const MemberFlags& flags) {
                             "has been changed)",
                             flags.id, address));
   }
+  if (is_new(status)) co_await check_program(flags, status);
   try {
     if (is_new(status)) co_await client.remove_server(flags.id);
     co_await client.add_server(flags.id, address);

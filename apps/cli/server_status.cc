@@ -119,6 +119,7 @@ std::string to_json(const ServerStatus& status) {
                  {"awaited_members", status.awaited_members},
                  {"founding_problem", status.founding_problem},
                  {"objection", status.objection},
+                 {"state_machine", status.state_machine},
                  {"release", status.release.number},
                  {"behaviour", status.release.behaviour},
                  {"known_release", status.known_release.number},

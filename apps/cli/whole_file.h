@@ -16,8 +16,7 @@ inline constexpr Duration kWriteTimeout = std::chrono::minutes(1);
 // the permissions of an old file, and also writes to what is not a regular file, such as
 // /dev/stdout.
 //   Throws     Error when the disk fails or is full. Then a new file does not appear, and an old
-//   one
-//              has kept its content.
+//              one has kept its content.
 //   Canceled   throws, like that; or ignores it, once it has begun to replace an old file.
 //   Borrows    `content` until it returns.
 [[nodiscard]] Task<> write_whole_file(std::string_view path, std::string_view content);

@@ -9,19 +9,20 @@ namespace {
 
 constexpr std::string_view kRecording = "<script type=\"application/json\" id=\"recording\">\n";
 
+}  // namespace
+
 std::string escaped(std::string_view text) {
   std::string html;
-  for (const char c : text) {
-    switch (c) {
+  for (const char letter : text) {
+    switch (letter) {
       case '&': html += "&amp;"; break;
       case '<': html += "&lt;"; break;
-      default: html += c;
+      case '"': html += "&quot;"; break;
+      default: html += letter;
     }
   }
   return html;
 }
-
-}  // namespace
 
 bool is_replay_page(std::string_view html) { return html.find(kRecording) != html.npos; }
 

@@ -21,4 +21,7 @@ extern const std::string_view kPagePolicy;
 // Returns    whether replay_page() has made this page.
 [[nodiscard]] bool is_replay_page(std::string_view html);
 
+// Returns    the text as HTML, also for an attribute in double quotes.
+[[nodiscard]] std::string escaped(std::string_view text);
+
 }  // namespace coracle::app

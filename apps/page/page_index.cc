@@ -3,6 +3,8 @@
 #include <cctype>
 #include <string_view>
 
+#include "apps/page/page.h"
+
 namespace coracle::app {
 namespace {
 
@@ -34,19 +36,6 @@ strong { color: var(--alarm); }
 <p>Each page replays a recorded run of real servers in a simulated network: play it, or go through it step
 by step.</p>
 )";
-
-std::string escaped(std::string_view text) {
-  std::string html;
-  for (const char letter : text) {
-    switch (letter) {
-      case '&': html += "&amp;"; break;
-      case '<': html += "&lt;"; break;
-      case '"': html += "&quot;"; break;
-      default: html += letter;
-    }
-  }
-  return html;
-}
 
 // In a link, these have a meaning of their own.
 std::string escaped_link(std::string_view file) {

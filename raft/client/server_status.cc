@@ -21,7 +21,8 @@ ServerStatus status_of(const Node& node) {
           .known_release = status.known_release,
           .release_waits_for = status.release_waits_for,
           .founding_problem = status.founding_problem,
-          .objection = status.objection};
+          .objection = status.objection,
+          .state_machine = status.state_machine};
 }
 
 }  // namespace coracle::raft

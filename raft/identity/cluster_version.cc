@@ -35,7 +35,7 @@ std::optional<Objection> ClusterVersion::objection_to(const Membership& members)
   if (!own_.knows.includes(members.release)) {
     return Objection{MessageFault::outdated, advice_for(own_.knows, members.release)};
   }
-  const std::string& name = members.state_machine ? *members.state_machine : own_.state_machine;
+  const std::string& name = state_machine_of(members);
   const bool gives_name = name.empty() && own_.knows.behaviour > members.release.behaviour;
   if (name == own_.state_machine || gives_name) return std::nullopt;
   std::string advice = "its data is for " + machine_named(name) + ", but this program has " +
@@ -51,13 +51,12 @@ std::optional<Objection> ClusterVersion::objection_to(const SharedBytes& configu
 
 // Until the upgrade is finalized, a server without a name may be the earlier version of one with a
 // name.
-std::string ClusterVersion::refusal_of(const Binary& newcomer, const Membership& members) const {
-  if (!newcomer.knows.includes(members.release)) {
-    return "is too old: " + advice_for(newcomer.knows, members.release);
-  }
-  const bool is_final = members.state_machine.has_value();
-  const std::string name = members.state_machine.value_or(own_.state_machine);
-  const bool is_open = !is_final && (name.empty() || newcomer.state_machine.empty());
+std::string why_cannot_join(const Binary& newcomer, const Release& version,
+                            const std::string& name) {
+  if (!newcomer.knows.includes(version))
+    return "is too old: " + advice_for(newcomer.knows, version);
+  const bool is_open =
+      !names_state_machine(version) && (name.empty() || newcomer.state_machine.empty());
   if (is_open || newcomer.state_machine == name) return {};
   return "has " + machine_named(newcomer.state_machine) + ", but the cluster has " +
          machine_named(name) + ": start the same program there as on the other servers";

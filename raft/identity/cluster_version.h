@@ -18,6 +18,11 @@
 
 namespace coracle::raft {
 
+// Returns    why a server cannot join a cluster of this version, whose state machine has this name,
+//            as "is too old: ..."; empty if it can.
+[[nodiscard]] std::string why_cannot_join(const Binary& newcomer, const Release& version,
+                                          const std::string& name);
+
 class ClusterVersion {
  public:
   //   Requires   a name of at most kStateMachineNameBytesMax bytes.
@@ -31,9 +36,12 @@ class ClusterVersion {
   [[nodiscard]] std::optional<Objection> objection_to(const Membership& members) const;
   [[nodiscard]] std::optional<Objection> objection_to(const SharedBytes& configuration) const;
 
+  // Returns    the name of the cluster's state machine; this server's, while the cluster has none.
+  [[nodiscard]] const std::string& state_machine_of(const Membership& members) const {
+    return members.state_machine ? *members.state_machine : own_.state_machine;
+  }
+
   // ---- As leader ----
-  // Returns    why a new server cannot be added, as "is too old: ..."; empty if it can.
-  [[nodiscard]] std::string refusal_of(const Binary& newcomer, const Membership& members) const;
   // Returns    whether this server would accept a later version than the cluster has.
   [[nodiscard]] bool is_ahead_of(const Membership& members) const {
     return !members.release.includes(own_.accepts);

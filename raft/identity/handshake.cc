@@ -17,11 +17,6 @@ const Membership& committed_members_of(const Server& server) {
   return server.configurations.at(server.committed);
 }
 
-void report(ServerId sender, MessageFault fault, const Server& server) {
-  if (!server.peers.is_new_fault(sender, fault)) return;
-  server.emit({.kind = EventKind::ignored_message, .peer = sender, .fault = fault});
-}
-
 // A member must run on the directory that the configuration names, and have reached the checkpoint
 // that this server knows. (D8)
 template <class Introduction>
@@ -38,7 +33,7 @@ HelloReply answer_unknown(const Hello& request, HelloReply reply, const Server& 
   const ServerId caller = request.header.from;
   const Membership& committed = committed_members_of(server);
   if (committed.find(caller) == nullptr && request.version < committed.version) {
-    report(caller, MessageFault::removed, server);
+    server.report(caller, MessageFault::removed);
     reply.welcome = Welcome::removed;
     reply.is_final = server.has_leader;
   } else if (server.peers.find(caller) != nullptr) {
@@ -138,7 +133,7 @@ std::optional<HelloReply> Handshake::answer(const Hello& request, const ReplyHea
   const bool is_new = caller.cluster == 0;
   if (!is_new && caller.cluster != server.identity.cluster) fault = MessageFault::wrong_cluster;
   if (fault != MessageFault::none) {
-    report(caller.from, fault, server);
+    server.report(caller.from, fault);
     return std::nullopt;
   }
   const Peer* const peer = server.peers.find(caller.from);
@@ -158,7 +153,7 @@ std::optional<HelloReply> Handshake::answer_member(const Hello& request, HelloRe
   const Membership& committed = committed_members_of(server);
   const MessageFault fault = fault_of_sender(request, server);
   if (fault != MessageFault::none) {
-    report(caller.from, fault, server);
+    server.report(caller.from, fault);
     if (caller.cluster == 0) {  // it may be meant for another cluster, so it learns nothing
       reply = {.header = reply.header};
       reply.header.cluster = 0;
@@ -172,8 +167,8 @@ std::optional<HelloReply> Handshake::answer_member(const Hello& request, HelloRe
   }
   accept(request, server);
   is_checkpoint_due_ = is_checkpoint_due_ || request.has_copy.value_or(false);
-  if (!Binary::of(request).knows.includes(committed.release)) {
-    report(caller.from, MessageFault::outdated, server);
+  if (server.peers.is_outdated(caller.from, committed.release)) {
+    server.report(caller.from, MessageFault::outdated);
     if (!request.knows) return std::nullopt;  // its binary does not know this answer either
     reply.welcome = Welcome::outdated;
     reply.needs = committed.release;
@@ -205,7 +200,7 @@ std::optional<HelloReply> Handshake::answer_copy(const Hello& request, HelloRepl
 
 HelloReply Handshake::refuse_copy(const Hello& request, const ReplyHeader& header,
                                   const Server& server) const {
-  report(request.header.from, MessageFault::old_copy, server);
+  server.report(request.header.from, MessageFault::old_copy);
   HelloReply reply = describe_self(HelloReply{.header = header}, server);
   reply.welcome = request.knows ? Welcome::copy : Welcome::old_copy;  // 0.1 knows only the second
   reply.is_final = server.leads;
@@ -233,14 +228,13 @@ Meeting Handshake::handle(const HelloReply& reply, const Server& server) {
   const bool is_ours = reply.header.cluster == server.identity.cluster;
   const MessageFault fault = is_ours ? fault_of_sender(reply, server) : MessageFault::wrong_cluster;
   if (fault != MessageFault::none) {
-    report(peer, fault, server);
+    server.report(peer, fault);
     return Meeting::refused;
   }
   accept(reply, server);
   if (Peer* const met = server.peers.find(peer)) met->address = reply.address;
   withdraw_objection(peer, server);
-  const bool is_outdated = server.peers.find(peer) != nullptr &&
-                           !Binary::of(reply).knows.includes(committed_members_of(server).release);
+  const bool is_outdated = server.peers.is_outdated(peer, committed_members_of(server).release);
   return is_outdated ? Meeting::refused : Meeting::accepted;
 }
 

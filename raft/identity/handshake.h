@@ -45,6 +45,7 @@ class Handshake {
     bool has_leader;     // it leads, or hears a leader
     bool has_space;      // on its disk
     std::function<void(Event)> emit;
+    std::function<void(ServerId, MessageFault)> report;  // that a message was ignored
     // Takes the first configuration. With a term, the server must not vote up to that term.
     std::function<void(Membership, std::optional<Term>)> join;
     // A member has introduced itself, and is accepted.

@@ -138,7 +138,8 @@ void MemberChanges::move(Member member, const std::string& address,
 void MemberChanges::add_learner(ServerId id, const std::string& address) {
   const Handshake& handshake = state_.handshake();
   const std::string refusal =
-      handshake.version().refusal_of(handshake.newcomer().binary, state_.members());
+      why_cannot_join(handshake.newcomer().binary, state_.members().release,
+                      handshake.version().state_machine_of(state_.members()));
   if (!refusal.empty()) {
     throw Error(EINVAL, kAdd,
                 "(server " + std::to_string(id) + " at " + address + " " + refusal + ")");

@@ -329,7 +329,8 @@ Status Node::status() const {
                 .founding_problem = state_.founding_problem(),
                 .release = state_.release(),
                 .known_release = state_.knows(),
-                .objection = state_.handshake().verdict().objection()};
+                .objection = state_.handshake().verdict().objection(),
+                .state_machine = state_.handshake().version().state_machine_of(state_.members())};
   const SnapshotFolder* const folder = snapshots();
   if (folder != nullptr && !folder->kept().empty()) {
     status.snapshot_index = folder->kept().back().header.position.index;

@@ -67,10 +67,10 @@ class Peers {
   //            cannot make this table grow.
   [[nodiscard]] Peer& member_or_stranger(ServerId server);
 
-  // Returns    true once for each kind of fault and life of a sender, so that no peer can flood the
-  //            event log.
-  [[nodiscard]] bool is_new_fault(ServerId sender, MessageFault fault) {
-    return member_or_stranger(sender).faults_reported.insert(fault).second;
+  // Returns    whether a member has introduced itself with a binary that does not know `version`.
+  [[nodiscard]] bool is_outdated(ServerId server, const Release& version) const {
+    const Peer* const peer = find(server);
+    return peer != nullptr && peer->binary && !peer->binary->knows.includes(version);
   }
 
   // These are the members from now on. Of those that stay, everything is kept. Replication to new

@@ -30,6 +30,7 @@ Handshake::Server State::for_handshake(TimePoint now) {
           .has_leader = leads || follows,
           .has_space = space_ == Space::enough,
           .emit = [this](Event event) { emit(std::move(event)); },
+          .report = [this](ServerId sender, MessageFault fault) { report_fault(sender, fault); },
           .join = join,
           .meet = [this, now](ServerId id, const Incarnation& life) { meet(id, life, now); }};
 }

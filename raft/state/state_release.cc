@@ -8,10 +8,8 @@ namespace coracle::raft {
 
 // Until it is committed, a change of the version may be undone, so it excludes nobody.
 bool State::is_outdated(ServerId server) const {
-  const Peer* const peer = peers_.find(server);
-  if (peer == nullptr || !peer->binary) return false;
   const LogIndex committed = std::max(commit_index_, log_.beginning().index);
-  return !peer->binary->knows.includes(configurations_.at(committed).release);
+  return has_configuration() && peers_.is_outdated(server, configurations_.at(committed).release);
 }
 
 // ---- As leader ----

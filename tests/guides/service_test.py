@@ -89,6 +89,12 @@ class Operator(unittest.TestCase):
         self.assertEqual(self.processes[4].wait(PATIENCE_SECONDS), 78)
 
         self.stop(2)
+        self.spawn(2, [CORACLE, "serve", "--id", "2", "--join", "--members", members,
+                       "--data", self.folder / "map-2"])
+        self.assertIn('the cluster has the state machine "counters"',
+                      self.coracle("replace", 2, status=1))
+        self.assertEqual(self.coracle("members").count("role=voter"), 3)
+        self.stop(2)
         self.start(2, "2-new", "join")
         self.assertEqual(self.coracle("replace", 2).count("role=voter"), 3)
         self.coracle("backup", self.folder / "backup", "--server", self.address(1))

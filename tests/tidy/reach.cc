@@ -35,9 +35,9 @@ bool is_factory(const Source& source, std::string_view layer) {
 
 bool knows_net(std::string_view path) {
   constexpr std::array<std::string_view, 9> kPlaces = {
-      "raft/client",     "raft/transport/rpc_transport.", "raft/rpc_transport.h",
-      "raft/snapshot.h", "raft/transport/wire.",          "raft/disk/snapshot.cc",
-      "raft/metrics.h",  "raft/node/metrics.cc",          "raft/transport/large_packets."};
+      "raft/client",     "raft/transport/rpc_",  "raft/rpc_transport.h",
+      "raft/snapshot.h", "raft/transport/wire.", "raft/disk/snapshot.cc",
+      "raft/metrics.h",  "raft/node/metrics.cc", "raft/transport/large_packets."};
   return std::ranges::any_of(kPlaces,
                              [&](std::string_view each) { return path.starts_with(each); });
 }

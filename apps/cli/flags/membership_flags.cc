@@ -29,15 +29,14 @@ Task<> show_members(const MemberFlags& flags) {
 
 Task<ServerStatus> meet_server(const MemberFlags& flags, const std::string& address) {
   const std::uint64_t id = flags.id;
-  constexpr Duration kAnswerTimeout = std::chrono::seconds(2);
   constexpr Duration kPause = std::chrono::milliseconds(100);
   const net::HostPort server = host_port_of("address", address);
-  const TimePoint deadline = deadline_after(now(), kAnswerTimeout);  // it may be starting
+  const TimePoint deadline = deadline_after(now(), kStatusTimeout);  // it may be starting
   std::string found;
   do {
     if (!found.empty()) co_await sleep_for(kPause);
     try {
-      ServerStatus status = co_await ask_status(server, kAnswerTimeout, flags.tls.encryption());
+      ServerStatus status = co_await ask_status(server, kStatusTimeout, flags.tls.encryption());
       if (status.id == id) co_return status;
       found = fmt::format("server {} answers there", status.id);
       break;

@@ -1,0 +1,83 @@
+// What the three parts of RpcTransport share: rpc_transport.cc (its life), rpc_requests.cc (dialing
+// and calling peers) and rpc_answers.cc (their calls).
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <coracle/raft/rpc_transport.h>
+#include <coracle/runtime/error.h>
+#include <coracle/runtime/event.h>
+#include <coracle/runtime/log.h>
+#include <coracle/runtime/quote.h>
+
+namespace coracle::raft {
+
+// The error code if there was no hello on this connection, or a newer one on another.
+inline constexpr std::string_view kNotIntroduced = "not_introduced";
+
+inline constexpr std::string_view kNoMembersCertificate = "its certificate is not for a member";
+
+// Unlike a peer that restarts, such a problem does not end by itself.
+inline bool is_about_certificates(const Error& error) {
+  return std::string_view(error.code().category().name()) == "tls" ||
+         std::string_view(error.what()).find(kNoMembersCertificate) != std::string_view::npos;
+}
+
+// Returns the name of the method for a request. Servers of release 0.1 know it without the prefix.
+template <class Request>
+std::string_view method_for(bool has_bare_names) {
+  static const std::string name = net::reserved_name(to_string(Request::kKind));
+  return has_bare_names ? to_string(Request::kKind) : std::string_view(name);
+}
+
+// The connection to one peer.
+struct RpcTransport::Link {
+  explicit Link(ServerId peer) : id(peer) {}
+
+  // The address to try next.
+  [[nodiscard]] const net::HostPort& address() const { return addresses[turn % addresses.size()]; }
+
+  // Another server may know the peer by a name that means nothing here.
+  void keep(const std::optional<net::HostPort>& worked) {
+    if (worked && std::ranges::count(addresses, *worked) == 0) addresses.push_back(*worked);
+    answered = worked;
+  }
+
+  // Logs a problem once, until it changes or ends.
+  void report(const Error& trouble) {
+    if (trouble.what() == reported) return;
+    reported = trouble.what();
+    constexpr std::string_view kLine = "peer={} address={} event=unreachable reason={}";
+    if (is_about_certificates(trouble)) {
+      log_warn(kLine, id, address().to_string(), quote(reported));
+    } else {
+      log_info(kLine, id, address().to_string(), quote(reported));
+    }
+  }
+
+  const ServerId id;
+  std::vector<net::HostPort> given;        // by set_peers()
+  std::vector<net::HostPort> addresses;    // these, and perhaps one that worked; at least one
+  std::size_t turn = 0;                    // goes on to the next address when one fails
+  std::optional<net::HostPort> answered;   // the one where it answered last
+  bool has_bare_names = false;             // of its methods: it is a server of release 0.1
+  coracle::Event removed;                  // it is no longer a peer
+  std::shared_ptr<net::RpcClient> client;  // set while connected and introduced
+  TimePoint connected_at{};
+  Condition connected;
+  bool waits = false;         // the last introduction ended with Meeting::waits
+  coracle::Event introduces;  // this server has news since its last hello
+  Condition redial;           // the peer has sent a hello: dial it at once
+  coracle::Event dead;        // no reply for too long, or the peer knows a newer connection
+  std::optional<TimePoint> unanswered_since;
+  bool fell_silent = false;  // the last connection did, and no attempt to connect has failed since
+  std::string reported;
+};
+
+}  // namespace coracle::raft
