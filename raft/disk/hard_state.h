@@ -22,7 +22,7 @@
 // that nothing is known. Format 6 is for directories that were made by 0.0 (release_0_0.h). It also
 // has the numbers of the cluster and of the directory from then: 4072 and 4080. Format 7 is the
 // same as format 6, for all directories whose log needs release 3: earlier binaries refuse it
-// before they can erase the checkpoints.
+// before they can erase the checkpoints. Bit 31 of a checkpoint says that it was made in format 7.
 #pragma once
 
 #include <array>

@@ -46,6 +46,7 @@ HelloReply answer_unknown(const Hello& request, HelloReply reply, const Server& 
 
 Handshake::Handshake(const Identity& identity, const Starts& starts, ClusterVersion version)
     : own_(identity.self, identity.incarnation, starts.draws, starts.checkpoints),
+      stores_checkpoints_(!starts.checkpoints.empty()),
       version_(std::move(version)) {
   own_.set_checkpoint(0);
 }
@@ -325,6 +326,8 @@ bool Handshake::begin_checkpoint(bool has_promised, const Server& server) {
   if (!verdict_.takes_part() || (stored_checkpoint_ == 1 && !is_due)) return false;
   if (!server.has_space && stored_checkpoint_ > 1) return false;
   ++stored_checkpoint_;
+  const bool is_finalized = !bootstrap_ && committed_members_of(server).release.number >= 3;
+  if (stores_checkpoints_ && is_finalized) stored_checkpoint_ |= kIndelible;
   store_own_record(server);
   return true;
 }

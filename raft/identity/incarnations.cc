@@ -34,7 +34,8 @@ bool Incarnations::lacks(const KnownStart& known) const {
   if (later >= checkpoints_.size()) return false;
   const std::uint64_t reached = checkpoints_[checkpoints_.size() - 1 - later];
   const std::uint64_t overtaken = later == 0 ? 1 : 0;
-  return reached != 0 && reached + overtaken < known.checkpoint;
+  if (reached == 0) return (known.checkpoint & kIndelible) != 0;
+  return (reached & ~kIndelible) + overtaken < (known.checkpoint & ~kIndelible);
 }
 
 }  // namespace coracle::raft

@@ -21,6 +21,10 @@ namespace coracle::raft {
 // lacks. Two, because messages about the latest one may overtake each other.
 inline constexpr Duration kCheckpointEvery = std::chrono::seconds(20);
 
+// This bit is set in a checkpoint that was stored in a format which binaries before 0.3 refuse.
+// They erase checkpoints; so a directory without any is an image from before that one.
+inline constexpr std::uint32_t kIndelible = std::uint32_t{1} << 31U;
+
 class Incarnations {
  public:
   // `draws` and `checkpoints` are those of the last starts, up to `current`. A server that counts

@@ -41,9 +41,10 @@ bool has_entries(const Request& request) {
 Task<> RpcTransport::dial_peers(TaskGroup& group) {
   const PeerAddresses own = handler_->own_addresses();
   for (const auto& [self, addresses] : own) {
+    const Hello hello = handler_->make_hello(self);  // before a single server makes checkpoints
     for (const std::string& address : addresses) {
       if (address == listener_.local_address().to_string()) continue;
-      const bool is_copy = co_await finds_original(self, address);
+      const bool is_copy = co_await finds_original(hello, address);
       if (is_copy) co_return;
     }
   }
@@ -53,10 +54,9 @@ Task<> RpcTransport::dial_peers(TaskGroup& group) {
   }
 }
 
-Task<bool> RpcTransport::finds_original(ServerId self, const std::string& address) {
+Task<bool> RpcTransport::finds_original(const Hello& hello, const std::string& address) {
   const std::optional<net::HostPort> place = net::HostPort::parse(address);
   if (!place) co_return false;
-  const Hello hello = handler_->make_hello(self);
   const OnWire<const Hello&> sent{hello};
   OnWire<HelloReply> reply;
   try {

@@ -34,6 +34,15 @@ TEST(Checkpoints, ProveNothingAfterADowngradeHasErasedThem) {
   EXPECT_FALSE(with_checkpoints({1}).lacks(known)) << "a list of the wrong length";
 }
 
+TEST(Checkpoints, ThatNoDowngradeCanEraseProveAnImageWithoutAny) {
+  const KnownStart known{.start = 9, .drawn = 19, .checkpoint = 50 | kIndelible};
+  EXPECT_TRUE(with_checkpoints({}).lacks(known));
+  EXPECT_TRUE(with_checkpoints({0, 0, 1}).lacks(known));
+  EXPECT_FALSE(with_checkpoints({5, 50 | kIndelible, 1}).lacks(known));
+  const KnownStart first{.start = 10, .drawn = 20, .checkpoint = 5 | kIndelible};
+  EXPECT_FALSE(with_checkpoints({5, 3, 4}).lacks(first)) << "it has overtaken the one before";
+}
+
 TEST(Checkpoints, OfStartsThatNeverTookPartAreNotKnown) {
   EXPECT_EQ(with_checkpoints({5, 1, 1}).last_known(),
             (KnownStart{.server = 1, .directory = 7, .start = 8, .drawn = 18, .checkpoint = 5}));

@@ -148,6 +148,20 @@ TEST(RestoredServer, ThatHasMovedDialsNoAddressOfItsData) {
   EXPECT_EQ(server.state.founders(), trial);
 }
 
+TEST(Checkpoints, AreIndelibleOnceTheUpgradeIsFinalizedIfTheStorageKeepsThem) {
+  const auto next_checkpoint = [](std::uint64_t release, std::vector<std::uint32_t> stored) {
+    Server server({.starts = {.draws = {11}, .checkpoints = std::move(stored)},
+                   .release = {.number = release}});
+    server.state.handshake().count_checkpoints();
+    become_leader(server);
+    EXPECT_TRUE(server.state.begin_checkpoint(at(1s)));
+    return std::get<KnownStart>(server.state.take_changes().back().what).checkpoint;
+  };
+  EXPECT_EQ(next_checkpoint(3, {1}), 2 | kIndelible);
+  EXPECT_EQ(next_checkpoint(2, {1}), 2U);
+  EXPECT_EQ(next_checkpoint(3, {}), 2U);
+}
+
 TEST(Hints, NameTheAddressWhereAMemberHasAnswered) {
   Server server;
   const Hello hello = server.state.compose_hello(2);

@@ -42,10 +42,12 @@ class Echo final : public MessageHandler {
     co_return std::nullopt;
   }
   Hello make_hello(ServerId peer) override {
-    return {.header = {.cluster = kCluster, .from = self, .to = peer}};
+    return {.header = {.cluster = kCluster, .from = self, .to = peer}, .version = ++hellos};
   }
+  PeerAddresses own_addresses() const override { return own; }
   Task<std::optional<HelloReply>> answer(const Hello& request) override {
     met_by.push_back(request.header.from);
+    last_hello = request.version;
     if (request.header.cluster != kCluster || !knows_all) co_return std::nullopt;
     HelloReply reply;
     reply.welcome = welcome;
@@ -73,6 +75,9 @@ class Echo final : public MessageHandler {
   std::vector<RequestVote> votes;
   std::vector<AppendEntries> appends;
   std::vector<ServerId> met_by;
+  PeerAddresses own;
+  std::uint64_t hellos = 0;  // that it has composed
+  std::uint64_t last_hello = 0;
 };
 
 // Returns the error of a call.
@@ -229,6 +234,21 @@ TEST(RpcTransportTest, RefusesACopyAsLongAsTheOriginalAnswers) {
     co_await beside_server(handler, peers, later);
   });
   EXPECT_EQ(welcomes, (std::vector<Welcome>{Welcome::copy, Welcome::member}));
+}
+
+// D12: a cluster of one elects itself and makes checkpoints while it tries its first address.
+TEST(RpcTransportTest, ShowsItsOriginalTheCheckpointsThatItWasStartedWith) {
+  Echo original;
+  Echo copy;
+  run_beside_server(original, {}, [&](net::Address address, RpcTransport&) -> Task<> {
+    copy.own[1] = {net::unused_address().to_string(), address.to_string()};
+    const auto test = [&](net::Address, RpcTransport&) -> Task<> {
+      for (int i = 0; i < 10'000 && original.met_by.empty(); ++i) co_await sleep_for(1ms);
+    };
+    const std::map<ServerId, net::HostPort> none;
+    co_await beside_server(copy, none, test);
+  });
+  EXPECT_EQ(original.last_hello, 1U);
 }
 
 // N1: after its introduction, a server cannot claim another id on the same connection.
