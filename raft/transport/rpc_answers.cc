@@ -6,6 +6,7 @@
 
 #include <coracle/raft/transport/rpc_link.h>
 #include <coracle/raft/transport/wire.h>
+#include <coracle/runtime/task_group.h>
 #include <coracle/runtime/timeout.h>
 
 namespace coracle::raft {
@@ -67,7 +68,11 @@ Task<HelloReply> RpcTransport::answer_hello(net::RpcPeer& connection, const Hell
   } else {
     reply = co_await handler_->answer(request);
   }
-  if (const auto link = links_.find(id); link != links_.end()) link->second->redial.notify_all();
+  if (const auto link = links_.find(id); link != links_.end()) {
+    link->second->redial.notify_all();
+    const bool dials = link->second->dialing != nullptr && running_ != nullptr;
+    if (dials) running_->spawn("redial", &RpcTransport::redial_if_it_hangs, link->second);
+  }
   const bool is_new = request.header.cluster == 0;  // and waits to be added
   const bool seeks_original = id == request.header.to;
   if (!reply && !seeks_original && (is_new || !links_.contains(id))) throw not_a_member(id);

@@ -74,7 +74,10 @@ struct RpcTransport::Link {
   bool waits = false;         // the last introduction ended with Meeting::waits
   coracle::Event introduces;  // this server has news since its last hello
   Condition redial;           // the peer has sent a hello: dial it at once
-  coracle::Event dead;        // no reply for too long, or the peer knows a newer connection
+  TaskGroup* dialing =
+      nullptr;  // the attempt to connect that is in progress, unless it is a repetition
+  TimePoint dialed_at{};
+  coracle::Event dead;  // no reply for too long, or the peer knows a newer connection
   std::optional<TimePoint> unanswered_since;
   bool fell_silent = false;  // the last connection did, and no attempt to connect has failed since
   std::string reported;

@@ -22,10 +22,11 @@ using namespace std::chrono_literals;
 
 constexpr Duration kShortestPause = 1ms;  // between two attempts to connect
 constexpr Duration kLongestPause = 1s;
-constexpr Duration kDialTimeout = 1s;   // for a connection, and again for its hello
-constexpr Duration kCallTimeout = 24h;  // callers have their own deadlines
-constexpr Duration kSilenceMax = 2s;    // a connection without a reply for this long is closed
-constexpr Duration kMeetAgain = 20ms;   // while a new cluster waits for all its members
+constexpr Duration kDialTimeout = 1s;     // for a connection, and again for its hello
+constexpr Duration kCallTimeout = 24h;    // callers have their own deadlines
+constexpr Duration kSilenceMax = 2s;      // a connection without a reply for this long is closed
+constexpr Duration kRedialAfter = 100ms;  // an attempt that hangs, although the peer is up
+constexpr Duration kMeetAgain = 20ms;     // while a new cluster waits for all its members
 
 template <class Request>
 bool has_entries(const Request& request) {
@@ -121,6 +122,28 @@ Task<net::RpcClient> RpcTransport::dial(const Link& link) const {
   return net::RpcClient::connect(link.address(), dial_options());
 }
 
+Task<net::RpcClient> RpcTransport::dial_interruptibly(Link& link) const {
+  std::optional<net::RpcClient> client;
+  co_await task_group([&](TaskGroup& attempt) -> Task<> {
+    struct AtEnd {
+      TaskGroup*& dialing;
+      ~AtEnd() { dialing = nullptr; }
+    } const at_end{link.dialing = &attempt};
+    link.dialed_at = now();
+    client.emplace(co_await dial(link));
+  });
+  if (!client) client.emplace(co_await dial(link));
+  co_return *std::move(client);
+}
+
+// The peer has introduced itself. If its machine was off when the attempt began, TCP would try
+// again only after a second.
+Task<> RpcTransport::redial_if_it_hangs(std::shared_ptr<Link> link) {
+  const TimePoint began = link->dialed_at;
+  co_await sleep_until(deadline_after(began, kRedialAfter));
+  if (link->dialing != nullptr && link->dialed_at == began) link->dialing->cancel();
+}
+
 // One connection got no more answers, but the next one works at once. (N5)
 Task<> RpcTransport::explain_silence(ServerId peer, net::HostPort address) {
   const bool is_the_cause = co_await loses_large_packets(address, dial_options());
@@ -135,7 +158,7 @@ Task<> RpcTransport::explain_silence(ServerId peer, net::HostPort address) {
 
 // Connects and introduces this server. Never returns: when the connection ends, it throws an Error.
 Task<> RpcTransport::connect_once(Link& link) {
-  net::RpcClient dialed = co_await dial(link);
+  net::RpcClient dialed = co_await dial_interruptibly(link);
   const auto client = std::make_shared<net::RpcClient>(std::move(dialed));
   link.has_bare_names = false;
   for (Meeting meeting = Meeting::waits; meeting != Meeting::accepted;) {
