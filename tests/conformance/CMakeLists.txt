@@ -1,5 +1,5 @@
 # The same checks on the real back ends and on the simulated ones.
-coracle_test(conformance_tests OPTIMIZED
+coracle_test(conformance_tests OPTIMIZED PART long:system
   SOURCES
     connections.cc
     datagrams.cc

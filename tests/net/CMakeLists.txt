@@ -53,19 +53,20 @@ target_compile_definitions(net_tests PRIVATE
   NET_TESTS_COMPILER="${CMAKE_CXX_COMPILER}" NET_TESTS_INCLUDE="${PROJECT_BINARY_DIR}/include")
 
 # Replaces the allocator.
-coracle_test(net_steady_state_test OPTIMIZED SOURCES steady_state_test.cc USES net tls)
+coracle_test(net_steady_state_test OPTIMIZED PART long:system
+  SOURCES steady_state_test.cc USES net tls)
 
 # Replaces connect.
-coracle_test(net_connect_test SOURCES connect_test.cc USES net)
+coracle_test(net_connect_test PART long:system SOURCES connect_test.cc USES net)
 
 # Replaces accept4.
-coracle_test(net_accept4_test SOURCES accept4_test.cc USES net)
+coracle_test(net_accept4_test PART long:system SOURCES accept4_test.cc USES net)
 
 # Replaces recv.
-coracle_test(net_readiness_test SOURCES readiness_test.cc USES net tls)
+coracle_test(net_readiness_test PART long:system SOURCES readiness_test.cc USES net tls)
 
 # Replaces sendmmsg.
-coracle_test(net_udp_sendmmsg_test SOURCES udp_sendmmsg_test.cc USES net)
+coracle_test(net_udp_sendmmsg_test PART long:system SOURCES udp_sendmmsg_test.cc USES net)
 
 coracle_test(tls_tests
   SOURCES

@@ -68,7 +68,7 @@ coracle_test(raft_tests
 target_compile_definitions(raft_tests PRIVATE
   RAFT_OPERATIONS="${PROJECT_SOURCE_DIR}/raft/operations.md")
 
-coracle_test(raft_sqlite_test SOURCES map/sqlite_test.cc USES raft sqlite)
+coracle_test(raft_sqlite_test PART long:system SOURCES map/sqlite_test.cc USES raft sqlite)
 
 coracle_test(raft_sim_tests
   SOURCES

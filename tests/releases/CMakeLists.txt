@@ -18,6 +18,7 @@ function(coracle_release version)
   add_test(NAME releases:${version}:data
     COMMAND /usr/bin/python3 -B ${here}/open_data.py $<TARGET_FILE:coracle> ${unpacked}/data)
   set_tests_properties(releases:${version}:program releases:${version}:data PROPERTIES TIMEOUT 300)
+  coracle_test_part(long:releases TESTS releases:${version}:program releases:${version}:data)
 
   # The programs of its guides, compiled as a user's own: each page alone, so that no page gets the
   # includes of another one.
@@ -43,6 +44,7 @@ if(NOT CORACLE_SANITIZE)
   add_test(NAME releases:mistakes
     COMMAND /usr/bin/python3 -B ${here}/mistakes.py $<TARGET_FILE:coracle>)
   set_tests_properties(releases:mistakes PROPERTIES TIMEOUT 300)
+  coracle_test_part(long:releases PROGRAMS coracle TESTS releases:mistakes)
 endif()
 
 # Writes while `tests/long upgrade` replaces the servers.

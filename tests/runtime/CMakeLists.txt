@@ -1,5 +1,5 @@
 # Tests with several threads. This program is also built and run with ThreadSanitizer.
-coracle_test(threads_tests
+coracle_test(threads_tests PART long:system
   SOURCES
     files/file_cancel_test.cc
     files/file_test.cc
