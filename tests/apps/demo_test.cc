@@ -197,6 +197,7 @@ TEST(Demo, RestartsWithOtherTimesOnly) {
   Demo demo({"--nodes", "1", "--plain"});
   demo.wait_leader();
   demo.ask("timing 600-900ms", "^restarted with election_timeout=600-900ms heartbeat=200ms$");
+  demo.wait_leader();  // until its exec() has ended, a process shows no arguments
   const std::string arguments = arguments_of(demo.pids(1).front());
   EXPECT_NE(arguments.find("600ms-900ms"), std::string::npos) << arguments;
   EXPECT_NE(arguments.find("--plain"), std::string::npos) << arguments;

@@ -135,9 +135,11 @@ class Numbers final : public StateMachine {
   Database database_;
 };
 
+// A single server is elected at once. Without the quorum check, a real disk that is busy does not
+// depose it.
 Options with_snapshots() {
-  Options options = paced(std::chrono::milliseconds(10), std::chrono::milliseconds(40),
-                          std::chrono::milliseconds(80));
+  Options options;
+  options.check_quorum = false;
   options.snapshot_log_bytes = 2000;
   return options;
 }
