@@ -5,8 +5,9 @@ proposals in flight. `own`: the leader proposes to itself. `rpc`: clients in a s
 MessagePack-RPC. `disk`: each server writes and syncs its log. `2ms`: the same, but each write takes
 2 ms longer. `unsynced`: on a file system in memory, where a sync costs nothing. `memory`: nothing
 is stored. `raw`: no cluster; one thread writes the given number of 128-byte records to the same
-disk, syncs, and repeats.
+disk, syncs, and repeats. `libraft` and `etcd` (peers.py) use the same disk, in the same rounds.
 """
+import argparse
 import json
 import os
 import shutil
@@ -14,8 +15,11 @@ import statistics
 import subprocess
 import tempfile
 import time
+from collections.abc import Iterator
 
 from bench import options, processes, table
+from bench.commit import peers
+from bench.rounds import ratios
 from bench.servers import free_ports
 
 HEADINGS = ["storage", "clients", "in flight", "per second", "p50 ms", "p99 ms", "p99.9 ms",
@@ -24,6 +28,12 @@ STORAGES = {"disk": [], "unsynced": [], "2ms": ["--sync-delay", "2000"], "memory
 IN_MEMORY = "/dev/shm"
 # Set on a machine whose disk syncs a record in 44 µs, 22,700 per second: compare the `raw` rows.
 TARGETS = {1: (6_000, 10_000), 16: (35_000, 60_000), 64: (60_000, 150_000), 256: (100_000, 300_000)}
+PEERS = {"libraft": "own", "etcd": "rpc"}  # with the clients that each of them has
+TIMES_LIBRAFT = {1: 1.05, 16: 1.5, 64: 2.5, 256: 4.0}  # required
+COMPARISON = ["peer", "clients", "in flight", "peer per second", "coracle per second", "ratio",
+              "lowest ratio", "highest ratio", "required"]
+
+Rounds = dict[tuple[str, str, int], list[peers.Figures]]  # by storage, clients and in flight
 
 
 def parse():
@@ -34,6 +44,9 @@ def parse():
                       metavar="NAME,...", help="own, rpc or both (default both)")
     made.add_argument("--in-flight", type=options.positive, default=[1, 16, 64, 256],
                       metavar="N,...", help="numbers of proposals in flight (default 1,16,64,256)")
+    made.add_argument("--peers", type=options.one_of([*PEERS, "none"]), default=list(PEERS),
+                      metavar="NAME,...",
+                      help="what `disk` is compared with: libraft, etcd or none (default both)")
     made.add_argument("--rounds", type=int, default=5, help="rounds (default 5)")
     made.add_argument("--seconds", type=float, default=1.5,
                       help="measured per row and round (default 1.5)")
@@ -105,13 +118,36 @@ def measure_disk(chosen, in_flight):
     return json.loads(said)
 
 
-def measure_round(chosen, figures):
+def measure_peer(chosen: argparse.Namespace, peer: peers.Peer) -> list[peers.Figures]:
+    """For each number in flight. The cluster is warmed up first, like ours."""
+    with tempfile.TemporaryDirectory(prefix="coracle-commit-", dir=chosen.directory) as directory:
+        return peer(directory, chosen.seconds, [chosen.in_flight[-1], *chosen.in_flight])[1:]
+
+
+def compare(figures: Rounds) -> Iterator[list[object]]:
+    """A row of COMPARISON for each row of a peer. Each round has its own ratio."""
+    for theirs in figures:
+        peer, clients, in_flight = theirs
+        if peer not in PEERS:
+            continue
+        ours = ("disk", clients, in_flight)
+        each = ratios(figures, ours, theirs, "per_second")
+        speeds = [statistics.median(figure["per_second"] or 0 for figure in figures[row])
+                  for row in (theirs, ours)]
+        yield [*theirs, *speeds, statistics.median(each), each[0], each[-1],
+               TIMES_LIBRAFT.get(in_flight) if peer == "libraft" else None]
+
+
+def measure_round(chosen, figures, found):
     """Measures all rows once, so that the state of the machine is the same for all."""
     def add(storage, clients, in_flight, figure):
         figures.setdefault((storage, clients, in_flight), []).append(figure)
 
     for in_flight in chosen.in_flight if "disk" in chosen.storage else []:
         add("raw", "", in_flight, measure_disk(chosen, in_flight))
+    for name, peer in found.items():
+        for in_flight, figure in zip(chosen.in_flight, measure_peer(chosen, peer)):
+            add(name, PEERS[name], in_flight, figure)
     for storage in chosen.storage:
         with Cluster(chosen, storage) as cluster:
             cluster.measure(chosen.clients[0], chosen.in_flight[-1], min(0.3, chosen.seconds))
@@ -126,9 +162,12 @@ def main():
     if "unsynced" in chosen.storage and not os.path.isdir(IN_MEMORY):
         print(f"this machine has no {IN_MEMORY}, so the `unsynced` rows are left out")
         chosen.storage.remove("unsynced")
+    compared = [name for name, clients in PEERS.items()
+                if name in chosen.peers and clients in chosen.clients and "disk" in chosen.storage]
+    found = peers.find(compared, chosen.binaries)
     figures = {}
     for _ in range(chosen.rounds):
-        measure_round(chosen, figures)
+        measure_round(chosen, figures, found)
     rows, raw = [], []
     for (storage, clients, in_flight), rounds in figures.items():
         def median(key, rounds=rounds):
@@ -137,7 +176,8 @@ def main():
         targets = TARGETS.get(in_flight, (None, None)) if storage == "disk" else (None, None)
         rows.append([storage, clients, in_flight, median("per_second"), median("p50_us") / 1000,
                      median("p99_us") / 1000, median("p999_us") / 1000,
-                     None if storage == "memory" else median("entries_per_sync"), *targets])
+                     None if storage in ("memory", *PEERS) else median("entries_per_sync"),
+                     *targets])
         raw += [[storage, clients, in_flight, number] + list(figure.values())
                 for number, figure in enumerate(rounds)]
     keys = list(next(iter(figures.values()))[0])
@@ -146,3 +186,7 @@ def main():
     table.save(os.path.join(chosen.out, "commit.csv"), HEADINGS, rows)
     table.save(os.path.join(chosen.out, "commit_rounds.csv"),
                ["storage", "clients", "in flight", "round"] + keys, raw)
+    if comparison := list(compare(figures)):
+        table.show("Commits per second on the same disk, compared with peers", COMPARISON,
+                   comparison)
+        table.save(os.path.join(chosen.out, "commit_peers.csv"), COMPARISON, comparison)

@@ -1,6 +1,7 @@
 """Clusters of Coracle and etcd, and what can happen to their servers."""
 import json
 import os
+import pathlib
 import re
 import signal
 import subprocess
@@ -27,6 +28,7 @@ class Cluster:
         self.logs = [os.path.join(directory, f"log{i + 1}") for i in range(count)]
         self.processes = []
         self.clients = []
+        self.hold_syncs = None  # the path of that program, if disks are to be stalled
 
     def __enter__(self):
         try:
@@ -46,7 +48,12 @@ class Cluster:
             process.wait()
 
     def start(self, i):
-        return processes.start([*self.network.inside(i), *self.server(i)], self.logs[i])
+        stallable = [self.hold_syncs, str(self.stall_flag(i))] if self.hold_syncs else []
+        return processes.start([*self.network.inside(i), *stallable, *self.server(i)], self.logs[i])
+
+    def stall_flag(self, i: int) -> pathlib.Path:
+        """While this file exists, the syncs of the server do not return."""
+        return pathlib.Path(self.directory, f"stalled{i + 1}")
 
     def client(self, first):
         """Starts a client that writes all the time. It connects to the server `first`."""
@@ -83,6 +90,8 @@ class Cluster:
     def strike(self, i, fault):
         if fault == "cut network":
             self.network.cut(i)
+        elif fault == "stalled disk":
+            self.stall_flag(i).touch()
         elif fault != "none":
             if fault != "SIGSTOP":
                 processes.let_end(self.processes[i])
@@ -91,6 +100,8 @@ class Cluster:
     def cure(self, i, fault):
         if fault == "cut network":
             self.network.mend(i)
+        elif fault == "stalled disk":
+            self.stall_flag(i).unlink()
         elif fault == "SIGSTOP":
             self.processes[i].send_signal(signal.SIGCONT)
         elif fault != "none":

@@ -13,6 +13,7 @@ import contextlib
 import itertools
 import os
 import random
+import subprocess
 import sys
 import tempfile
 import time
@@ -21,8 +22,11 @@ from bench import chart, debian, options, table
 from bench.election.statistics import summarize
 from bench.failover import clusters, network
 
-KILL, CUT = "kill -9", "cut network"
-FAULTS = ["none", KILL, "SIGTERM", "SIGSTOP", CUT]
+KILL, CUT, STALL = "kill -9", "cut network", "stalled disk"
+FAULTS = ["none", KILL, "SIGTERM", "SIGSTOP", CUT, STALL]
+# Seconds for which clients begin new writes after the fault. A leader whose disk has stalled may go
+# on for a while, and the pause comes later.
+WATCHED, WATCHED_AFTER_STALL = 0.3, 1.5
 HEADINGS = ["system", "servers", "fault", "trials", "median ms", "p99 ms", "longest ms",
             "via follower: median ms", "via follower: p99 ms", "failed writes"]
 PARTS = {  # of the time after kill -9, with the event that ends each
@@ -80,7 +84,7 @@ class Trial:
         self.wall_time = time.time()
         self.struck = time.monotonic_ns()
         cluster.strike(leader, fault)
-        time.sleep(0.3)
+        time.sleep(WATCHED_AFTER_STALL if fault == STALL else WATCHED)
         self.failures = []
         self.pauses = [longest_pause(self.struck, self.finish(client)) for client in clients]
         cluster.cure(leader, fault)
@@ -122,11 +126,13 @@ def strike_leader(cluster: clusters.Cluster, fault: str) -> Trial:
 
 
 @contextlib.contextmanager
-def cluster_of(chosen, system, servers, has_cables):
-    """A running cluster, on loopback or with cables that can be cut."""
+def cluster_of(chosen, system, servers, faults):
+    """A running cluster, with cables that can be cut or disks that can be stalled if need be."""
+    has_cables, stalls = CUT in faults, STALL in faults
     with contextlib.ExitStack() as cleanup:
         if chosen.keep:
-            directory = os.path.join(chosen.keep, f"{system}-{servers}{'-cables' * has_cables}")
+            name = f"{system}-{servers}{'-cables' * has_cables}{'-disks' * stalls}"
+            directory = os.path.join(chosen.keep, name)
             os.makedirs(directory)
         else:
             directory = cleanup.enter_context(
@@ -137,6 +143,8 @@ def cluster_of(chosen, system, servers, has_cables):
             cluster = clusters.Coracle(chosen.binaries, directory, connected, servers)
         else:
             cluster = clusters.Etcd(chosen.etcd, SYSTEMS[system], directory, connected, servers)
+        if stalls:
+            cluster.hold_syncs = os.path.join(chosen.binaries, "hold_syncs")
         yield cleanup.enter_context(cluster)
 
 
@@ -151,7 +159,7 @@ class Measurement:
     def run(self, system, servers, faults):
         """All trials of these faults with one cluster."""
         count = self.chosen.trials if system == "coracle" else self.chosen.etcd_trials
-        with cluster_of(self.chosen, system, servers, CUT in faults) as cluster:
+        with cluster_of(self.chosen, system, servers, faults) as cluster:
             for fault in faults:
                 done = self.trials[system, servers, fault] = []
                 while len(done) < count:
@@ -180,11 +188,21 @@ class Measurement:
                          f"Longest time without an acknowledged write: {fault}", "ms", curves)
 
 
+def why_no_stall(binaries: str) -> str | None:
+    """Returns None if the kernel lets this process hold the syncs of another."""
+    tried = subprocess.run([os.path.join(binaries, "hold_syncs"), "", "true"], check=False,
+                           capture_output=True, text=True)
+    return tried.stderr.strip() if tried.returncode != 0 else None
+
+
 def main():
     chosen = parse()
     if CUT in chosen.faults and (reason := network.why_no_switch()):
         print(f"bench: skipping the cut network: {reason}", file=sys.stderr)
         chosen.faults.remove(CUT)
+    if STALL in chosen.faults and (reason := why_no_stall(chosen.binaries)):
+        print(f"bench: skipping the stalled disk: {reason}", file=sys.stderr)
+        chosen.faults.remove(STALL)
     if chosen.systems != ["coracle"]:
         chosen.etcd = debian.find(["etcd", "etcdctl"], ["etcd-server", "etcd-client"])
         if not chosen.etcd:
@@ -193,8 +211,9 @@ def main():
 
     measurement = Measurement(chosen)
     for system, servers in itertools.product(chosen.systems, chosen.servers):
-        for faults in ([each for each in chosen.faults if each != CUT],
-                       [each for each in chosen.faults if each == CUT]):
+        for faults in ([each for each in chosen.faults if each not in (CUT, STALL)],
+                       [each for each in chosen.faults if each == CUT],
+                       [each for each in chosen.faults if each == STALL]):
             if faults:
                 measurement.run(system, servers, faults)
 

@@ -11,7 +11,7 @@ import statistics
 import subprocess
 import sys
 
-from bench import chart, options, table
+from bench import chart, options, projects, table
 from bench.echo.server import Server, load
 from bench.rounds import ratios, take_turns
 
@@ -46,21 +46,12 @@ def has_grpc() -> bool:
         ["pkg-config", "--exists", "grpc++", "protobuf"], check=False).returncode == 0
 
 
-def build_grpc(folder: str) -> None:
-    for command in (["cmake", "-S", GRPC, "-B", folder, "-G", "Ninja",
-                     "-D", "CMAKE_BUILD_TYPE=Release"], ["cmake", "--build", folder]):
-        done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                              check=False)
-        if done.returncode != 0:
-            raise RuntimeError(f"gRPC's server and client cannot be built:\n{done.stdout}")
-
-
 def find_servers(binaries: str) -> dict[str, tuple[str, str]]:
     """The server and the client of each contender."""
     found = {"coracle": (os.path.join(binaries, "rpc_server"), os.path.join(binaries, "rpc_load"))}
     if has_grpc():
         folder = os.path.join(binaries, "grpc")
-        build_grpc(folder)
+        projects.build(GRPC, folder)
         found["grpc"] = os.path.join(folder, "grpc_server"), os.path.join(folder, "grpc_load")
     else:
         print("bench: skipping gRPC, which is not installed", file=sys.stderr)

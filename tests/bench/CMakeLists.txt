@@ -9,6 +9,7 @@ function(coracle_bench_test name file)
     TIMEOUT 60 ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1;PYTHONPATH=${PROJECT_SOURCE_DIR}")
 endfunction()
 
+coracle_bench_test(Commit commit_test.py)
 coracle_bench_test(ElectionModel election_model_test.py)
 coracle_bench_test(Failover failover_test.py)
 coracle_bench_test(Http http_test.py)
