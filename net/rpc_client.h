@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -140,6 +141,11 @@ class RpcClient {
   //   Canceled   throws; the connection stays open.
   //   Borrows    this client, until the call has ended.
   [[nodiscard]] Task<std::string> closed();
+
+  // Tells a slow connection from a dead one. From now on, while a call waits, `observer` is called
+  // whenever a part of a large reply arrives, and whenever the server reports that a part of a
+  // large call has arrived (RpcPeer::report_progress()). It must not use this client.
+  void on_progress(std::function<void()> observer);
 
   // Returns    false once the connection is known to have ended.
   [[nodiscard]] bool is_open() const;

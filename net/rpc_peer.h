@@ -45,6 +45,18 @@ class RpcPeer {
   // is not disconnected because of them. For the few callers that the service itself depends on.
   virtual void trust() {}
 
+  // Lets its messages, in both directions, have at least this size, and lets at least so many of
+  // its calls be in progress, whatever the server's options say. For the same callers.
+  virtual void raise_limits(std::size_t /*message_bytes_max*/, std::size_t /*calls_max*/) {}
+
+  // A large call on a slow network holds up all later ones, and both sides hear nothing meanwhile.
+  // From now on, while such a call arrives, at most every 5 ms: watch_progress() has `observer`
+  // called; report_progress() sends the client the notification `coracle.progress`, without
+  // parameters. Use that only if the client expects it (RpcClient::on_progress()).
+  //   Requires   that everything that `observer` refers to outlives the connection.
+  virtual void watch_progress(const std::function<void()>& /*observer*/) {}
+  virtual void report_progress() {}
+
   // Mechanism, for RpcReply -----------------------------------------------------------------------
 
   RpcPeer(const RpcPeer&) = delete;
@@ -72,6 +84,7 @@ class RpcPeer {
   virtual ~RpcPeer() = default;
 
   void set_number(std::uint64_t number) { number_ = number; }
+  void set_message_bytes_max(std::size_t bytes) { message_bytes_max_ = bytes; }
   // Runs the functions given to at_end(). Derived classes must call it first in their destructor.
   void end();
   // The client has read more. Wakes the fibers in caught_up() if it has caught up.
@@ -79,7 +92,7 @@ class RpcPeer {
 
  private:
   BufferPool buffers_;
-  const std::size_t message_bytes_max_;
+  std::size_t message_bytes_max_;
   std::uint64_t number_ = 0;
   std::vector<std::function<void()>> at_end_;
   Condition read_;

@@ -44,6 +44,8 @@ class ValueScanner {
   // Returns why it was refused, as text.
   [[nodiscard]] const std::string& refusal() const { return refusal_; }
 
+  void set_bytes_max(std::size_t bytes) { limits_.message_bytes_max = bytes; }
+
   // Prepares for the next value.
   void reset();
 

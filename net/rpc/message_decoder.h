@@ -56,6 +56,12 @@ class MessageDecoder {
   // returned so far.
   void shrink();
 
+  // Changes the size limit, also for a message that has begun.
+  void set_message_bytes_max(std::size_t bytes) {
+    limits_.message_bytes_max = bytes;
+    scanner_.set_bytes_max(bytes);
+  }
+
   // Returns how much memory the buffer uses: as many bytes as were ever in it.
   [[nodiscard]] std::size_t memory() const { return buffer_.touched(); }
 

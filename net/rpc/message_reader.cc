@@ -9,14 +9,14 @@
 namespace coracle::net {
 
 Task<Received> MessageReader::next(RpcMessage& message) {
-  for (;;) {
+  for (std::size_t bytes = 0;;) {
     switch (decoder_.next(message)) {
       case Decoded::message: co_return Received::message;
       case Decoded::malformed: co_return Received::malformed;
       case Decoded::incomplete: break;
     }
+    if (bytes > 0 && on_progress_) on_progress_();
     if (share_ != nullptr) count_buffer();
-    std::size_t bytes = 0;
     if (decoder_.inside_message() && silence_max_ != Duration::max()) {
       bytes = co_await read_in_time();
     } else {

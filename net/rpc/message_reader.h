@@ -3,8 +3,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include <coracle/net/core/held_bytes.h>
 #include <coracle/net/rpc/message_decoder.h>
@@ -25,6 +27,10 @@ class MessageReader {
   // From now on counts the part of the buffer beyond its smallest size in `share`.
   //   Borrows    `share` as long as messages are read.
   void count_buffer_in(HeldBytes::Share& share) { share_ = &share; }
+
+  // From now on calls `observer` whenever bytes arrive that leave their message incomplete.
+  void on_progress(std::function<void()> observer) { on_progress_ = std::move(observer); }
+  void set_message_bytes_max(std::size_t bytes) { decoder_.set_message_bytes_max(bytes); }
 
   // Waits for the next message.
   //   Returns    message, and `message` is valid until the next call; end or malformed.
@@ -50,6 +56,7 @@ class MessageReader {
   MessageDecoder decoder_;
   const Duration silence_max_;
   std::string cut_;
+  std::function<void()> on_progress_;
 };
 
 }  // namespace coracle::net

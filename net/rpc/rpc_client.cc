@@ -61,6 +61,10 @@ Task<RpcClient> RpcClient::connect(HostPort server, RpcClientOptions options) {
 
 Task<std::string> RpcClient::closed() { return core_->closed(); }
 
+void RpcClient::on_progress(std::function<void()> observer) {
+  core_->on_progress(std::move(observer));
+}
+
 bool RpcClient::is_open() const { return core_->is_open(); }
 
 const std::string& RpcClient::peer_name() const { return core_->peer_name(); }

@@ -148,6 +148,11 @@ Task<std::string> RpcClientCore::closed() {
   co_return end_->why;
 }
 
+void RpcClientCore::on_progress(std::function<void()> observer) {
+  link_->on_progress(observer);
+  on_progress_ = std::move(observer);
+}
+
 // Returns when the waiter is done or the connection has ended.
 Task<> RpcClientCore::wait_for(RpcWaiter& waiter) {
   while (!waiter.done && is_open()) {
@@ -193,6 +198,10 @@ Task<> RpcClientCore::read_until_done(RpcWaiter& waiter) {
 }
 
 void RpcClientCore::dispatch(const RpcMessage& message) {
+  if (message.kind == MessageKind::notification && message.method == kProgressNotification) {
+    if (on_progress_) on_progress_();
+    return;
+  }
   RpcCall* call = message.kind == MessageKind::response ? slot(message.id) : nullptr;
   if (call == nullptr || call->id != message.id) return stray(message);
   slot(message.id) = nullptr;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -29,6 +30,7 @@ class RpcClientCore {
   Task<> exchange(RpcCall& call, PooledBuffer& request);
   Task<> send(PooledBuffer notification);
   Task<std::string> closed();
+  void on_progress(std::function<void()> observer);
 
   [[nodiscard]] BufferPool& buffers() { return buffers_; }
   [[nodiscard]] bool is_open() const { return !end_; }
@@ -69,6 +71,7 @@ class RpcClientCore {
   WaitList<RpcWaiter> waiting_;  // fibers that wait while another one reads
   bool reading_ = false;
   LogThrottle strays_;
+  std::function<void()> on_progress_;
   std::optional<End> end_;
 };
 

@@ -1,7 +1,9 @@
 #include <coracle/net/rpc/rpc_connection.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
+#include <chrono>
 #include <cstddef>
 #include <optional>
 #include <utility>
@@ -19,6 +21,7 @@ namespace coracle::net {
 namespace {
 
 constexpr std::uint64_t kFirstCalls = 4;
+constexpr Duration kProgressEvery = std::chrono::milliseconds(5);
 
 }  // namespace
 
@@ -35,10 +38,37 @@ RpcConnection::RpcConnection(RpcServer& server, Stream stream, const RpcServerOp
                }),
       reader_(stream_, options.limits, options.silence_max),
       writer_(stream_),
-      permits_(options.calls_max) {
+      permits_(options.calls_max),
+      calls_max_(options.calls_max) {
   set_number(number);
   stream_.set_user_timeout(kRpcUserTimeout);
   reader_.count_buffer_in(partial_);
+  reader_.on_progress([this] { call_progresses(); });
+}
+
+void RpcConnection::raise_limits(std::size_t bytes_max, std::size_t calls_max) {
+  set_message_bytes_max(std::max(bytes_max, message_bytes_max()));
+  reader_.set_message_bytes_max(message_bytes_max());
+  if (calls_max <= calls_max_) return;
+  permits_.release(calls_max - calls_max_);
+  calls_max_ = calls_max;
+}
+
+// A client that does not read gets no reports: they would pile up.
+void RpcConnection::call_progresses() {
+  if ((!on_progress_ && !reports_progress_) || now() < next_progress_) return;
+  next_progress_ = deadline_after(now(), kProgressEvery);
+  if (on_progress_) on_progress_();
+  if (reports_progress_ && stream_.unsent_bytes() == 0) {
+    group_->spawn("progress", &RpcConnection::send_progress, this);
+  }
+}
+
+Task<> RpcConnection::send_progress() {
+  PooledBuffer report = take_buffer();
+  Packer out(report.bytes());
+  pack_notification(out, kProgressNotification);
+  co_await write(report);
 }
 
 // The first write that fails ends the connection. Errors of later ones would only fill the log.
@@ -50,14 +80,19 @@ Task<> RpcConnection::write(const PooledBuffer& message) {
   }
 }
 
+// What raise_limits() allows on top is not taken from the other clients.
+std::size_t RpcConnection::counted(std::size_t reply_bytes) const {
+  return std::min(reply_bytes, server_.options_.limits.message_bytes_max);
+}
+
 std::string RpcConnection::add_unread(std::size_t bytes) {
-  if (unread_.add(bytes)) return {};
+  if (unread_.add(counted(bytes))) return {};
   return "clients have not read " + std::to_string(server_.unread_.bytes_max()) +
          " bytes of replies; try again";
 }
 
 void RpcConnection::remove_unread(std::size_t bytes) {
-  unread_.remove(bytes);
+  unread_.remove(counted(bytes));
   has_read();
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -37,6 +38,9 @@ class RpcConnection final : public RpcPeer {
     partial_.exempt();
     is_trusted_ = true;
   }
+  void raise_limits(std::size_t bytes_max, std::size_t calls_max) override;
+  void watch_progress(const std::function<void()>& observer) override { on_progress_ = observer; }
+  void report_progress() override { reports_progress_ = true; }
   void call_ended(std::size_t bytes) override;
   [[nodiscard]] std::uint64_t count_complaint() override { return complaints_.count(); }
 
@@ -50,6 +54,9 @@ class RpcConnection final : public RpcPeer {
   [[nodiscard]] Task<> refuse_and_finish(std::uint32_t request);
   void ignore(const RpcMessage& message);
   void give_up_silent();
+  void call_progresses();
+  [[nodiscard]] Task<> send_progress();
+  [[nodiscard]] std::size_t counted(std::size_t reply_bytes) const;
   [[nodiscard]] bool runs_too_much() const;
 
   RpcServer& server_;
@@ -63,6 +70,10 @@ class RpcConnection final : public RpcPeer {
   bool has_failed_ = false;
   bool is_trusted_ = false;
   Semaphore permits_;
+  std::size_t calls_max_;
+  std::function<void()> on_progress_;
+  bool reports_progress_ = false;
+  TimePoint next_progress_{};
   std::size_t running_bytes_ = 0;
   Condition call_ended_;
   std::uint64_t calls_ = 0;

@@ -24,6 +24,9 @@ class StreamLink final : public RpcLink {
     return writer_.write(message);
   }
   [[nodiscard]] Task<Received> next(RpcMessage& message) override { return reader_.next(message); }
+  void on_progress(const std::function<void()>& observer) override {
+    reader_.on_progress(observer);
+  }
 
   [[nodiscard]] const std::string& malformed() const override { return reader_.malformed(); }
   [[nodiscard]] std::error_code refusal() const override { return {}; }

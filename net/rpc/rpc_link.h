@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -42,6 +43,9 @@ class RpcLink {
   //   Canceled   loses nothing: the next call continues where this one stopped.
   //   Borrows    `message` until it returns.
   [[nodiscard]] virtual Task<Received> next(RpcMessage& message) = 0;
+
+  // From now on calls `observer` whenever a part of a message arrives.
+  virtual void on_progress(const std::function<void()>& /*observer*/) {}
 
   [[nodiscard]] virtual const std::string& malformed() const = 0;
   [[nodiscard]] virtual std::error_code refusal() const = 0;

@@ -39,6 +39,9 @@ struct RpcMessage {
 // there is no request, or its id has not arrived.
 [[nodiscard]] std::optional<std::uint32_t> request_id_of(std::span<const std::byte> bytes);
 
+// See RpcPeer::report_progress().
+inline constexpr std::string_view kProgressNotification = "coracle.progress";
+
 // Begin a request or notification; the caller appends `params` values next.
 void begin_request(Packer& out, std::uint32_t id, std::string_view method, std::size_t params);
 void begin_notification(Packer& out, std::string_view method, std::size_t params);

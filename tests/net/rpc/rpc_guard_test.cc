@@ -1,4 +1,4 @@
-// Methods that only some clients may call.
+// What only some clients may do.
 #include <gtest/gtest.h>
 
 #include <cstdint>
@@ -38,6 +38,31 @@ TEST(Rpc, AGuardRefusesCallersBeforeTheirParametersAreDecoded) {
     EXPECT_EQ(code, "bad_params");
     const int four = co_await client.call<int>("double", 2);
     EXPECT_EQ(four, 4);
+  });
+}
+
+TEST(Rpc, AChosenClientMayExceedTheLimitsAndHearsOfItsProgress) {
+  with_service([](Service& service, Address address) -> Task<> {
+    const std::string large(2 * MessageLimits().message_bytes_max, 'x');
+    service.server.handle("join", [&](RpcPeer& caller) {
+      caller.raise_limits(2 * large.size(), 1);
+      caller.report_progress();
+    });
+    service.server.handle("size", [](const std::string& text) { return text.size(); });
+    RpcClientOptions options;
+    options.limits.message_bytes_max = 2 * large.size();
+
+    RpcClient chosen = co_await RpcClient::connect(address, options);
+    co_await chosen.call("join");
+    int reports = 0;
+    chosen.on_progress([&reports] { ++reports; });
+    const auto size = co_await chosen.call<std::size_t>("size", large);
+    EXPECT_EQ(size, large.size());
+    EXPECT_GT(reports, 0);
+
+    RpcClient other = co_await RpcClient::connect(address, options);
+    const std::string code = co_await code_of_refusal(other, "size", large);
+    EXPECT_EQ(code, kBadMessage);
   });
 }
 
