@@ -2,6 +2,7 @@
 # sockets; snapshots use its codec.
 coracle_library(raft
   SOURCES
+    client/attempt_watch.cc
     client/client.cc
     client/client_backup.cc
     client/client_service.cc
@@ -45,16 +46,19 @@ coracle_library(raft
     node/must_not_run.cc
     node/node.cc
     node/proposal_errors.cc
+    node/snapshot_sender.cc
     node/snapshots.cc
     node/statistics.cc
     node/transfer.cc
     node/voting_round.cc
+    node/watchdog.cc
     state/configuration.cc
     state/configurations.cc
     state/durable_changes.cc
     state/log.cc
     state/membership.cc
     state/options.cc
+    state/patience.cc
     state/peers.cc
     state/progress.cc
     state/proposals.cc
@@ -73,6 +77,8 @@ coracle_library(raft
     state/state_reads.cc
     state/state_release.cc
     state/state_snapshots.cc
+    state/state_succession.cc
+    state/state_timeouts.cc
     state/state_transfer.cc
     state/state_voter.cc
     state/term_runs.cc
@@ -117,8 +123,10 @@ coracle_library(raft
     node/core.h
     node/forwarding.h
     node/members.h
+    node/snapshot_sender.h
     node/snapshots.h
     node/transfer.h
+    node/watchdog.h
     options.h
     proposal_errors.h
     release.h
@@ -132,8 +140,10 @@ coracle_library(raft
     state/configurations.h
     state/durable_changes.h
     state/founding.h
+    state/lag.h
     state/log.h
     state/log_clock.h
+    state/patience.h
     state/peers.h
     state/progress.h
     state/proposals.h

@@ -15,6 +15,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -27,6 +28,7 @@
 #include <coracle/raft/node.h>
 #include <coracle/raft/shared_bytes.h>
 #include <coracle/raft/state/sessions.h>
+#include <coracle/runtime/event.h>
 #include <coracle/runtime/task.h>
 
 namespace coracle::raft {
@@ -58,7 +60,10 @@ class ClientService {
   // `coracle.`, as those of release 0.1 do, unless the service has a method of its own with that
   // name.
   //
-  // Also registers `coracle.status` (server_status.h) and `coracle.cluster` (ClusterInfo).
+  // Also registers `coracle.status` (server_status.h); `coracle.cluster([reports_progress])`, which
+  // returns ClusterInfo, and with `true` calls RpcPeer::report_progress(); and
+  // `coracle.await_leader([term])`, which returns LeaderInfo: at once without a term, else when a
+  // later term has a leader, when the connection calls it again with a term, or after 10 s.
   //   Borrows    this service as long as `server` serves.
   //   Requires   that `server` has no ClientService yet.
   void add_to(net::RpcServer& server);
@@ -79,12 +84,15 @@ class ClientService {
  private:
   Task<std::uint64_t> open_session(std::int64_t idle_max);
   Task<std::vector<MemberInfo>> members();
+  Task<LeaderInfo> await_leader(net::RpcPeer& caller, std::optional<Term> after);
   Task<BackupInfo> take_backup();
   Task<std::vector<std::byte>> read_backup(std::uint64_t snapshot, std::uint64_t offset);
   template <class Result>
   Task<Result> with_codes(Task<Result> task);
 
   Node& node_;
+  // The call of await_leader() that waits, for each connection that has one.
+  std::map<const net::RpcPeer*, coracle::Event*> awaiting_;
 };
 
 }  // namespace coracle::raft

@@ -38,7 +38,8 @@ enum class EventKind : std::uint8_t {
   append_rejected,      // a follower's log does not match -> peer; position: where to look next
   deleted_entries,      // they conflict with the leader's -> peer: the leader; position: the first
                         // of them; count: how many
-  began_transfer,       // a leader accepts no commands until this server can take over -> peer
+  began_transfer,       // a leader accepts no commands until this server can take over -> peer;
+                        // cause
   ended_transfer,       // it did not take over: the leader goes on -> peer
   accepted_transfer,    // stands for election at the leader's request -> peer: the leader
   refused_transfer,     // -> peer: the sender; term: its term; and refusal
@@ -74,13 +75,23 @@ enum class StepDown : std::uint8_t {
   higher_term,    // in a request or a reply (T1)
   leader_exists,  // a candidate heard the leader of its own term (K1)
   no_quorum,      // a leader heard no majority for the longest timeout (L5)
-  stalled_disk,   // a leader's own disk stored nothing for the longest timeout (L6)
+  stalled_disk,   // a leader's own disk stored nothing for 10 s, and it could not hand over (L6)
   stopping,       // a candidate was told to stop
   round_failed,   // a candidate's time is up; it goes back to asking for pre-votes (P6)
   unreadable,     // most servers do not know the release that a leader's entries need (U4)
   refused,        // a member has proof that this server must not take part (D8)
 };
 inline constexpr std::size_t kStepDowns = static_cast<std::size_t>(StepDown::refused) + 1;
+
+// Why a leader hands over.
+enum class TransferCause : std::uint8_t {
+  requested,   // by an operator
+  removal,     // it is to be removed from the cluster
+  stopping,    // it was told to stop
+  slow_disk,   // its disk is behind those of a majority (L6)
+  slow_apply,  // its state machine is behind that of the successor (L9)
+  priority,    // the successor has a higher one (L10)
+};
 
 // Why a message is ignored: its header is wrong (N1), or no correct leader sends it.
 enum class MessageFault : std::uint8_t {
@@ -129,6 +140,7 @@ struct Event {
   std::vector<ServerId> servers{};
   Release release{};
   std::string advice{};
+  TransferCause cause = TransferCause::requested;
 };
 
 using EventSink = std::function<void(const Event&)>;
@@ -137,6 +149,7 @@ using EventSink = std::function<void(const Event&)>;
 [[nodiscard]] std::string_view to_string(EventKind kind);
 [[nodiscard]] std::string_view to_string(Refusal refusal);
 [[nodiscard]] std::string_view to_string(StepDown reason);
+[[nodiscard]] std::string_view to_string(TransferCause cause);
 [[nodiscard]] std::string_view to_string(MessageFault fault);
 
 // Returns what is wrong with the other server, and what to do: "was restored from ...". Empty if it

@@ -55,7 +55,7 @@ class StateMachine {
   //            disk, and sent to other servers, while further commands are applied. Only apply()
   //            waits for this call, so share a large state instead of copying it (copy on write).
   //            Nothing, the default, means that there are no snapshots.
-  //   Throws     as apply() does.
+  //   Throws     when there can be no image now. The node logs a warning, and tries again later.
   [[nodiscard]] virtual Task<std::unique_ptr<StateImage>> image() { co_return nullptr; }
 
   // Replaces the whole state with what StateImage::write() wrote, whatever the state was before. It

@@ -55,6 +55,9 @@ class MessageHandler {
   virtual void connection_refused(ServerId /*peer*/) {}
   // The program of a peer has refused a message with entries, because it cannot read it. (U4)
   virtual void entries_unreadable(ServerId /*peer*/) {}
+  // A part of a large message has crossed a connection to or from a peer. Without these calls, a
+  // message that takes longer than the election timeout causes an election. (N6)
+  virtual void transfer_progresses(ServerId /*peer*/) {}
 
   // Returns what is wrong with a request's header, in a word or two; an empty string if nothing is.
   // If a request was ignored although its header is right, its content cannot be true.

@@ -1,5 +1,6 @@
 #include <csignal>
 #include <iostream>
+#include <limits>
 #include <memory>
 #include <optional>
 #include <string>
@@ -25,6 +26,8 @@ struct ServeFlags {
   std::optional<std::uint64_t> cluster;  // its number; clusters have chosen their own since
   std::optional<std::uint64_t> keep_release;
   std::string log = "info";
+  std::uint64_t priority = raft::Options().priority;
+  Duration apply_timeout{};
   bool joins = false;
   bool breakable = false;
   TlsFlag tls;
@@ -52,6 +55,8 @@ MapServerSetup setup_of(const ServeFlags& flags) {
   if (flags.http) server.http = http_address_of(*flags.http);
   server.options = flags.timing.options();
   server.options.joins = flags.joins;
+  server.options.priority = static_cast<std::uint32_t>(flags.priority);
+  server.options.apply_timeout = flags.apply_timeout;
   if (flags.keep_release) server.options.keep_release = *flags.keep_release;
   server.breakable = flags.breakable;
   server.encryption = flags.tls.encryption();
@@ -105,7 +110,8 @@ void add_serve(Flags& program) {
               "If the data directory is new, waits until `coracle add` or `coracle replace` makes "
               "this server a member of a running cluster. --members must name some of its servers");
   command.add("--breakable", flags->breakable,
-              "Lets whoever reaches this server cut and slow down its links to the others: for "
+              "Lets whoever reaches this server cut and slow down its links to the others, and "
+              "stall its disk and its state machine: for "
               "experiments, as in `coracle demo`");
   command.add("--data", flags->server.data, "This server's data directory").required();
   command.add("--cluster", flags->cluster, "Ignored: earlier releases needed it").hidden();
@@ -121,6 +127,14 @@ void add_serve(Flags& program) {
            "can read and change all data")
       .excludes("--tls");
   flags->timing.add_to(command);
+  command
+      .add("--priority", flags->priority,
+           "The healthy server with the highest priority leads, unless `coracle transfer` has "
+           "chosen another one. With 0, this server leads only if no other can")
+      .between(0, std::numeric_limits<std::uint32_t>::max());
+  command.add("--apply-timeout", flags->apply_timeout,
+              "A leader hands over if another server has been ahead of it in applying commands for "
+              "this long. With 0, it only warns");
   command
       .add("--log", flags->log,
            "What to log: every event, elections and connections, or only warnings and errors")

@@ -34,9 +34,10 @@ export function meanWithSplits(low, high, eligible, timeoutToHeartbeat, heartbea
 }
 
 // The mean time without a leader in a cluster of this size; undefined if no majority survives.
-export function expectedMean({ shortest, longest, heartbeat }, servers) {
+export function expectedMean({ shortest, longest, heartbeat, adaptive }, servers) {
   const alive = servers - 1;
   if (alive <= servers / 2) return undefined;
+  if (adaptive) return shortest + HEARTBEAT_MS - heartbeat / 2;  // the first in line stands alone
   const split = splitProbability(shortest, longest, servers, alive, VOTE_MS);
   return meanWithSplits(shortest, longest, alive, HEARTBEAT_MS, heartbeat, split);
 }

@@ -35,6 +35,7 @@ std::vector<Json::Field> changes(const ServerPicture* before, const ServerPictur
   compare("knows", &ServerPicture::knows);
   compare("accepts", &ServerPicture::accepts);
   compare("waits_for", &ServerPicture::waits_for);
+  compare("stalls", &ServerPicture::stalls);
   return fields;
 }
 
@@ -73,11 +74,12 @@ void Records::add(std::string_view kind, PageTime at, const Json& fields) {
   write_(printed(record));
 }
 
-void Records::add(PageTime at, const raft::Timing& timing) {
+void Records::add(PageTime at, const raft::Timing& timing, bool is_adaptive) {
   add("timing", at,
       {{"heartbeat", in_milliseconds(timing.heartbeat)},
        {"shortest", in_milliseconds(timing.timeout_min)},
-       {"longest", in_milliseconds(timing.timeout_max)}});
+       {"longest", in_milliseconds(timing.timeout_max)},
+       {"adaptive", is_adaptive}});
 }
 
 void Records::add(const LeaderGap& gap, const raft::Timing& timing) {

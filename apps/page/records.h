@@ -46,6 +46,7 @@ struct ServerPicture {
   std::uint64_t knows = 0;
   std::uint64_t accepts = 0;
   std::vector<raft::ServerId> waits_for{};
+  std::vector<std::string> stalls{};
 
   // Copies what a server says about itself: a raft::Status, or a ServerStatus (apps/cli).
   void take(const auto& status) {
@@ -80,7 +81,7 @@ class Records {
   //   Requires   `fields` to be an object.
   void add(std::string_view kind, PageTime at, const Json& fields);
 
-  void add(PageTime at, const raft::Timing& timing);
+  void add(PageTime at, const raft::Timing& timing, bool is_adaptive);
   // Writes a time without a leader, as it was with this timing.
   void add(const LeaderGap& gap, const raft::Timing& timing);
 

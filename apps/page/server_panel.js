@@ -9,7 +9,12 @@ function actionsFor(server) {
   if (server.state === 'paused') return { resume: 'Resume', kill: 'Kill' };
   const leads = server.role === 'leader';
   const transfer = leads ? 'Hand over' : 'Make it lead';
-  return { kill: leads ? 'Kill the leader' : 'Kill', pause: 'Pause', stop: 'Stop', transfer, remove: 'Remove' };
+  const actions = { kill: leads ? 'Kill the leader' : 'Kill', pause: 'Pause', stop: 'Stop', transfer, remove: 'Remove' };
+  const stalls = server.stalls ?? [];
+  if (!stalls.includes('disk')) actions['stall-disk'] = 'Stall disk';
+  if (!stalls.includes('apply')) actions['stall-apply'] = 'Stall apply()';
+  if (stalls.length) actions.unstall = 'Unstall';
+  return actions;
 }
 
 function describe(cluster, server) {
@@ -21,7 +26,9 @@ function describe(cluster, server) {
     : server.commit === server.last ? ', which is committed' : `; ${count(server.commit)} is committed`;
   const snapshot = server.snapshot ? ` Its snapshot includes entry ${count(server.snapshot)}.` : '';
   const knows = releasesDiffer(cluster) && server.knows ? ` Its program knows release ${server.knows}.` : '';
-  return `${voted} in term ${server.term}. ${log}${committed}.${snapshot}${knows}`;
+  const stalls = (server.state === 'up' ? server.stalls ?? [] : [])
+    .map((part) => ` Its ${part === 'apply' ? 'apply()' : 'disk'} is stalled.`).join('');
+  return `${voted} in term ${server.term}. ${log}${committed}.${snapshot}${knows}${stalls}`;
 }
 
 // `open`, or what is wrong with it in at least one direction.

@@ -40,6 +40,12 @@ std::string of_disk(const std::string& server, const Words& words) {
   return {};
 }
 
+std::string of_apply(const std::string& servers, const Words& words) {
+  const std::string calls = "On " + servers + ", apply() ";
+  if (words[2] == "slow" && words.size() > 3) return calls + "takes " + std::string(words[3]) + ".";
+  return calls + (words[2] == "hold" ? "hangs." : "works again.");
+}
+
 std::string of_clock(const std::string& server, std::string_view change) {
   const std::string clock = server + "'s clock ";
   const std::string value(change.substr(change.find('=') + 1));
@@ -79,6 +85,7 @@ std::string explain_fault(std::string_view statement,
   }
   if (words.size() < 3) return {};
   if (words[0] == "disk") return raft::as_sentence(of_disk(servers, words));
+  if (words[0] == "apply") return of_apply(servers, words);
   if (words[0] == "clock") return raft::as_sentence(of_clock(servers, words[2]));
   constexpr std::array<std::string_view, 5> kOfMessages = {"drop", "delay", "duplicate", "send",
                                                            "reset"};

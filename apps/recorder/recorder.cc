@@ -137,7 +137,11 @@ void Recorder::look_at(ServerId server) {
     last = picture_of_stopped(std::move(last));
   }
   if (last == before) return;
-  if (cluster().is_up(server)) add_timing(cluster().state(server).options().timing);
+  if (cluster().is_up(server)) {
+    const raft::Options& options = cluster().state(server).options();
+    is_adaptive_ = options.adaptive_timeouts;
+    add_timing(options.timing);
+  }
   note_state(before, last);
   records_.add(now(), last);
   ServerPicture same_wait = before;
@@ -182,7 +186,7 @@ void Recorder::look_at_tasks(ServerId server) {
 void Recorder::add_timing(const raft::Timing& timing) {
   if (timing == timing_) return;
   timing_ = timing;
-  records_.add(now(), timing);
+  records_.add(now(), timing, is_adaptive_);
 }
 
 // ---- Times without a leader ----

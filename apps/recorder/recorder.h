@@ -90,6 +90,7 @@ class Recorder final : public raft::sim::ClusterObserver {
   std::map<raft::ServerId, std::vector<std::string>> tasks_;
   std::set<raft::ServerId> busy_;  // their trees of tasks may have changed
   raft::Timing timing_{};
+  bool is_adaptive_ = false;
   std::size_t line_ = 0;
   std::string fault_;  // what the current line does, if nothing else shows it
 };

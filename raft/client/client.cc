@@ -4,8 +4,8 @@
 #include <cerrno>
 #include <set>
 
-#include <coracle/net/rpc/reserved_method.h>
 #include <coracle/net/rpc_fault.h>
+#include <coracle/raft/client/attempt_watch.h>
 #include <coracle/raft/client/known_servers.h>
 #include <coracle/raft/client_service.h>
 #include <coracle/raft/proposal_errors.h>
@@ -31,6 +31,7 @@ constexpr int kAtOnceInARow = 3;
 // After several servers in a row have not answered in time, there are probably too many clients: so
 // each waits for a random time, which grows.
 constexpr Duration kLongestRest = 4s;
+constexpr int kDoublingsMax = 4;
 
 // How often a client that is in use asks who the members are, and how much longer the operation may
 // take that is carried out meanwhile.
@@ -93,6 +94,7 @@ class Operation {
     trouble_ = std::move(why);
   }
   void failed_with(const Operation& other) { trouble_ = other.trouble_; }
+  void be_more_patient() { doublings = std::min(doublings + 1, kDoublingsMax); }
   // Waits before the next attempt.
   //   Throws     TimedOut or OutcomeUnknown when there is no time for one.
   Task<> rest() {
@@ -119,6 +121,7 @@ class Operation {
   bool expired = false;          // the last attempt found that the session has expired
   bool goes_on_at_once = false;  // another server can probably answer
   int silent_in_a_row = 0;       // attempts that ended without any answer in time
+  int doublings = 0;             // of its timeouts (attempt_watch.h)
 
  private:
   const bool writes_;
@@ -230,43 +233,84 @@ class Client::Core {
   //   Throws     net::RpcError when it is no use to try again.
   Task<bool> attempt(Operation& operation, Call& call, const SessionCommand& once) {
     KnownServer& server = servers_.target();
-    const TimePoint until =
-        std::min(operation.deadline(), deadline_after(now(), options_.attempt_timeout));
+    Attempt attempt{.server = server,
+                    .began = now(),
+                    .deadline = operation.deadline(),
+                    .doublings = operation.doublings,
+                    .is_read = call.is_read()};
     operation.goes_on_at_once = false;
     std::shared_ptr<net::RpcClient> client;
-    bool is_sent = false;
     try {
-      co_await connect(server, until, client);
-      if (!admits(operation, server)) co_return false;
-      is_sent = true;
-      has_sent_write_ = has_sent_write_ || operation.writes();
-      if (is_due_to_learn(server)) {
-        co_await when_all(with_deadline(until, call.send(*client, once)),
-                          learn_from(client, server.cluster_id()));
-      } else {
-        co_await with_deadline(until, call.send(*client, once));
-      }
-      was_served_ = true;
-      co_return true;
+      const auto ended =
+          co_await when_any(send(operation, attempt, client, call, once), watch_.watch(attempt));
+      if (const std::optional<bool>& is_done = std::get<0>(ended.results)) co_return *is_done;
+      give_up(operation, attempt, client, *std::get<1>(ended.results));
     } catch (const net::RpcError& refusal) {
+      server.heard_at = now();
       operation.silent_in_a_row = 0;
       refused(operation, server, refusal.fault());
     } catch (const Error& error) {
       if (error.code() == std::errc::message_size) {  // nothing was sent, and never will be
         throw net::RpcError(kBadCommand, error.what());
       }
-      if (is_sent && operation.writes()) operation.may_have_effect = true;
-      if (server.client == client) server.client.reset();  // it may be dead without an error
+      if (attempt.is_sent && operation.writes()) operation.may_have_effect = true;
+      if (server.client == client) server.client.reset();
       const bool was_turned_away = client != nullptr &&
                                    error.code() == std::errc::connection_reset &&
                                    options_.encryption == nullptr && !was_served_;
       operation.failed(std::string(error.what()) +
                        (was_turned_away ? "; does the server need TLS?" : ""));
-      operation.goes_on_at_once = now() < until;
-      operation.silent_in_a_row = now() < until ? 0 : operation.silent_in_a_row + 1;
+      const bool is_late = error.code() == std::errc::timed_out;
+      operation.goes_on_at_once = !is_late;
+      operation.silent_in_a_row = is_late ? operation.silent_in_a_row + 1 : 0;
+      if (is_late) operation.be_more_patient();
       servers_.leave(server);
     }
     co_return false;
+  }
+
+  // Returns    false if the server must not be asked.
+  Task<bool> send(Operation& operation, Attempt& attempt, std::shared_ptr<net::RpcClient>& client,
+                  Call& call, const SessionCommand& once) {
+    KnownServer& server = attempt.server;
+    co_await server.connect(options_, watch_.dial_until(attempt), client);
+    if (!admits(operation, server)) co_return false;
+    attempt.is_sent = true;
+    struct InProgress {
+      KnownServer& server;
+      ~InProgress() { --server.in_flight; }
+    } const in_progress{server};
+    ++server.in_flight;
+    has_sent_write_ = has_sent_write_ || operation.writes();
+    if (is_due_to_learn(server)) {
+      co_await when_all(call.send(*client, once), learn_from(client, server.cluster_id()));
+    } else {
+      co_await call.send(*client, once);
+    }
+    server.heard_at = now();
+    if (server.is_crowded()) server.progressed_at = now();
+    watch_.succeeded_in(server.heard_at - attempt.began);
+    was_served_ = true;
+    co_return true;
+  }
+
+  // The next attempt is more patient, unless this server is the only one that seems to be slow.
+  void give_up(Operation& operation, const Attempt& attempt,
+               const std::shared_ptr<net::RpcClient>& client, const GivingUp& verdict) {
+    KnownServer& server = attempt.server;
+    const bool is_silent = verdict.why == GivingUp::Why::silent;
+    const bool is_alive = verdict.why == GivingUp::Why::no_result;
+    if (attempt.is_sent && operation.writes()) operation.may_have_effect = true;
+    // It may be dead without an error.
+    if (!is_alive && server.client == client) server.client.reset();
+    const char* const step = client == nullptr ? "connect" : "wait for";
+    operation.failed(TimedOut(step, server.address.to_string()).what());
+    operation.goes_on_at_once = !is_silent;
+    operation.silent_in_a_row = is_silent ? operation.silent_in_a_row + 1 : 0;
+    if (!is_silent || verdict.informant == nullptr) operation.be_more_patient();
+    if (!verdict.leader.empty())
+      return servers_.turn_to(server, verdict.leader, *verdict.informant);
+    is_alive ? servers_.pass(server) : servers_.leave(server);
   }
 
   // A restored cluster may know the session, but not what was done in it since the backup.
@@ -349,32 +393,9 @@ class Client::Core {
     servers_.pass(server);
   }
 
-  // Sets `client` once there is a connection, and returns when the server has said which cluster it
-  // belongs to. A server that has none yet is asked again each time.
-  Task<> connect(KnownServer& server, TimePoint until, std::shared_ptr<net::RpcClient>& client) {
-    const Mutex::Guard turn = co_await with_deadline(until, server.dialing.lock());
-    if (server.client == nullptr || !server.client->is_open()) {
-      net::RpcClientOptions calls;
-      calls.call_timeout = options_.attempt_timeout;
-      calls.connect_timeout = until - now();
-      calls.encryption = options_.encryption;
-      net::RpcClient dialed = co_await net::RpcClient::connect(server.address, calls);
-      server.client = std::make_shared<net::RpcClient>(std::move(dialed));
-      server.cluster.emplace();
-    }
-    client = server.client;
-    if (!server.cluster || server.cluster->id != 0) co_return;
-    static const std::string method = net::reserved_name("cluster");
-    try {
-      server.cluster = co_await with_deadline(until, client->call<ClusterInfo>(method));
-    } catch (const net::RpcError& refusal) {
-      if (refusal.fault().code != net::kUnknownMethod) throw Error(EAGAIN, "ask", refusal.what());
-      server.cluster.reset();
-    }
-  }
-
   const ClientOptions options_;
   KnownServers servers_;
+  AttemptWatch watch_{servers_, options_};
   std::shared_ptr<Session> session_;
   Mutex opening_;
   bool has_sent_write_ = false;

@@ -1,6 +1,7 @@
 #include <coracle/raft/client_service.h>
 
 #include <algorithm>
+#include <chrono>
 #include <system_error>
 #include <utility>
 
@@ -8,6 +9,7 @@
 #include <coracle/net/rpc_fault.h>
 #include <coracle/raft/proposal_errors.h>
 #include <coracle/raft/server_status.h>
+#include <coracle/runtime/combinators.h>
 
 namespace coracle::raft {
 
@@ -35,11 +37,43 @@ void ClientService::add_to(net::RpcServer& server) {
     return read_backup(snapshot, offset);
   });
   server.handle_reserved({.name = "status"}, [this] { return status_of(node_); });
-  server.handle_reserved({.name = "cluster"}, [this] {
+  const auto cluster = [this](net::RpcPeer& caller, std::optional<bool> reports_progress) {
+    if (reports_progress.value_or(false)) caller.report_progress();
     const Membership& members = node_.state().members();
     return ClusterInfo{.id = members.cluster,
-                       .release = members.empty() ? 0 : members.release.number};
-  });
+                       .release = members.empty() ? 0 : members.release.number,
+                       .server = node_.state().identity().self};
+  };
+  server.handle_reserved({.name = "cluster"}, cluster);
+  server.handle_reserved({.name = "await_leader"},
+                         [this](net::RpcPeer& caller, std::optional<Term> after) {
+                           return await_leader(caller, after);
+                         });
+}
+
+// A client does not say when it loses interest, and its calls must not use up its connection.
+Task<LeaderInfo> ClientService::await_leader(net::RpcPeer& caller, std::optional<Term> after) {
+  constexpr Duration kLongestWait = std::chrono::seconds(10);
+  if (after) {
+    struct Waiting {
+      std::map<const net::RpcPeer*, coracle::Event*>& all;
+      const net::RpcPeer* caller;
+      coracle::Event replaced{};
+      ~Waiting() {
+        if (!replaced.is_set()) all.erase(caller);
+      }
+    } waiting{awaiting_, &caller};
+    coracle::Event* const earlier = std::exchange(awaiting_[&caller], &waiting.replaced);
+    if (earlier != nullptr) earlier->set();
+    co_await when_any(node_.await_leader_after(*after, deadline_after(now(), kLongestWait)),
+                      waiting.replaced.wait());
+  }
+  const State& state = node_.state();
+  co_return LeaderInfo{.server = state.identity().self,
+                       .term = state.term(),
+                       .leader = state.leader(),
+                       .address = state.address_of(state.leader()),
+                       .timeout = state.options().timing.timeout_min};
 }
 
 std::vector<MemberInfo> members_of(const Membership& membership) {
@@ -99,6 +133,7 @@ Task<Result> ClientService::with_codes(Task<Result> task) {
     throw net::RpcError(kSessionExpired, expired.what());
   } catch (const Error& error) {
     if (error.code() == std::errc::no_space_on_device) throw net::RpcError(kDiskFull, error.what());
+    if (error.code() == std::errc::message_size) throw net::RpcError(net::kTooLarge, error.what());
     const bool is_wrong = error.code() == std::errc::argument_list_too_long ||
                           error.code() == std::errc::invalid_argument;
     if (is_wrong) throw net::RpcError(kBadCommand, error.what());

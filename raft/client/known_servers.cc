@@ -1,13 +1,45 @@
 #include <coracle/raft/client/known_servers.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <optional>
 #include <span>
 #include <utility>
 
+#include <coracle/net/rpc/reserved_method.h>
 #include <coracle/runtime/check.h>
 
 namespace coracle::raft {
+
+Task<> KnownServer::connect(const ClientOptions& options, TimePoint dial_until,
+                            std::shared_ptr<net::RpcClient>& connection) {
+  const Mutex::Guard turn = co_await dialing.lock();
+  if (client == nullptr || !client->is_open()) {
+    net::RpcClientOptions calls;
+    calls.call_timeout = Duration::max();  // AttemptWatch decides
+    calls.connect_timeout = dial_until - now();
+    calls.limits = options.limits;
+    calls.encryption = options.encryption;
+    net::RpcClient dialed = co_await net::RpcClient::connect(address, calls);
+    dialed.on_progress([this] { heard_at = progressed_at = now(); });
+    client = std::make_shared<net::RpcClient>(std::move(dialed));
+    cluster.emplace();
+    leads = false;
+    heard_at = now();
+  }
+  connection = client;
+  if (!cluster || cluster->id != 0) co_return;
+  static const std::string method = net::reserved_name("cluster");
+  const TimePoint asked = now();
+  try {
+    cluster = co_await connection->call<ClusterInfo>(method, /*reports_progress=*/true);
+  } catch (const net::RpcError& refusal) {
+    if (refusal.fault().code != net::kUnknownMethod) throw Error(EAGAIN, "ask", refusal.what());
+    cluster.reset();
+  }
+  heard_at = now();
+  round_trip = heard_at - asked;
+}
 
 KnownServers::KnownServers(const std::vector<net::HostPort>& listed) : listed_(listed.size()) {
   CORACLE_CHECK(!listed.empty(), "a client must know at least one server");
@@ -63,6 +95,17 @@ bool KnownServers::follow(KnownServer& server, std::string_view hint) {
   if (place != order_.end()) at_ = static_cast<std::size_t>(place - order_.begin());
   target_ = &named;
   return true;
+}
+
+void KnownServers::turn_to(KnownServer& server, std::string_view hint, KnownServer& informant) {
+  if (target_ != &server) return;
+  const std::optional<net::HostPort> leader = net::HostPort::parse(hint);
+  auto place = std::ranges::find_if(
+      order_, [&](const KnownServer* each) { return each != &server && each->address == leader; });
+  if (place == order_.end()) place = std::ranges::find(order_, &informant);
+  if (place == order_.end()) return leave(server);
+  at_ = static_cast<std::size_t>(place - order_.begin());
+  target_ = *place;
 }
 
 void KnownServers::learn(const std::vector<net::HostPort>& members) {

@@ -12,6 +12,7 @@
 
 #include <coracle/net/host_port.h>
 #include <coracle/net/rpc_client.h>
+#include <coracle/net/rpc_server.h>
 #include <coracle/raft/client.h>
 #include <coracle/runtime/mutex.h>
 
@@ -27,7 +28,26 @@ struct KnownServer {
   std::optional<ClusterInfo> cluster;
   std::size_t hints_to_ignore = 0;
 
+  // Signs of life (attempt_watch.h).
+  TimePoint heard_at{};       // when it last answered anything
+  TimePoint progressed_at{};  // a part of a large message has crossed, or its queue has moved
+  Duration round_trip{};
+  Mutex pinging;
+  TimePoint pinged_at = kNever;  // of the ping that it has not answered yet
+  bool leads = false;            // as it has said in its answer to the last ping
+  std::size_t in_flight = 0;     // calls
+
+  // Returns    whether a ping may have to wait until the server has finished another call.
+  [[nodiscard]] bool is_crowded() const { return in_flight >= net::RpcServerOptions().calls_max; }
   [[nodiscard]] ClusterId cluster_id() const { return cluster ? cluster->id : 0; }
+  [[nodiscard]] ServerId id() const { return cluster ? cluster->server : kNobody; }
+
+  // Sets `connection` once there is one, and returns when the server has said which cluster it
+  // belongs to. A server that has none yet is asked again each time.
+  //   Throws     Error when that fails.
+  //   Canceled   throws.
+  [[nodiscard]] Task<> connect(const ClientOptions& options, TimePoint dial_until,
+                               std::shared_ptr<net::RpcClient>& connection);
 };
 
 // Begins with the user's list. Servers say where the leader is, but they may name an address that
@@ -49,6 +69,13 @@ class KnownServers {
   // `server` says that the leader is at `hint`; an empty text means that it does not know.
   //   Returns    whether to ask the server that the hint names at once.
   bool follow(KnownServer& server, std::string_view hint);
+
+  // `server` is given up for the leader at `hint` if that is on the list or a member, and else for
+  // `informant`, which has named it.
+  void turn_to(KnownServer& server, std::string_view hint, KnownServer& informant);
+
+  // Returns    the servers on the list, and the other members.
+  [[nodiscard]] const std::vector<KnownServer*>& in_order() const { return order_; }
 
   // These are the members now.
   void learn(const std::vector<net::HostPort>& members);

@@ -80,6 +80,10 @@ class SnapshotFolder {
   //              include entries that this server's own log does not have yet.
   [[nodiscard]] Task<> delete_before(LogIndex index);
 
+  // Deletes the snapshot with this id, if it is still kept.
+  //   Requires   a newer one that is valid after any crash.
+  [[nodiscard]] Task<> delete_damaged(std::uint64_t id);
+
   //   Requires   one of kept().
   [[nodiscard]] Task<SnapshotFileReader> read(const Snapshot& snapshot) const;
   // Reads a piece of a snapshot's file.

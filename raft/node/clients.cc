@@ -91,6 +91,10 @@ Task<Clients::Done> Clients::repeat_proposal(EntryKind kind, SharedBytes data) {
       case Outcome::expired: throw SessionExpired("propose");
       case Outcome::disk_full:
         throw Error(ENOSPC, "propose", "(" + std::string(done.result.text()) + ")");
+      case Outcome::too_large:
+        throw Error(EMSGSIZE, "propose",
+                    "(the command was applied, but the leader forwards at most " +
+                        std::to_string(kForwardedResultBytesMax) + " bytes of results at a time)");
       case Outcome::unknown:
         if (kind == EntryKind::command || node_.ended) throw OutcomeUnknown("propose");
         may_be_applied = true;
@@ -117,13 +121,11 @@ void Clients::append_command(EntryKind kind, SharedBytes data, Proposal& proposa
   }
   if (kind == EntryKind::session) data = with_number(std::move(data));
   const std::size_t bytes = bytes_of(Entry{.data = data});
-  const bool is_first_undurable = !state_.waits_for_disk();
   const TimePoint time = now();
   const LogPosition at =
       state_.append(kind, std::move(data), time, wall_time_now().time_since_epoch().count());
   node_.statistics.appended(at.index, time);
   state_.proposals().add(at.index, bytes, proposal);
-  if (is_first_undurable) node_.changed.notify_all();  // its deadline has moved (C8)
   node_.unsaved.notify_one();
   node_.to_send.notify_all();
 }
@@ -131,7 +133,7 @@ void Clients::append_command(EntryKind kind, SharedBytes data, Proposal& proposa
 Task<bool> Clients::worth_another_try(ServerId asked, std::optional<TimePoint>& since) {
   const Timing& timing = state_.options().timing;
   if (!since) since = now();
-  const TimePoint end = deadline_after(*since, 2 * timing.timeout_max);
+  const TimePoint end = deadline_after(*since, 2 * state_.quorum_timeout());
   const TimePoint next = std::min(end, deadline_after(now(), timing.heartbeat));
   while (!node_.ended && state_.leader() == asked && now() < next)
     co_await node_.changed.wait_until(next);
@@ -185,6 +187,7 @@ Task<> Clients::confirm_read() {
   std::optional<TimePoint> leaderless;
   for (;;) {
     const ServerId asked = state_.leader();
+    if (state_.is_held_up_by_disk(now()) && asked != kNobody) throw NotLeader("read", asked);
     if (state_.role() == Role::leader) {
       index = co_await own_read_index();
     } else {
@@ -245,7 +248,13 @@ Task<std::vector<CommandResult>> Clients::carry_out(const std::vector<ForwardedC
   }
   std::vector<CommandResult> results;
   results.reserve(commands.size());
-  for (Proposal& proposal : proposals) results.push_back(co_await proposal.result.wait());
+  std::size_t room = kForwardedResultBytesMax;
+  for (Proposal& proposal : proposals) {
+    CommandResult done = co_await proposal.result.wait();
+    if (done.result.size() > room) done = {.outcome = Outcome::too_large, .index = done.index};
+    room -= done.result.size();
+    results.push_back(std::move(done));
+  }
   co_return results;
 }
 

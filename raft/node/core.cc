@@ -34,9 +34,15 @@ void NodeCore::demand_leadership(std::string_view operation) const {
 // Logs each event as one line: turning points at level `info`, the steps between them at `debug`.
 void NodeCore::record(const Event& event) {
   statistics.count(event);
+  if (event.kind == EventKind::became_leader || event.kind == EventKind::heard_leader ||
+      event.kind == EventKind::found_leader) {
+    leader_changed.notify_all();
+  }
   LogLevel level = is_turning_point(event.kind) ? LogLevel::info : LogLevel::debug;
   const bool needs_help = breaks_raft(event.fault) || event.reason == StepDown::unreadable;
-  if (event.kind == EventKind::objection_raised) level = LogLevel::warn;
+  const bool is_slow =
+      event.cause == TransferCause::slow_disk || event.cause == TransferCause::slow_apply;
+  if (event.kind == EventKind::objection_raised || is_slow) level = LogLevel::warn;
   if (needs_help) level = LogLevel::error;
   // A misconfigured peer would cause a line for each of its messages.
   const bool is_rare = event.kind != EventKind::ignored_message || ignored_.count() > 0;

@@ -7,6 +7,7 @@
 
 #include <coracle/raft/events.h>
 #include <coracle/raft/node/applier.h>
+#include <coracle/raft/node/watchdog.h>
 #include <coracle/raft/options.h>
 #include <coracle/raft/state/state.h>
 #include <coracle/raft/state_machine.h>
@@ -50,8 +51,12 @@ class NodeCore {
   Transport& transport;
   Applier applier;
   Statistics statistics;
+  Condition leader_changed;  // a leader was elected, or heard for the first time
   State state;
-  bool ended = false;  // Node::run() is over
+  Watchdog watchdog{state};
+  Duration apply_time{};  // of the last batch of entries
+  bool ended = false;     // Node::run() is over
+  bool stops = false;     // it only answers the requests in progress
 
   Condition changed;         // `state` changed
   Condition unsaved;         // there are changes that are not durable yet

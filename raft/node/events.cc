@@ -164,6 +164,18 @@ std::string_view to_string(StepDown reason) {
   return "unknown";
 }
 
+std::string_view to_string(TransferCause cause) {
+  switch (cause) {
+    case TransferCause::requested: return "requested";
+    case TransferCause::removal: return "removal";
+    case TransferCause::stopping: return "stopping";
+    case TransferCause::slow_disk: return "slow_disk";
+    case TransferCause::slow_apply: return "slow_apply";
+    case TransferCause::priority: return "priority";
+  }
+  return "unknown";
+}
+
 std::string_view to_string(MessageFault fault) {
   switch (fault) {
     case MessageFault::none: return "none";
@@ -261,6 +273,9 @@ std::string format(const Event& event) {
           .add("count", event.count)
           .take();
     case EventKind::began_transfer:
+      pairs.add("to", event.peer);
+      if (event.cause > TransferCause::stopping) pairs.add("reason", to_string(event.cause));
+      return pairs.take();
     case EventKind::ended_transfer: return pairs.add("to", event.peer).take();
     case EventKind::accepted_transfer: return pairs.add("leader", event.peer).take();
     case EventKind::installed_snapshot:

@@ -55,6 +55,15 @@ std::string what_is_wrong(MessageFault fault) {
   return "the reason is unknown";
 }
 
+std::string_view why_it_gives_way(TransferCause cause) {
+  switch (cause) {
+    case TransferCause::slow_disk: return "'s disk is behind those of the others: it";
+    case TransferCause::slow_apply: return "'s state machine is behind: it";
+    case TransferCause::priority: return " does not have the highest priority: it";
+    default: return {};
+  }
+}
+
 }  // namespace
 
 Subject subject_of(EventKind kind) {
@@ -191,7 +200,7 @@ std::string Explainer::of_step_down(const Event& event) const {
     case StepDown::no_quorum:
       return self + " has not heard from a majority for the longest timeout, and steps down.";
     case StepDown::stalled_disk:
-      return self + "'s disk has stored nothing for the longest timeout: it steps down.";
+      return self + "'s disk has stored nothing for a long time: it steps down.";
     case StepDown::stopping: return self + " was told to stop, and gives up its election.";
     case StepDown::round_failed: return self + "'s election has failed; it tries again.";
     case StepDown::unreadable:
@@ -233,7 +242,8 @@ std::string Explainer::of_election(const Event& event, const EventSetting& setti
     case EventKind::adopted_term:
       return self + " learns of " + in_term(event.own_term) + " from " + peer + ", and adopts it.";
     case EventKind::began_transfer:
-      return self + " wants " + peer + " to take over, and accepts no commands until then.";
+      return self + std::string(why_it_gives_way(event.cause)) + " wants " + peer +
+             " to take over, and accepts no commands until then.";
     case EventKind::ended_transfer:
       return peer + " has not taken over: " + self + " goes on as leader.";
     case EventKind::accepted_transfer:

@@ -1,45 +1,52 @@
 // Commands and reads on a server that does not lead: it asks the leader. (Dissertation §6.2, §6.4)
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include <coracle/raft/node/forwarding.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/sleep.h>
+#include <coracle/runtime/timeout.h>
 
 namespace coracle::raft {
 namespace {
 
-// A follower serves 64 requests of a connection at a time. So many may carry commands; votes and
-// entries need the others.
+// A server of 0.2 serves 64 requests of a connection at a time. So many may carry commands; votes
+// and entries need the others.
 constexpr int kBatchesMax = 8;
+// The leader's apply() may be slow. The transport notices a dead connection much sooner.
+constexpr Duration kResultTimeout = std::chrono::minutes(1);
 // A leader that has stored a command, but hears no majority, answers when it steps down.
-constexpr int kAnswerTimeouts = 10;
+constexpr int kLeaderlessTimeouts = 10;
 
 }  // namespace
 
 // ---- Commands ----
 
 Task<CommandResult> Forwarding::forward(EntryKind kind, SharedBytes data) {
-  struct Counted {
-    Counted(Forwarding& in, std::size_t taken) : forwarding(in), bytes(taken) {
-      forwarding.bytes_ += bytes;
-    }
-    Counted(const Counted&) = delete;
-    Counted& operator=(const Counted&) = delete;
-    ~Counted() {
-      forwarding.bytes_ -= bytes;
-      forwarding.node_.room.notify_all();
-    }
-    Forwarding& forwarding;
-    const std::size_t bytes;
-  };
   if (state_.leader() == kNobody) co_return CommandResult{.outcome = Outcome::not_appended};
-  const Counted counted(*this, bytes_of(Entry{.data = data}));
   const auto forwarded = std::make_shared<Command>();
+  forwarded->bytes = bytes_of(Entry{.data = data});
   forwarded->command = {.kind = kind, .data = std::move(data)};
-  commands_.push_back(forwarded);
+  bytes_ += forwarded->bytes;
+  struct AtEnd {
+    Forwarding& forwarding;
+    const Command& command;
+    const decltype(commands_)::iterator place;
+    ~AtEnd() {
+      if (!command.is_queued) return;
+      forwarding.commands_.erase(place);
+      forwarding.release(command);
+    }
+  } const at_end{*this, *forwarded, commands_.insert(commands_.end(), forwarded)};
   command_forwarded_.notify_one();
   co_return co_await forwarded->result.wait();
+}
+
+// A command counts as long as it takes memory here, even if nobody waits for it any more.
+void Forwarding::release(const Command& command) {
+  bytes_ -= command.bytes;
+  node_.room.notify_all();
 }
 
 // While some messages are on their way, further commands wait and then share the next one.
@@ -61,6 +68,7 @@ Forwarding::Batch Forwarding::take_batch() {
   do {
     batch.push_back(std::move(commands_.front()));
     commands_.pop_front();
+    batch.back()->is_queued = false;
     bytes += batch.back()->command.data.size();
   } while (!commands_.empty() && bytes + commands_.front()->command.data.size() <=
                                      state_.options().replication.batch_bytes);
@@ -76,6 +84,7 @@ Task<> Forwarding::forward_batch(Batch batch) {
       --forwarding.batches_;
       forwarding.command_forwarded_.notify_one();
       for (const auto& each : batch) {
+        forwarding.release(*each);
         if (!each->result.decided()) each->result.complete(CommandResult{.outcome = outcome});
       }
     }
@@ -90,26 +99,45 @@ Task<> Forwarding::forward_batch(Batch batch) {
   if (!connected) co_return;
 
   at_end.outcome = Outcome::unknown;
-  const TimePoint deadline =
-      deadline_after(now(), kAnswerTimeouts * state_.options().timing.timeout_max);
+  const Watchdog::Wait wait(node_.watchdog, "the leader to apply commands", kResultTimeout / 2);
+  const TimePoint deadline = deadline_after(now(), kResultTimeout);
   const auto answered =
-      co_await when_any(node_.transport.call(request.message, deadline), await_successor(leader));
+      co_await when_any(node_.transport.call(request.message, deadline), give_up_on(leader, batch));
   const auto& reply = std::get<0>(answered.results);
   if (!reply || !*reply) co_return;
   const bool is_answer = state_.handle(request, **reply, now());
   node_.state_changed();
   if (!is_answer) co_return;
-  for (std::size_t i = 0; i < batch.size(); ++i) batch[i]->result.complete((*reply)->results[i]);
+  for (std::size_t i = 0; i < batch.size(); ++i) {
+    if (!batch[i]->result.decided()) batch[i]->result.complete((*reply)->results[i]);
+  }
 }
 
-// A leader that was replaced may still answer, unless it was cut off.
-Task<> Forwarding::await_successor(ServerId of) {
-  while (state_.leader() == of || state_.leader() == kNobody) co_await node_.changed.wait();
-  co_await sleep_for(state_.options().timing.heartbeat);
+// Commands of sessions go to the next leader at once. The others must not be repeated, so they wait
+// a little: a leader that was replaced may still answer, unless it hangs or was cut off.
+Task<> Forwarding::give_up_on(ServerId leader, const Batch& batch) {
+  do {
+    co_await await_end_of(leader);
+    const TimePoint end = deadline_after(now(), kLeaderlessTimeouts * state_.quorum_timeout());
+    while (state_.leader() == kNobody && now() < end) co_await node_.leader_changed.wait_until(end);
+  } while (state_.leader() == leader);
+  bool waits = false;
+  for (const auto& each : batch) {
+    const bool is_repeated = each->command.kind != EntryKind::command;
+    if (is_repeated) each->result.complete(CommandResult{.outcome = Outcome::unknown});
+    waits = waits || !is_repeated;
+  }
+  if (waits) co_await sleep_for(state_.options().timing.heartbeat);
+}
+
+Task<> Forwarding::await_end_of(ServerId leader) {
+  while (state_.leader() == leader) co_await node_.changed.wait();
 }
 
 void Forwarding::end() {
   for (const auto& command : std::exchange(commands_, {})) {
+    command->is_queued = false;
+    release(*command);
     command->result.complete(CommandResult{.outcome = Outcome::not_appended});
   }
   for (const Read& read : std::exchange(reads_, {})) {
@@ -149,12 +177,17 @@ Task<std::optional<LogIndex>> Forwarding::ask_for_read_index() {
   const ServerId leader = state_.leader();
   if (leader == kNobody || leader == state_.identity().self) co_return std::nullopt;
   const Outgoing<ReadIndex> request = state_.compose_read_index();
-  co_await node_.durable(request.durable_first);
-  const TimePoint deadline = deadline_after(now(), state_.options().timing.timeout_max);
-  const std::optional<ReadIndexReply> reply =
-      co_await node_.transport.call(request.message, deadline);
-  if (!reply) co_return std::nullopt;
-  const std::optional<LogIndex> index = state_.handle(request, *reply, now());
+  const bool is_durable =
+      co_await try_for(state_.quorum_timeout(), node_.durable(request.durable_first));
+  if (!is_durable) co_return std::nullopt;
+  // With the quorum check, a leader that cannot confirm the read says so, however far away it is.
+  const Duration slowest = state_.options().check_quorum ? kSlowestAnswer : Duration();
+  const TimePoint deadline = deadline_after(now(), std::max(slowest, state_.quorum_timeout()));
+  const auto answered =
+      co_await when_any(node_.transport.call(request.message, deadline), await_end_of(leader));
+  const auto& reply = std::get<0>(answered.results);
+  if (!reply || !*reply) co_return std::nullopt;
+  const std::optional<LogIndex> index = state_.handle(request, **reply, now());
   node_.state_changed();
   co_return index;
 }

@@ -3,7 +3,7 @@
 #pragma once
 
 #include <cstddef>
-#include <deque>
+#include <list>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -21,6 +21,7 @@ class Forwarding {
   explicit Forwarding(NodeCore& node) : node_(node), state_(node.state) {}
 
   // Has the leader append a command; commands that wait share a message.
+  //   Canceled   throws; a command that has not been sent yet never is.
   [[nodiscard]] Task<CommandResult> forward(EntryKind kind, SharedBytes data);
   // Returns    how many bytes of commands have no result yet.
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
@@ -40,6 +41,8 @@ class Forwarding {
  private:
   struct Command {
     ForwardedCommand command{};
+    std::size_t bytes = 0;
+    bool is_queued = true;
     Completion<CommandResult> result{};
   };
   using Batch = std::vector<std::shared_ptr<Command>>;
@@ -47,14 +50,16 @@ class Forwarding {
 
   [[nodiscard]] Batch take_batch();
   [[nodiscard]] Task<> forward_batch(Batch batch);
-  [[nodiscard]] Task<> await_successor(ServerId of);
+  [[nodiscard]] Task<> give_up_on(ServerId leader, const Batch& batch);
+  [[nodiscard]] Task<> await_end_of(ServerId leader);
+  void release(const Command& command);
   [[nodiscard]] Task<std::optional<LogIndex>> ask_for_read_index();
 
   NodeCore& node_;
   State& state_;
-  std::deque<std::shared_ptr<Command>> commands_;  // not sent yet
-  std::size_t bytes_ = 0;                          // of all that have no result yet
-  int batches_ = 0;                                // on their way
+  std::list<std::shared_ptr<Command>> commands_;  // not sent yet
+  std::size_t bytes_ = 0;                         // of all that have no result yet
+  int batches_ = 0;                               // on their way
   Condition command_forwarded_;
   std::vector<Read> reads_;
   Condition read_forwarded_;

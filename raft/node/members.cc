@@ -14,8 +14,10 @@
 namespace coracle::raft {
 namespace {
 
-// How long a new server may take to answer.
+// How long a new server may take to answer. It may be far away, so this doubles with each attempt
+// that runs out of time.
 constexpr Duration kMeetTimeout = std::chrono::milliseconds(800);
+constexpr int kDoublingsMax = 3;
 // A new server that is silent for so long is given up.
 constexpr Duration kAbandonedAfter = std::chrono::seconds(5);
 
@@ -43,6 +45,7 @@ Task<> MemberChanges::add(ServerId id, std::string address) {
     look_for({});
     throw;
   }
+  const Watchdog::Wait wait(node_.watchdog, "a new server to catch up", std::chrono::minutes(5));
   for (;;) {
     node_.demand_leadership(kAdd);
     const Member* const member = state_.members().find(id);
@@ -73,7 +76,7 @@ bool MemberChanges::is_abandoned(const Member& member) const {
 // Returns once the configuration names the server. It is a learner then, and holds up nothing: so
 // others can be added meanwhile, or a new one in its place if it dies.
 Task<> MemberChanges::begin_to_add(ServerId id, const std::string& address) {
-  const TimePoint deadline = deadline_after(now(), kMeetTimeout);
+  const TimePoint deadline = deadline_after(now(), kMeetTimeout * (1 << meetings_in_vain_));
   const Mutex::Guard turn = co_await with_deadline(deadline, adding_.lock());
   look_for({});  // an earlier call was canceled
   std::optional<Unreachable> trouble;
@@ -81,13 +84,18 @@ Task<> MemberChanges::begin_to_add(ServerId id, const std::string& address) {
     node_.demand_leadership(kAdd);
     const Member* const member = state_.members().find(id);
     const bool is_new = member == nullptr || is_abandoned(*member);
-    if (!is_new && member->address == address) co_return look_for({});
+    if (!is_new && member->address == address) {
+      meetings_in_vain_ = 0;
+      co_return look_for({});
+    }
     if (!state_.may_change_members()) {
       co_await node_.changed.wait();
     } else if (!was_tried) {
       was_tried = true;
       if (is_new) look_for({{id, address}});
       trouble = co_await node_.transport.try_address(id, address, deadline);
+      const bool is_late = now() >= deadline;
+      meetings_in_vain_ = is_late ? std::min(meetings_in_vain_ + 1, kDoublingsMax) : 0;
     } else if (!is_new) {
       move(*member, address, trouble);
     } else if (has_met_another(id)) {
@@ -170,7 +178,7 @@ Task<> MemberChanges::remove(ServerId id) {
       throw Error(EINVAL, kRemove, "(the last voter cannot be removed)");
     }
     if (is_self && can_do_without(id, connected)) {
-      const ServerId successor = co_await hand_over_.transfer(kNobody);
+      const ServerId successor = co_await hand_over_.transfer(kNobody, TransferCause::removal);
       throw NotLeader(kRemove, successor);
     }
     if (is_member && !is_self && state_.may_change_members() && can_do_without(id, connected)) {

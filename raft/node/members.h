@@ -64,8 +64,9 @@ class MemberChanges {
   const Addresses started_with_;
   HandOver& hand_over_;
   Clients& clients_;
-  Mutex adding_;        // one at a time
-  Addresses newcomer_;  // the address of a server that is being added
+  Mutex adding_;              // one at a time
+  Addresses newcomer_;        // the address of a server that is being added
+  int meetings_in_vain_ = 0;  // in a row, that ran out of time
   // What update_peers() depends on, when it was last called.
   std::optional<std::tuple<std::uint64_t, bool, Addresses>> peers_known_;
 };

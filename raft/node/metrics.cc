@@ -43,6 +43,9 @@ void write_elections(MetricWriter& out, const Node& node, const Status& status) 
               count_of(EventKind::became_leader) + count_of(EventKind::heard_leader));
   out.histogram("coracle_raft_leaderless_seconds",
                 "The times without a known leader, once they are over", numbers.leaderless_seconds);
+  out.gauge("coracle_raft_election_timeout_seconds",
+            "The silence after which this server suspects a leader; grows if heartbeats are late",
+            net::in_seconds(node.state().patience().silence_max()));
   write_each<StepDown>(out, "coracle_raft_step_downs_total",
                        "How often this server stopped being candidate or leader", "reason",
                        numbers.step_downs);

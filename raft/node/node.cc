@@ -56,6 +56,7 @@ Task<> Node::await_cancellation() {
 // Shielded, because a server that is told to stop still needs all of these tasks for a moment.
 Task<> Node::take_part() {
   co_await task_group([this](TaskGroup& node) -> Task<> {
+    tasks_ = &node;
     node.spawn("disk", &Node::write_changes, this);
     node.spawn("disk_space", &Node::keep_space, this);
     node.spawn("dismissal", &Node::await_dismissal, this);
@@ -66,11 +67,12 @@ Task<> Node::take_part() {
     node.spawn("roles", &Node::run_roles, this);
     node.spawn("apply", &Node::apply_committed, this);
     node.spawn("write_snapshots", &Snapshots::write_all, &snapshots_);
-    node.spawn("send_snapshots", &Snapshots::send_all, &snapshots_);
+    node.spawn("send_snapshots", &SnapshotSender::run, &snapshot_sender_);
     node.spawn("read_for_followers", &EntryReader::run, &reader_);
     node.spawn("forward_reads", &Forwarding::forward_reads, &clients_.leader());
     node.spawn("forward_commands", &Forwarding::forward_commands, &clients_.leader());
     node.spawn("transport", &Transport::run, &core_.transport, std::ref<MessageHandler>(*this));
+    node.spawn("watchdog", &Watchdog::run, &core_.watchdog);
     co_await canceled_.wait();
     co_await hand_over_.leave();
     node.cancel();
@@ -81,6 +83,7 @@ void Node::end() {
   core_.ended = true;
   clients_.end();
   snapshots_.end();
+  core_.leader_changed.notify_all();
 }
 
 // Waits until the dismissal is stored, so that the next start ends here, too.
@@ -144,7 +147,7 @@ void Node::state_changed() {
   if (state_.has_changes()) core_.unsaved.notify_one();
   if (state_.commit_index() > state_.applied_index()) core_.committed.notify_one();
   if (state_.read_round_began()) core_.read_round.notify_all();
-  if (state_.lacks_entries_for_followers()) snapshots_.is_needed();
+  if (state_.lacks_entries_for_followers()) snapshot_sender_.is_needed();
   if (state_.needs_checkpoint()) checkpoint_needed_.notify_one();
   core_.to_send.notify_all();
   core_.read_confirmed.notify_all();
@@ -164,6 +167,8 @@ Task<> Node::write_changes() {
     co_await core_.storage.write(changes);
     const TimePoint ended = now();
     core_.statistics.write_seconds.observe(ended - began);
+    state_.wrote_in(ended - began);
+    core_.watchdog.wrote();
     state_.durable_up_to(changes.back().number, ended);
     core_.became_durable.notify_all();
     state_changed();
@@ -175,7 +180,10 @@ Task<> Node::write_changes() {
 // meanwhile could be deposed.
 Task<> Node::keep_space() {
   for (;;) {
-    co_await core_.storage.reserve();
+    {
+      const Watchdog::Wait wait(core_.watchdog, "the disk to reserve space");
+      co_await core_.storage.reserve();
+    }
     const Space space = core_.storage.space();
     if (space != state_.space()) {
       if (state_.space() == Space::enough) {
@@ -219,8 +227,10 @@ Task<> Node::apply_committed() {
     if (entries.empty() || first <= state_.log().beginning().index) continue;
     const TimePoint began = now();
     const Release release = state_.configurations().at(first - 1).release;
+    const Watchdog::Call call(core_.watchdog, "apply");
     const std::vector<Applied> applied = co_await core_.applier.apply(first, entries, release);
-    core_.statistics.apply_seconds.observe(now() - began);
+    core_.apply_time = now() - began;
+    core_.statistics.apply_seconds.observe(core_.apply_time);
     core_.statistics.applied_entries += entries.size();
     state_.applied_up_to(first + entries.size() - 1);
     snapshots_.applied(bytes_of(entries));
@@ -230,6 +240,7 @@ Task<> Node::apply_committed() {
     }
     core_.applied.notify_all();
     core_.room.notify_all();
+    if (state_.hands_over()) core_.changed.notify_all();  // it waits for these results
   }
 }
 
@@ -243,6 +254,7 @@ Task<std::vector<Entry>> Node::committed_entries() {
     co_return state_.log().entries(first, last, kBytesMax);
   }
   const LogIndex forgotten = std::min(last, state_.log().first_cached() - 1);
+  const Watchdog::Wait wait(core_.watchdog, "the disk to read the log");
   co_return co_await core_.storage.read(first, forgotten, kBytesMax);
 }
 
@@ -297,6 +309,11 @@ void Node::entries_unreadable(ServerId peer) {
   state_changed();
 }
 
+void Node::transfer_progresses(ServerId peer) {
+  state_.transfer_progresses(peer, now());
+  state_changed();
+}
+
 void Node::connection_refused(ServerId peer) {
   state_.connection_refused(peer, now());
   state_changed();
@@ -314,6 +331,13 @@ std::string Node::why_ignored(const RequestHeader& header) const {
 }
 
 // ---- Status and events ----
+
+Task<> Node::await_leader_after(Term term, TimePoint deadline) {
+  while (!core_.ended && !core_.stops && (state_.term() <= term || state_.leader() == kNobody)) {
+    if (now() >= deadline) co_return;
+    co_await core_.leader_changed.wait_until(deadline);
+  }
+}
 
 Status Node::status() const {
   Status status{.id = state_.identity().self,

@@ -1,27 +1,19 @@
 // Snapshots: the latest is restored at the start, and new ones are taken while commands are
 // applied. (Raft §7; S1, S4)
+#include <algorithm>
 #include <cerrno>
 #include <exception>
+#include <string>
 #include <utility>
 
 #include <coracle/raft/disk/snapshot_folder.h>
 #include <coracle/raft/node/snapshots.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/log.h>
+#include <coracle/runtime/quote.h>
 #include <coracle/runtime/random.h>
-#include <coracle/runtime/sleep.h>
 
 namespace coracle::raft {
-namespace {
-
-// A piece is sent again after this many maximum timeouts. If the follower's disk is only slow, that
-// does no harm: it says which piece it needs next.
-constexpr int kPieceTimeouts = 3;
-// After the last piece the follower checks the whole file. It reads at least this fast, in bytes
-// per microsecond; otherwise the repeated pieces would hold up other messages.
-constexpr std::uint64_t kCheckedBytes = 8;
-
-}  // namespace
 
 Task<> Snapshots::restore() {
   SnapshotFolder* const folder = node_.storage.snapshots();
@@ -37,6 +29,7 @@ Task<> Snapshots::restore() {
   SnapshotFileReader file = co_await folder->read(snapshot);
   SnapshotReader in(file, snapshot.header.release.behaviour);
   try {
+    const Watchdog::Call call(node_.watchdog, "restore");
     co_await node_.applier.restore(in);
   } catch (const std::exception& failure) {
     throw Error(ENOTRECOVERABLE, "restore",
@@ -69,10 +62,16 @@ bool Snapshots::is_due() const {
 Task<> Snapshots::take_image() {
   const SnapshotFolder& folder = *node_.storage.snapshots();
   const LogPosition position = state_.log().at(state_.applied_index());
-  const bool is_news = folder.kept().empty() || folder.kept().back().header.position < position;
+  const bool is_news = folder.kept().empty() || folder.kept().back().header.position < position ||
+                       folder.kept().back().header.id == damaged_;
   std::unique_ptr<StateImage> image;
   const Membership members = state_.configurations().at(position.index);
-  if (is_news) image = co_await node_.applier.image(members);
+  try {
+    const Watchdog::Call call(node_.watchdog, "image");
+    if (is_news) image = co_await node_.applier.image(members);
+  } catch (const std::exception& failure) {
+    co_return finish(std::exchange(wanted_, {}), report(failure));
+  }
   if (image != nullptr) {
     taken_ = Taken{.header = {.id = rng().next(),
                               .cluster = state_.identity().cluster,
@@ -102,7 +101,8 @@ Task<> Snapshots::take_image() {
   }
 }
 
-// A disk that is full, or fails, does not stop the server: it tries again later.
+// A disk that is full, or fails, does not stop the server, nor does a state machine that cannot
+// make an image: it tries again later.
 Task<> Snapshots::write_all() {
   for (;;) {
     while (!taken_) co_await image_taken_.wait();
@@ -110,29 +110,47 @@ Task<> Snapshots::write_all() {
     std::exception_ptr failure;
     bool is_newest = false;
     try {
+      const Watchdog::Wait wait(node_.watchdog, "a snapshot to be written",
+                                std::chrono::minutes(5));
       is_newest = co_await folder.save(taken_->header, *taken_->image);
     } catch (const std::exception& error) {
-      failure = std::current_exception();
-      log_warn(
-          "node={} event=snapshot_failed what=\"{}\" advice=\"it is tried again later; until "
-          "then the log grows\"",
-          state_.identity().self, error.what());
+      failure = report(error);
     }
     if (is_newest) {
-      const std::size_t kept = folder.kept().size();
-      const LogPosition before = kept > 1 ? folder.kept()[kept - 2].header.position : LogPosition();
-      state_.took_snapshot(taken_->header.position, folder.kept().back().bytes, before, now());
+      state_.took_snapshot(taken_->header.position, folder.kept().back().bytes,
+                           position_before_newest(), now());
       node_.state_changed();
+      const std::optional<std::uint64_t> replaced = std::exchange(damaged_, std::nullopt);
       co_await delete_old();
+      if (replaced) co_await folder.delete_damaged(*replaced);
     }
-    schedule();
-    if (failure != nullptr) applied_bytes_ = due_ - due_ / 8;  // try again soon
-    for (const Wanted& wanted : taken_->wanted) {
-      failure == nullptr ? wanted->complete() : wanted->fail(failure);
-    }
+    finish(taken_->wanted, failure);
     taken_.reset();
     node_.committed.notify_one();
   }
+}
+
+std::exception_ptr Snapshots::report(const std::exception& failure) const {
+  log_warn(
+      "node={} event=snapshot_failed what={} advice=\"it is tried again later; until then the log "
+      "grows\"",
+      state_.identity().self, quote(failure.what()));
+  if (dynamic_cast<const Error*>(&failure) != nullptr) return std::current_exception();
+  return std::make_exception_ptr(
+      Error(EIO, "take a snapshot", "(the state machine threw " + quote(failure.what()) + ")"));
+}
+
+void Snapshots::finish(const std::vector<Wanted>& wanted, const std::exception_ptr& failure) {
+  schedule();
+  if (failure != nullptr) applied_bytes_ = due_ - std::max<std::uint64_t>(due_ / 8, 1);  // soon
+  for (const Wanted& each : wanted) failure == nullptr ? each->complete() : each->fail(failure);
+}
+
+LogPosition Snapshots::position_before_newest() const {
+  const std::vector<Snapshot>& kept = node_.storage.snapshots()->kept();
+  const auto is_sound = [this](const Snapshot& one) { return one.header.id != damaged_; };
+  const auto before = std::find_if(kept.rbegin() + 1, kept.rend(), is_sound);
+  return before == kept.rend() ? LogPosition() : before->header.position;
 }
 
 // A snapshot may include entries that this server's own log does not have yet. So the older ones
@@ -149,12 +167,40 @@ Task<Snapshot> Snapshots::take() {
   }
   const bool is_empty = state_.applied_index() == 0;  // not even the first entry of a leader
   if (is_empty) throw Error(EAGAIN, "take a snapshot", "(nothing has been committed yet)");
+  const std::vector<Snapshot>& kept = node_.storage.snapshots()->kept();
+  const std::uint64_t before = kept.empty() ? 0 : kept.back().header.id;
+  co_await await_next();
+  const Snapshot newest = kept.back();
+  if (newest.header.id == before) co_await replace_if_damaged(newest);  // it may be months old
+  co_return kept.back();
+}
+
+Task<> Snapshots::await_next() {
   if (node_.ended) throw Error(ECANCELED, "take a snapshot", "(the server has ended)");
   const auto taken = std::make_shared<Completion<>>();
   wanted_.push_back(taken);
   node_.committed.notify_one();
   co_await taken->wait();
-  co_return node_.storage.snapshots()->kept().back();
+}
+
+Task<bool> Snapshots::replace_if_damaged(Snapshot snapshot) {
+  const SnapshotFolder& folder = *node_.storage.snapshots();
+  std::string damage;
+  try {
+    damage = co_await find_damage(folder.path_of(snapshot));
+  } catch (const Error& error) {
+    const bool is_lost =
+        error.code() == std::errc::io_error || error.code() == std::errc::no_such_file_or_directory;
+    if (!is_lost) throw;
+    damage = error.what();
+  }
+  const bool is_newest = folder.kept().back().header.id == snapshot.header.id;
+  if (damage.empty() || !is_newest) co_return !damage.empty();
+  log_error("node={} event=snapshot_damaged what={} advice=\"a new one is taken: check the disk\"",
+            state_.identity().self, quote(damage));
+  damaged_ = snapshot.header.id;
+  co_await await_next();
+  co_return true;
 }
 
 void Snapshots::end() {
@@ -167,82 +213,7 @@ void Snapshots::end() {
   }
 }
 
-// ---- From the leader to a follower (S2, S3) ----
-
-// A task of the node and not of the role, because it waits for the disk.
-Task<> Snapshots::send_all() {
-  co_await task_group([this](TaskGroup& sending) -> Task<> {
-    for (;;) {
-      for (const ServerId follower : state_.followers_without_entries()) {
-        if (!sends_to_.insert(follower).second) continue;
-        sending.spawn("send_snapshot", &Snapshots::send_to, this, follower);
-      }
-      co_await needed_.wait();
-    }
-  });
-}
-
-Task<> Snapshots::send_to(ServerId follower) {
-  struct AtEnd {
-    Snapshots& snapshots;
-    ServerId follower;
-    ~AtEnd() { snapshots.sends_to_.erase(follower); }
-  } const at_end{*this, follower};
-  try {
-    co_await send_newest(follower);
-  } catch (const Error& error) {
-    log_warn(
-        "node={} event=snapshot_not_sent follower={} what=\"{}\" advice=\"the next one is sent: if "
-        "this happens again, check the disk\"",
-        state_.identity().self, follower, error.what());
-  }
-  co_await sleep_for(state_.options().timing.heartbeat);
-}
-
-// Sends one piece after the other, so that heartbeats and entries never wait for long. The follower
-// says what it needs next, also after a lost connection.
-Task<> Snapshots::send_newest(ServerId follower) {
-  const SnapshotFolder& folder = *node_.storage.snapshots();
-  if (folder.kept().empty()) co_return;
-  const Snapshot snapshot = folder.kept().back();
-  File file = co_await File::open(folder.path_of(snapshot), OpenMode::read);
-  std::vector<std::byte> bytes(state_.options().replication.batch_bytes);
-  const Duration patience = kPieceTimeouts * state_.options().timing.timeout_max;
-  const Duration longer = patience + std::chrono::microseconds(snapshot.bytes / kCheckedBytes);
-  const auto helps = [&] {  // if the follower was away for long, the log may begin later by now
-    return state_.needs_snapshot(follower) &&
-           snapshot.header.position.index >= state_.log().beginning().index;
-  };
-  for (std::uint64_t next = 0; helps();) {
-    const std::size_t read = co_await file.read_at(bytes, next);
-    const bool is_last = next + read >= snapshot.bytes;
-    const bool connected = co_await node_.transport.connected(
-        follower, deadline_after(now(), state_.options().timing.timeout_max));
-    if (!connected || !helps()) continue;
-    InstallSnapshot piece{.snapshot = snapshot.header.id,
-                          .position = snapshot.header.position,
-                          .size = snapshot.bytes,
-                          .offset = next,
-                          .data = SharedBytes(std::span(bytes).first(read))};
-    const Outgoing<InstallSnapshot> request = state_.compose_snapshot(follower, std::move(piece));
-    co_await node_.durable(request.durable_first);
-    const std::optional<InstallSnapshotReply> reply = co_await node_.transport.call(
-        request.message, deadline_after(now(), is_last ? longer : patience));
-    if (!reply) {  // after a lost connection it goes on with the same piece
-      co_await sleep_for(state_.options().timing.heartbeat);
-      continue;
-    }
-    const bool goes_on = state_.handle(request, *reply, now());
-    node_.state_changed();
-    if (reply->complete) co_return;
-    // The follower has no space, or has lost its pieces; or this file is damaged. Try again later.
-    if (!goes_on || reply->next <= next || reply->next >= snapshot.bytes) {
-      co_await sleep_for(state_.options().timing.timeout_max);
-      co_return;
-    }
-    next = reply->next;
-  }
-}
+// ---- From the leader (S2, S3) ----
 
 Task<std::optional<AnyReply>> Snapshots::answer(const InstallSnapshot& request) {
   std::optional<State::Piece> outcome = state_.handle(request, now());
@@ -272,7 +243,13 @@ Task<State::Piece> Snapshots::receive(const InstallSnapshot& piece, std::uint64_
     if (next < piece.size) co_return State::Piece::take;
     const std::optional<ReceivedSnapshot> received = co_await folder->accept_received(piece);
     next = 0;
-    if (!received) co_return State::Piece::take;  // it is damaged: again from the start
+    if (!received) {
+      log_warn(
+          "node={} event=received_damaged_snapshot leader={} advice=\"the leader checks its file, "
+          "and sends it again: if this happens again, check the disks of both\"",
+          state_.identity().self, piece.header.from);
+      co_return State::Piece::take;
+    }
     state_.install(received->header.position, received->header.log_time, received->configuration,
                    now());
     node_.state_changed();

@@ -1,11 +1,11 @@
 // The snapshots of a node: the latest is restored at the start, new ones are taken while commands
-// are applied, and followers that need one get the latest. (Raft §7; S1 to S7) Internal to node.h.
+// are applied, and those of the leader are received. (Raft §7; S1 to S8) Internal to node.h.
 #pragma once
 
 #include <cstdint>
+#include <exception>
 #include <memory>
 #include <optional>
-#include <set>
 #include <vector>
 
 #include <coracle/raft/disk/snapshot_folder.h>
@@ -14,7 +14,6 @@
 #include <coracle/runtime/condition.h>
 #include <coracle/runtime/mutex.h>
 #include <coracle/runtime/task.h>
-#include <coracle/runtime/task_group.h>
 
 namespace coracle::raft {
 
@@ -24,6 +23,10 @@ class Snapshots {
 
   // See Node::take_snapshot().
   [[nodiscard]] Task<Snapshot> take();
+  // Reads a snapshot's file. If it is damaged, takes a new snapshot in its place. (S8)
+  //   Returns    whether it was damaged.
+  //   Throws     Error when that fails.
+  [[nodiscard]] Task<bool> replace_if_damaged(Snapshot snapshot);
 
   // ---- For the task that applies entries ----
   // Replaces the state of the state machine with that of the newest snapshot, if there is one.
@@ -36,12 +39,9 @@ class Snapshots {
   [[nodiscard]] bool is_due() const;
   [[nodiscard]] Task<> take_image();
 
-  // ---- Tasks of the node, which run until they are canceled ----
-  [[nodiscard]] Task<> write_all();  // writes images to the disk
-  [[nodiscard]] Task<> send_all();   // to followers that need entries that the log has lost
+  // A task of the node, which writes images to the disk until it is canceled.
+  [[nodiscard]] Task<> write_all();
 
-  // A follower may need a snapshot.
-  void is_needed() { needed_.notify_one(); }
   // Receives a piece of a snapshot from the leader.
   [[nodiscard]] Task<std::optional<AnyReply>> answer(const InstallSnapshot& request);
   // The node has ended: fails all calls of take().
@@ -55,8 +55,11 @@ class Snapshots {
     std::vector<Wanted> wanted;
   };
 
-  [[nodiscard]] Task<> send_to(ServerId follower);
-  [[nodiscard]] Task<> send_newest(ServerId follower);
+  [[nodiscard]] Task<> await_next();
+  // Logs the exception that is being handled, and returns it as an Error.
+  [[nodiscard]] std::exception_ptr report(const std::exception& failure) const;
+  void finish(const std::vector<Wanted>& wanted, const std::exception_ptr& failure);
+  [[nodiscard]] LogPosition position_before_newest() const;
   [[nodiscard]] Task<> delete_old();
   [[nodiscard]] Task<State::Piece> receive(const InstallSnapshot& piece, std::uint64_t& next);
 
@@ -65,12 +68,11 @@ class Snapshots {
   std::optional<Taken> taken_;
   std::vector<Wanted> wanted_;
   Condition image_taken_;
-  Condition needed_;
-  std::set<ServerId> sends_to_;
-  Mutex receiving_;                  // one piece at a time
-  std::uint64_t applied_bytes_ = 0;  // of log entries, since the last snapshot
-  std::uint64_t due_ = 0;            // the next one is taken after this many
-  bool takes_snapshots_ = true;      // until the state machine turns out to have no images
+  std::optional<std::uint64_t> damaged_;  // the id of a snapshot that is still kept
+  Mutex receiving_;                       // one piece at a time
+  std::uint64_t applied_bytes_ = 0;       // of log entries, since the last snapshot
+  std::uint64_t due_ = 0;                 // the next one is taken after this many
+  bool takes_snapshots_ = true;           // until the state machine turns out to have no images
 };
 
 }  // namespace coracle::raft

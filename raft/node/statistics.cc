@@ -40,8 +40,10 @@ void RequestStatistics::count_failure() {
   } catch (const SessionExpired&) {
     increment(failures, RequestFailure::session_expired);
   } catch (const Error& error) {
-    const bool is_full = error.code() == std::errc::no_space_on_device;
-    increment(failures, is_full ? RequestFailure::disk_full : RequestFailure::other);
+    RequestFailure failure = RequestFailure::other;
+    if (error.code() == std::errc::no_space_on_device) failure = RequestFailure::disk_full;
+    if (error.code() == std::errc::message_size) failure = RequestFailure::too_large;
+    increment(failures, failure);
   } catch (const Canceled&) {
     increment(failures, RequestFailure::canceled);
   } catch (...) {

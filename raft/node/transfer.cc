@@ -8,6 +8,7 @@
 #include <coracle/raft/node/transfer.h>
 #include <coracle/raft/proposal_errors.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/timeout.h>
 
 namespace coracle::raft {
 namespace {
@@ -19,11 +20,14 @@ constexpr Duration kStopTimeout = std::chrono::seconds(1);
 
 // ---- At the request of an operator ----
 
-Task<ServerId> HandOver::transfer(ServerId to) {
+Task<ServerId> HandOver::transfer(ServerId to, TransferCause cause) {
   constexpr std::string_view kOperation = "transfer leadership";
   node_.demand_leadership(kOperation);
   const ServerId self = state_.identity().self;
-  if (to == self) co_return self;
+  if (to == self) {
+    state_.stay_leader();
+    co_return self;
+  }
   if (to != kNobody && !state_.configuration().is_voter(to)) {
     throw Error(EINVAL, kOperation,
                 "(server " + std::to_string(to) + " is not a voter; these are: " +
@@ -31,31 +35,64 @@ Task<ServerId> HandOver::transfer(ServerId to) {
   }
   std::vector<ServerId> successors = state_.successors(now());
   if (to != kNobody) successors = {to};
-  const TimePoint deadline = deadline_after(now(), state_.options().timing.timeout_max);
-  co_await hand_over(std::move(successors), deadline);
+  const Attempt attempt = plan(successors, cause);
+  co_await hand_over(std::move(successors), attempt);
   if (!node_.ended && state_.role() == Role::leader) {
     throw Error(EAGAIN, kOperation,
                 "(no other server could take over: are they up and connected? Server " +
                     std::to_string(self) + " goes on as leader)");
   }
-  co_await await_leader(deadline);
+  co_await await_leader(attempt.deadline);
   if (state_.leader() == kNobody) throw NotLeader(kOperation, kNobody);
   co_return state_.leader();
 }
 
+// ---- For any cause ----
+
+Task<> HandOver::give_way(BetterLeader better) {
+  if (state_.role() != Role::leader || !state_.is_peer(better.id)) co_return;
+  std::vector<ServerId> successors(1, better.id);
+  const Attempt attempt = plan(successors, better.cause);
+  co_await hand_over(std::move(successors), attempt);
+}
+
+// A slow state machine gets the time to finish the batch that it has, and one more. If it hangs,
+// its last batch was quick.
+HandOver::Attempt HandOver::plan(const std::vector<ServerId>& successors,
+                                 TransferCause cause) const {
+  Duration timeout = state_.quorum_timeout();
+  for (const ServerId id : successors) timeout = std::max(timeout, state_.transfer_timeout(id));
+  Duration results = std::min(2 * node_.apply_time, kSlowestAnswer);
+  if (cause == TransferCause::slow_apply) results = {};
+  if (cause == TransferCause::stopping) {
+    results = std::min(results, kStopTimeout / 2);
+    timeout = std::min(timeout, kStopTimeout - results);
+  }
+  const TimePoint due = deadline_after(now(), results);
+  return {.cause = cause, .results_due = due, .deadline = deadline_after(due, timeout)};
+}
+
 // Each of them gets an equal share of the time that is left.
-Task<> HandOver::hand_over(std::vector<ServerId> successors, TimePoint deadline) {
-  const Mutex::Guard turn = co_await handing_over_.lock();
+Task<> HandOver::hand_over(std::vector<ServerId> successors, Attempt attempt) {
+  // Another attempt may take longer than a server has for its stop.
+  const std::optional<Mutex::Guard> turn =
+      co_await try_for(attempt.deadline - now(), handing_over_.lock());
+  if (!turn) co_return;
   for (std::size_t left = successors.size(); left > 0; --left) {
     const ServerId successor = successors[successors.size() - left];
-    if (node_.ended || state_.role() != Role::leader || now() >= deadline) co_return;
+    if (node_.ended || state_.role() != Role::leader || now() >= attempt.deadline) co_return;
     const bool connected = co_await node_.transport.connected(successor, now());
     if (!connected || !state_.configuration().is_voter(successor)) continue;
-    co_await hand_over_to(successor, now() + (deadline - now()) / left);
+    const TimePoint begin = std::max(now(), attempt.results_due);
+    const Duration share = (attempt.deadline - begin) / left;
+    const Attempt own{
+        .cause = attempt.cause, .results_due = begin + share / 2, .deadline = begin + share};
+    co_await hand_over_to(successor, own);
   }
 }
 
-Task<> HandOver::hand_over_to(ServerId successor, TimePoint deadline) {
+Task<> HandOver::hand_over_to(ServerId successor, Attempt attempt) {
+  const TimePoint deadline = attempt.deadline;
   if (state_.role() != Role::leader) co_return;
   const Epoch epoch = state_.epoch();
   struct AtEnd {
@@ -67,10 +104,11 @@ Task<> HandOver::hand_over_to(ServerId successor, TimePoint deadline) {
       hand_over.node_.state_changed();
     }
   } const at_end{*this, epoch};
-  state_.begin_transfer(successor);
+  state_.begin_transfer(successor, attempt.cause);
   while (state_.still(epoch) && !state_.successor_is_ready()) {
-    const bool changed = co_await node_.changed.wait_until(deadline);
-    if (!changed) co_return;
+    if (now() >= deadline) co_return;
+    co_await node_.changed.wait_until(state_.awaits_results() ? attempt.results_due : deadline);
+    if (state_.still(epoch) && now() >= attempt.results_due) state_.stop_awaiting_results();
   }
   if (!state_.still(epoch)) co_return;
   const Outgoing<TimeoutNow> request = state_.compose_timeout_now();
@@ -99,12 +137,14 @@ Task<> HandOver::await_leader(TimePoint deadline) {
 Task<> HandOver::leave() {
   state_.stop_standing(now());
   node_.state_changed();
-  const TimePoint deadline =
-      deadline_after(now(), std::min(state_.options().timing.timeout_max, kStopTimeout));
   if (state_.role() == Role::leader) {
-    co_await hand_over(state_.successors(now()), deadline);
-    if (state_.role() != Role::leader) co_await await_leader(deadline);
+    std::vector<ServerId> successors = state_.successors(now());
+    const Attempt attempt = plan(successors, TransferCause::stopping);
+    co_await hand_over(std::move(successors), attempt);
+    if (state_.role() != Role::leader) co_await await_leader(attempt.deadline);
   }
+  node_.stops = true;
+  node_.leader_changed.notify_all();
   co_await node_.transport.finish_requests(deadline_after(now(), kStopTimeout));
 }
 

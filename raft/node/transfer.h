@@ -15,14 +15,25 @@ class HandOver {
   explicit HandOver(NodeCore& node) : node_(node), state_(node.state) {}
 
   // See Node::transfer_leadership().
-  [[nodiscard]] Task<ServerId> transfer(ServerId to);
+  [[nodiscard]] Task<ServerId> transfer(ServerId to,
+                                        TransferCause cause = TransferCause::requested);
+  // Hands over to a follower that would do better.
+  [[nodiscard]] Task<> give_way(BetterLeader better);
   // This server was told to stop: it hands over, and answers the requests in progress.
   [[nodiscard]] Task<> leave();
 
  private:
+  struct Attempt {
+    TransferCause cause = TransferCause::requested;
+    TimePoint results_due{};  // of the commands that the state machine is working on
+    TimePoint deadline{};
+  };
+
+  // Returns    how long to try it with these servers.
+  [[nodiscard]] Attempt plan(const std::vector<ServerId>& successors, TransferCause cause) const;
   // Asks these servers to take over, one after the other, until one does.
-  [[nodiscard]] Task<> hand_over(std::vector<ServerId> successors, TimePoint deadline);
-  [[nodiscard]] Task<> hand_over_to(ServerId successor, TimePoint deadline);
+  [[nodiscard]] Task<> hand_over(std::vector<ServerId> successors, Attempt attempt);
+  [[nodiscard]] Task<> hand_over_to(ServerId successor, Attempt attempt);
   [[nodiscard]] Task<> await_leader(TimePoint deadline);
 
   NodeCore& node_;

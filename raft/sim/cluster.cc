@@ -83,6 +83,10 @@ void RaftCluster::set_state_machine(ServerId server, std::string name) {
   simulated(server).state_machine = std::move(name);
 }
 
+void RaftCluster::set_priority(ServerId server, std::uint32_t priority) {
+  simulated(server).options.priority = priority;
+}
+
 void RaftCluster::set_members(ServerId server, const std::vector<ServerId>& members) {
   simulated(server).members = addresses(members);
 }
@@ -225,6 +229,17 @@ void RaftCluster::crash_at_disk_operation(ServerId server, std::uint64_t nth, bo
   });
 }
 
+void RaftCluster::slow_down_apply(ServerId server, Duration delay) {
+  simulated(server).apply_delay = delay;
+}
+
+std::string RaftCluster::newest_snapshot(ServerId server) const {
+  const std::string folder = simulated(server).directory + "/snapshots/";
+  std::vector<std::string> names = disk(server).list(simulated(server).directory + "/snapshots");
+  std::erase_if(names, [](const std::string& name) { return !name.ends_with(".snapshot"); });
+  return names.empty() ? "" : folder + names.back();
+}
+
 void RaftCluster::partition(const std::vector<std::set<ServerId>>& sides) {
   for (auto side = sides.begin(); side != sides.end(); ++side) {
     for (auto other = std::next(side); other != sides.end(); ++other) {
@@ -262,6 +277,7 @@ void RaftCluster::repair() {
   for (const ServerId id : ids_) {
     host(id).set_clock_rate(coracle::sim::HostClock::kTrueRate);
     disk(id).heal();
+    slow_down_apply(id, {});
     spare(id);
     resume(id);
     if (!simulated(id).options.joins) set_members(id, ids_);

@@ -111,6 +111,8 @@ class RaftCluster final : private WireObserver {
   void set_program(ServerId server, const Release& newest);
   // The same for the name of its state machine, which is `map` at first.
   void set_state_machine(ServerId server, std::string name);
+  // The same for Options::priority.
+  void set_priority(ServerId server, std::uint32_t priority);
   // At its next start on a new directory, it waits until it is added.
   void let_join(ServerId server);
   void set_log(ServerId server, std::vector<Term> terms);
@@ -150,6 +152,11 @@ class RaftCluster final : private WireObserver {
   void crash_at_disk_operation(ServerId server, std::uint64_t nth, bool machine);
   // It will not crash at an event or a disk operation after all.
   void spare(ServerId server);
+  // From now on each call of its apply() takes so long; with Duration::max(), until the next
+  // change.
+  void slow_down_apply(ServerId server, Duration delay);
+  // Returns    the path of its newest snapshot; an empty text if it has none.
+  [[nodiscard]] std::string newest_snapshot(ServerId server) const;
   // Takes an image of its directory, also while it runs.
   void copy_directory(ServerId server);
   // Give it an empty data directory for its next start; the image; and the directory that the image
@@ -179,7 +186,7 @@ class RaftCluster final : private WireObserver {
   void mend(ServerId from, ServerId to);
   void reject(ServerId from, ServerId to);  // a firewall refuses its connections
   void heal();                              // mends all cables, and ends message faults
-  void repair();  // also repairs links, clocks, disks and member lists, and resumes paused servers
+  void repair();  // also repairs links, clocks, disks, apply() and member lists; resumes servers
   [[nodiscard]] MessageFaults& message_faults() { return message_faults_; }
   // Passes a request to a server as if the server in `request.header` had sent it; see header().
   //   Requires   is_up().
@@ -257,6 +264,7 @@ class RaftCluster final : private WireObserver {
   void loses(ServerId self, const Message& message) override;
   void handled(ServerId self, const Handled& handled) override;
   void connection_ended(ServerId self, ServerId peer) override;
+  void transfer_progresses(ServerId self, ServerId peer) override;
 
   coracle::sim::Simulation world_;
   net::sim::Network network_{world_};

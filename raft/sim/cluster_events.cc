@@ -38,7 +38,7 @@ void RaftCluster::after_pass(const coracle::sim::Host& host) {
   invariants_->observe(server.view());
   const LogIndex applied = server.node->state().applied_index();
   const bool is_news = std::exchange(server.applied, applied) != applied;
-  if (is_news && server.node->state().has_configuration()) {
+  if (is_news && !server.is_applying && server.node->state().has_configuration()) {
     invariants_->has_applied(applied, server.content());
   }
 }
@@ -100,6 +100,12 @@ void RaftCluster::connection_ended(ServerId self, ServerId peer) {
   if (state(self).leader() != peer) return;
   server.lost_connection_to = peer;
   server.lost_by_firewall = is_rejected(self, peer);
+}
+
+void RaftCluster::transfer_progresses(ServerId self, ServerId peer) {
+  SimulatedServer& server = simulated(self);
+  if (state(self).leader() == peer) server.lost_connection_to = kNobody;
+  if (invariants_ != nullptr) invariants_->progresses(server.view(), peer);
 }
 
 bool RaftCluster::is_rejected(ServerId one, ServerId other) const {

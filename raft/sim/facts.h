@@ -22,6 +22,7 @@ struct Facts {
   TimePoint now{};                  // the server's own clock
   ServerId heard_leader = kNobody;  // the last leader that it has heard in this life, and when
   TimePoint heard_at{};
+  Duration silence_max{};         // for how long that leader counts as alive
   std::uint64_t resumptions = 0;  // of its loop: if unchanged, no other fiber has run
 };
 
@@ -37,6 +38,7 @@ struct Facts {
           .last_change = state.last_change(),
           .last_log = state.log().last(),
           .now = now,
+          .silence_max = state.patience().silence_max(),
           .resumptions = resumptions};
 }
 

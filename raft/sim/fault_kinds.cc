@@ -12,7 +12,8 @@ constexpr std::array<std::string_view, kFaultKinds> kFaultNames = {
     "crash",    "machine",   "pause",   "clock",   "partition", "cut",      "connections",
     "links",    "messages",  "disk",    "flip",    "damage",    "lost",     "copy",
     "members",  "strangers", "clients", "stop",    "replace",   "transfer", "load",
-    "distance", "moment",    "behind",  "upgrade", "restore",   "clone",    "image"};
+    "distance", "moment",    "behind",  "upgrade", "restore",   "clone",    "image",
+    "apply",    "priority",  "slowness"};
 
 }  // namespace
 

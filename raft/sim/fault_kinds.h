@@ -39,8 +39,11 @@ enum class FaultKind : std::uint8_t {
   restore,      // at the end the cluster is restored, while clients of the old one live on
   clone,        // images of one server, or of all, are started while the originals run
   image,        // after the repair, a minute-old image of a running server is put back for a while
+  apply,        // a state machine is slow, or hangs
+  priority,     // servers have different priorities, which is not a fault
+  slowness,     // at the end, disks, links and state machines are slow, and writes must succeed
 };
-inline constexpr std::size_t kFaultKinds = 28;
+inline constexpr std::size_t kFaultKinds = 31;
 
 // Returns    "crash,machine,...": the names of all kinds.
 [[nodiscard]] std::string all_fault_names();

@@ -87,7 +87,7 @@ bool must_hold_off(const Handled& handled, const Options& options) {
   if (!options.sticky_leader || before.heard_leader == kNobody || request.transfer) return false;
   if (before.role == Role::leader || request.term < before.term) return false;
   return request.from != before.heard_leader &&
-         before.now < deadline_after(before.heard_at, options.timing.timeout_min);
+         before.now < deadline_after(before.heard_at, before.silence_max);
 }
 
 // The reason of a refusal must be true: else a candidate that deserves the vote would wait in vain.
@@ -128,6 +128,10 @@ void HandlerRules::receives(ServerId server, const Message& message, const Facts
   if (!is_from_leader || message.ignored) return;
   if (message.term < facts.term) return;
   contact_[server] = {.leader = message.from, .when = facts.now};
+}
+
+void HandlerRules::progresses(ServerId server, ServerId sender, const Facts& facts) {
+  if (facts.leader == sender) contact_[server] = {.leader = sender, .when = facts.now};
 }
 
 void HandlerRules::event(ServerId server, const Event& event) {

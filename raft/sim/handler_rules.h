@@ -18,6 +18,8 @@ class HandlerRules {
   void started(ServerId server) { contact_.erase(server); }
   // It gets a message.
   void receives(ServerId server, const Message& message, const Facts& facts);
+  // It gets a part of one. (N6)
+  void progresses(ServerId server, ServerId sender, const Facts& facts);
   // It has given up its leader, so it protects it no longer; or it has found it again. (H1, H3)
   void event(ServerId server, const Event& event);
   // Adds to the facts of a server which leader it has heard.

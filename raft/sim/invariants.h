@@ -121,7 +121,7 @@ class OnlyLeadersAppend {
 };
 
 // Every server that does not lead eventually stands for election: its deadline is never further
-// away than the longest timeout that it has drawn. (Raft §5.2)
+// away than the longest timeout that it has drawn, and what slow rounds add. (Raft §5.2; C10)
 class BoundedPatience {
  public:
   static void observe(const View& server);
@@ -143,10 +143,11 @@ class NoStorm {
   std::map<ServerId, Began> began_;
 };
 
-// With the quorum check on, a leader that has not heard from a majority for the longest timeout
-// steps down. (Dissertation §6.2; L5)
+// With the quorum check on, a leader that has not heard from a majority for the longest timeout,
+// or for two round trips, steps down. (Dissertation §6.2; L5)
 class QuorumHeard {
  public:
+  void hears(const View& server, ServerId peer) { leaders_[server.id].heard[peer] = server.now; }
   void receives(const Message& message, const View& server);
   void event(const View& server, const Event& event);
   void observe(const View& server);
@@ -267,7 +268,7 @@ class RemovedForGood {
 };
 
 // A leader asks another server to take over only when that one has all entries, and no client
-// waits for a result. (P7)
+// waits for a result, except from a state machine that is late. (P7)
 class HandsOverCompletely {
  public:
   static void sends(const Message& message, const View& server);
@@ -323,6 +324,11 @@ class Invariants {
   void sends(const View& server, const Message& message);
   void receives(const View& server, const Message& message);
   static void handled(const View& server, const Handled& handled);
+  // A large message to or from a peer makes progress.
+  void progresses(const View& server, ServerId peer) {
+    handler_rules_.progresses(server.id, peer, facts_of(server.state, server.now, 0));
+    quorum_heard_.hears(server, peer);
+  }
   // It applies a command.
   void applied(const View& server, const Command& command) {
     commitment_.applied(server, command);

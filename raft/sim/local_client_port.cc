@@ -1,5 +1,6 @@
 #include <coracle/raft/sim/local_client_port.h>
 
+#include <chrono>
 #include <system_error>
 #include <utility>
 
@@ -69,7 +70,9 @@ Task<ClientAnswer> LocalClientPort::answer(ClientRequest request) {
     if (asked.after > Duration::zero()) co_await sleep_for(asked.after);
     SharedBytes command = encode(asked.command);
     SharedBytes result;
-    if (asked.session) {
+    if (asked.insists) {
+      result = co_await insist_on(std::move(command));
+    } else if (asked.session) {
       result = co_await node_.propose(std::move(command), *asked.session);
     } else {
       result = co_await node_.propose(std::move(command));
@@ -79,6 +82,20 @@ Task<ClientAnswer> LocalClientPort::answer(ClientRequest request) {
     given.result = *decoded;
   }
   co_return given;
+}
+
+// As raft::Client does, but without a timeout.
+Task<SharedBytes> LocalClientPort::insist_on(SharedBytes command) {
+  SessionCommand once{.sequence = 1, .lowest_unanswered = 1};
+  for (;;) {
+    try {
+      if (once.session == 0) once.session = co_await node_.open_session(std::chrono::hours(1));
+      co_return co_await node_.propose(command, once);
+    } catch (const NotLeader&) {       // NOLINT(bugprone-empty-catch)
+    } catch (const OutcomeUnknown&) {  // NOLINT(bugprone-empty-catch)
+    }
+    co_await sleep_for(std::chrono::milliseconds(10));
+  }
 }
 
 }  // namespace coracle::raft::sim

@@ -24,7 +24,8 @@ namespace coracle::raft::sim {
 struct AskedCommand {
   MapCommand command{};
   std::optional<SessionCommand> session{};
-  Duration after{};  // asks only then
+  Duration after{};      // asks only then
+  bool insists = false;  // opens a session, and repeats the command until it has its result
 };
 // or opens a session;
 struct AskedSession {
@@ -84,6 +85,7 @@ class LocalClientPort {
 
   [[nodiscard]] Task<> serve(Waiting waiting);
   [[nodiscard]] Task<ClientAnswer> answer(ClientRequest request);
+  Task<SharedBytes> insist_on(SharedBytes command);
 
   Node& node_;
   const ReplicatedMap& map_;

@@ -15,6 +15,9 @@
 // binary, or comes after the empty servers have started. Servers crash during a restore, and while
 // they catch up in an upgrade that replaces all of them.
 //
+// Some runs end on slow disks, links and state machines, with commands and results of all sizes:
+// as long as a majority can work, however slowly, writes must succeed.
+//
 //   const RandomScript drawn({.seed = 7, .servers = 5, .kinds = *parse_fault_kinds("all")});
 //   const Scenario scenario("seed 7", drawn.text());
 #pragma once
@@ -75,6 +78,8 @@ class RandomScript {
     ServerId pauses = kNobody;
     ServerId hides = kNobody;   // after the repair, it gets a clone that cannot reach it
     ServerId imaged = kNobody;  // after the repair, an image of it is taken, and put back
+    std::string preamble{};     // statements for the time before the servers start
+    std::string finale{};       // statements for the very end, if no server is lost for good
   };
 
   // How the cluster is restored.

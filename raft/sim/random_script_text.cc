@@ -35,12 +35,16 @@ std::string RandomScript::text(const std::set<std::size_t>& without) const {
   std::map<ServerId, Duration> stopped;
   ServerId hidden = kNobody;
   ServerId imaged = kNobody;
+  std::string priorities;
+  std::string finale;
   for (std::size_t i = 0; i < faults_.size(); ++i) {
     if (without.contains(i)) continue;
     const Fault& fault = faults_[i];
     if (fault.stops != kNobody && fault.stops_at < time_) stopped[fault.stops] = fault.stops_at;
     if (fault.hides != kNobody) hidden = fault.hides;
     if (fault.imaged != kNobody) imaged = fault.imaged;
+    finale += fault.finale;
+    priorities += fault.preamble;
     for (const Line& line : fault.lines) lines.emplace(line.at, &line);
   }
 
@@ -56,9 +60,12 @@ std::string RandomScript::text(const std::set<std::size_t>& without) const {
   if (options_.replication.batch_bytes < Replication().batch_bytes) {
     text += fmt::format(" batch_bytes={}", options_.replication.batch_bytes);
   }
+  if (options_.apply_timeout > 0ms)
+    text += " apply_timeout=" + milliseconds(options_.apply_timeout);
   text += fmt::format(" timeout={} heartbeat={}\n",
                       print_duration_range({timing.timeout_min, timing.timeout_max}),
                       print_duration(timing.heartbeat));
+  text += priorities;
   if (release_ == 0) text += fmt::format("log {} 1,1,2\n", list_of(all_));
   if (clients_ > 0) text += fmt::format("clients {} rate={}\n", clients_, operations_per_second_);
   for (const auto& [at, line] : lines) {
@@ -89,6 +96,12 @@ std::string RandomScript::text(const std::set<std::size_t>& without) const {
     text += fmt::format("heal\nrun {}\n", print_duration(kReconnection));
   }
   if (text.find("operator") != std::string::npos) text += "run until operator done within 60s\n";
+  // A preferred server would take over at some time, unless an operator has chosen the leader.
+  const std::string hold_leader =
+      priorities.empty() ? ""
+                         : fmt::format("operator transfer {}\nrun until operator done within 60s\n",
+                                       whole.front());
+  text += hold_leader;
   text += fmt::format(
       "run until agreed on {0} within {1}\nmark\nrun {2}\n"
       "expect no event became_leader\nexpect agreed on {0}\n",
@@ -106,10 +119,11 @@ std::string RandomScript::text(const std::set<std::size_t>& without) const {
         hidden, all_whole, limit);
   }
   if (release_ != kNewestRelease && broken.empty()) text += upgrade_all(limit);
-  if (imaged != kNobody && broken.empty()) text += put_back_image(imaged, limit);
+  if (imaged != kNobody && broken.empty()) text += hold_leader + put_back_image(imaged, limit);
   const bool restores =
       restore_.from != kNobody && !without.contains(faults_.size() - 1) && broken.empty();
-  if (clients_ == 0) return text + (restores ? restore_all(limit) : "");
+  const std::string rest = (restores ? restore_all(limit) : "") + (broken.empty() ? finale : "");
+  if (clients_ == 0) return text + rest;
   constexpr std::string_view kAnswers = "run until clients done within 15s\n";
   if (falls_silent_) {
     text += fmt::format("run until applied equal on {} within 5s\n", all_whole);
@@ -117,7 +131,7 @@ std::string RandomScript::text(const std::set<std::size_t>& without) const {
     text += "clients stop\n";
   }
   text += fmt::format("{0}clients finish {1}\n{0}expect linearizable\n", kAnswers, all_whole);
-  return text + (restores ? restore_all(limit) : "");
+  return text + rest;
 }
 
 // One server after the other is replaced, or gets the newest binary. Then the upgrade is finalized.

@@ -3,6 +3,7 @@
 #include <xxhash.h>
 
 #include <algorithm>
+#include <chrono>
 #include <memory>
 #include <utility>
 
@@ -14,6 +15,7 @@
 #include <coracle/raft/sim/workload.h>
 #include <coracle/raft/transport/wire.h>
 #include <coracle/runtime/file.h>
+#include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task_group.h>
 
 namespace coracle::raft::sim {
@@ -57,7 +59,7 @@ class SimulatedServer::Machine final : public StateMachine {
 
   Task<std::vector<SharedBytes>> apply(std::span<const Command> commands) override {
     for (const Command& command : commands) server_.cluster.applies(server_.id, command);
-    return inner_.apply(commands);
+    return server_.apply_delay > Duration::zero() ? apply_slowly(commands) : inner_.apply(commands);
   }
   Task<std::unique_ptr<StateImage>> image() override { return inner_.image(); }
   Task<> restore(SnapshotReader& in) override { return inner_.restore(in); }
@@ -65,6 +67,19 @@ class SimulatedServer::Machine final : public StateMachine {
   [[nodiscard]] std::string state_machine_name() const override { return server_.state_machine; }
 
  private:
+  // Looks again and again, because the delay is changed from outside of the process.
+  Task<std::vector<SharedBytes>> apply_slowly(std::span<const Command> commands) {
+    constexpr Duration kLookEvery = std::chrono::milliseconds(20);
+    server_.is_applying = true;
+    const TimePoint began = now();
+    while (now() < deadline_after(began, server_.apply_delay)) {
+      co_await sleep_until(
+          std::min(deadline_after(began, server_.apply_delay), now() + kLookEvery));
+    }
+    server_.is_applying = false;
+    co_return co_await inner_.apply(commands);
+  }
+
   SimulatedServer& server_;
   StateMachine& inner_;
 };
@@ -91,6 +106,7 @@ void SimulatedServer::start() {
 Task<> SimulatedServer::serve() {
   shortest_drawn_ = options.timing.timeout_min;
   longest_drawn_ = options.timing.timeout_max;
+  is_applying = false;
   DiskLogOptions small;
   small.segment_bytes = kSegmentBytes;
   Addresses started_with;

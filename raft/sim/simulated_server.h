@@ -59,6 +59,8 @@ class SimulatedServer {
   std::vector<Term> given_log;                // likewise
   std::deque<Duration> timeouts;              // the next ones that it draws
   bool started = false;
+  Duration apply_delay{};                 // of each call
+  bool is_applying = false;               // a call waits for that
   const Node* node = nullptr;             // while there is one
   WireTap* tap = nullptr;                 // the same
   LocalClientPort* port = nullptr;        // the same

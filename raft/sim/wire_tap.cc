@@ -1,5 +1,6 @@
 #include <coracle/raft/sim/wire_tap.h>
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 #include <variant>
@@ -20,7 +21,7 @@ Task<> sleep_until_canceled(Duration span) {
   }
 }
 
-constexpr Duration kLongestWait = std::chrono::seconds(2);  // no election waits longer
+constexpr Duration kLongestWait = std::chrono::seconds(2);  // for a message that is lost
 
 }  // namespace
 
@@ -53,6 +54,9 @@ Task<std::optional<AnyReply>> WireTap::call_any(RequestRef request, TimePoint de
   observer_.sends(self_, message);
   std::optional<AnyReply> reply = co_await inner().call_any(request, deadline);
   if (!reply) co_return std::nullopt;
+  if (message.entries == 0 || message.kind != MessageKind::append_entries) {
+    deadline = std::min(deadline, deadline_after(now(), kLongestWait));
+  }
   co_return co_await take(std::move(*reply), deadline);
 }
 

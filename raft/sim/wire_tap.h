@@ -40,6 +40,8 @@ class WireObserver {
   virtual void handled(ServerId self, const Handled& handled) = 0;   // before the reply is sent
   // The connection on which this peer sends its requests has ended.
   virtual void connection_ended(ServerId self, ServerId peer) = 0;
+  // A large message to or from this peer makes progress.
+  virtual void transfer_progresses(ServerId /*self*/, ServerId /*peer*/) {}
 
  protected:
   ~WireObserver() = default;
@@ -72,6 +74,10 @@ class WireTap final : public TransportWrapper {
   void connection_ended(ServerId peer) override {
     observer_.connection_ended(self_, peer);
     TransportWrapper::connection_ended(peer);
+  }
+  void transfer_progresses(ServerId peer) override {
+    observer_.transfer_progresses(self_, peer);
+    TransportWrapper::transfer_progresses(peer);
   }
 
   const ServerId self_;

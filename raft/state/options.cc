@@ -64,6 +64,10 @@ std::string validate(const Options& options) {
     return "the longest election timeout must be at most 24 hours, not " +
            milliseconds(timing.timeout_max) + " ms";
   }
+  if (options.apply_timeout < Duration::zero()) {
+    return "the apply timeout must not be negative, but is " + milliseconds(options.apply_timeout) +
+           " ms";
+  }
   if (options.snapshot_log_bytes == 0) {
     return "the log must be allowed to have at least 1 byte before a snapshot is taken";
   }

@@ -11,6 +11,7 @@
 #include <coracle/raft/events.h>
 #include <coracle/raft/identity/binary.h>
 #include <coracle/raft/membership.h>
+#include <coracle/raft/state/lag.h>
 #include <coracle/raft/state/progress.h>
 #include <coracle/raft/state/read_rounds.h>
 #include <coracle/raft/types.h>
@@ -28,6 +29,8 @@ struct Peer {
   bool timing_reported = false;
   std::set<MessageFault> faults_reported{};  // of this life
   std::optional<Term> append_refused{};      // the last refused term, so that it is reported once
+  Duration round_trip{};                     // of the newest request that was timed
+  RequestId timed = 0;                       // that request
   // As leader:
   TimePoint heard{};             // the time of its last reply, or of the election
   LogPosition durable;           // the end of its durable log, as last reported
@@ -45,6 +48,12 @@ struct Peer {
   std::optional<TimePoint> goal_set{};
   ReadRound read_sent = 0;      // the last round that a message to it carried
   ReadRound read_answered = 0;  // the last one that it has answered
+  LogIndex commit_sent = 0;     // the commit index that it has been sent, and could use
+  // How well it would do as leader. (L8)
+  Fitness fitness{};             // as last reported
+  Lag storing = Lag::unknown();  // its log behind the leader's
+  bool keeps_up = false;         // it answers, and stores entries in time
+  TimePoint fit_since = kNever;  // since when it has kept up and could serve
 };
 
 class Peers {

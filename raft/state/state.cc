@@ -56,6 +56,7 @@ std::string_view State::role_name() const {
 void State::durable_up_to(ChangeNumber change, TimePoint now) {
   changes_.durable_up_to(change, now);
   log_.durable_up_to(change);
+  if (is_durable(hard_state_change_)) durable_term_ = term();
   if (role_ == Role::leader) {
     advance_commit_index();
     finalize_upgrade(now);
@@ -77,6 +78,7 @@ void State::update_term(Term term, ServerId from, TimePoint now) {
 // The server keeps its vote, because the term does not change. (T4, B03)
 void State::step_down(StepDown reason, TimePoint now) {
   CORACLE_CHECK(role_ != Role::follower, "a server must be a candidate or leader to step down");
+  if (leadership_transfer_) note_failed_takeover(now);
   if (role_ == Role::leader) {
     leader_ = kNobody;
     transfer_to_ = kNobody;
@@ -146,14 +148,6 @@ void State::enter_next_epoch() {
   epoch_ = static_cast<Epoch>(static_cast<std::uint64_t>(epoch_) + 1);
   grants_.clear();
   knows_more_ = kNobody;
-}
-
-// Draws a new timeout for each wait. (§5.2, C7)
-void State::draw_deadline(TimePoint now) {
-  const Timing& timing = options_.timing;
-  const Duration timeout = timeouts_ ? timeouts_(random_, timing)
-                                     : random_.between(timing.timeout_min, timing.timeout_max);
-  election_deadline_ = deadline_after(now, timeout);
 }
 
 RequestHeader State::header_to(ServerId peer) {

@@ -10,16 +10,17 @@ namespace coracle::raft {
 // pre-vote off, it begins the next term, with a new timeout (K5).
 void State::timeout(TimePoint now) {
   CORACLE_CHECK(role_ != Role::leader, "a leader must not have an election timeout");
-  CORACLE_CHECK(now >= election_deadline_, "the election deadline must have passed");
+  CORACLE_CHECK(now >= election_deadline(), "the election deadline must have passed");
   if (role_ == Role::candidate && !is_durable(hard_state_change_)) {
     // No vote has been requested yet, because this server's own vote is still being written.
     // Another term would only queue up after this one: forever, if the disk is slower than the
     // timeout.
-    draw_deadline(now);
+    draw_deadline(now, Wait::for_election);
     return;
   }
   leader_ = kNobody;
-  if (!is_voter() || !takes_part() || !may_stand_) {
+  if (!is_voter() || !takes_part() || !may_stand_ ||
+      (role_ == Role::follower && !asks_for_pre_votes_ && yields_to_others())) {
     draw_deadline(now);
   } else if (options_.pre_vote) {
     start_pre_vote(now);
@@ -33,7 +34,7 @@ void State::start_pre_vote(TimePoint now) {
   if (role_ == Role::candidate) step_down(StepDown::round_failed, now);
   asks_for_pre_votes_ = true;
   enter_next_epoch();
-  draw_deadline(now);
+  draw_deadline(now, Wait::for_pre_votes);
   emit({.kind = EventKind::began_pre_vote, .term = term() + 1});
 }
 
@@ -50,7 +51,7 @@ void State::start_election(bool transfer, TimePoint now) {
   leadership_transfer_ = transfer;
   change_hard_state({.term = term() + 1, .vote = identity_.self}, now);
   enter_next_epoch();
-  draw_deadline(now);
+  draw_deadline(now, Wait::for_election);
   emit({.kind = EventKind::became_candidate});
 }
 

@@ -5,9 +5,11 @@
 
 namespace coracle::raft {
 
+// It promises nothing, so it names a term that is durable already, and need not wait for the disk.
 Outgoing<Propose> State::compose_propose(std::vector<ForwardedCommand> commands) {
-  return outgoing(
-      Propose{.header = header_to(leader_), .term = term(), .commands = std::move(commands)});
+  Propose request{
+      .header = header_to(leader_), .term = durable_term_, .commands = std::move(commands)};
+  return {.message = std::move(request), .durable_first = known_change_, .epoch = epoch_};
 }
 
 // A repeated request must not append commands again. Each server numbers its requests, and sends

@@ -9,7 +9,8 @@ namespace coracle::raft {
 
 // A leader that was paused may not know yet that it has been deposed.
 Handshake::Server State::for_handshake(TimePoint now) {
-  const bool leads = role_ == Role::leader && knows_commit_index() && now < quorum_deadline();
+  const bool leads = role_ == Role::leader && knows_commit_index() &&
+                     now < deadline_after(quorum_contact(), options_.timing.timeout_max);
   const bool follows = role_ == Role::follower && leader_ != kNobody && last_contact_ &&
                        now < deadline_after(*last_contact_, options_.timing.timeout_max);
   const auto join = [this, now](Membership first, std::optional<Term> voted_in) {

@@ -15,6 +15,7 @@ Reply<RequestVoteReply> State::handle(const RequestVote& request, TimePoint now)
   if (request.term > term() && !held_off) update_term(request.term, candidate, now);
 
   const Refusal refusal = held_off ? Refusal::leader_alive : refusal_of(request);
+  if (refusal == Refusal::log_behind) stop_yielding();
   if (refusal == Refusal::none) {
     grant_vote(candidate, now);
   } else {
@@ -46,7 +47,7 @@ void State::grant_vote(ServerId candidate, TimePoint now) {
                 "a server must vote for at most one candidate per term (Raft §5.2)");
   end_pre_vote();
   if (vote() == kNobody) change_hard_state({.term = term(), .vote = candidate}, now);
-  draw_deadline(now);
+  draw_deadline(now, Wait::for_election);
   emit({.kind = EventKind::granted_vote, .peer = candidate});
 }
 
@@ -55,6 +56,7 @@ Reply<PreVoteReply> State::handle(const PreVote& request, TimePoint now) {
   if (!accept(request.header)) return std::nullopt;
   const Refusal refusal = refusal_of(request, now);
   const bool granted = refusal == Refusal::none;
+  if (refusal == Refusal::log_behind) stop_yielding();
   emit({.kind = granted ? EventKind::granted_pre_vote : EventKind::refused_pre_vote,
         .peer = request.header.from,
         .term = request.term,
@@ -82,8 +84,8 @@ Refusal State::refusal_of(const PreVote& request, TimePoint now) const {
 // itself alive for the same time after it heard from a majority (V7).
 bool State::leader_is_alive(ServerId asker, TimePoint now) const {
   if (!options_.sticky_leader) return false;
-  const Duration patience = options_.timing.timeout_min;
-  if (role_ == Role::leader) return now < deadline_after(quorum_contact(), patience);
+  if (role_ == Role::leader) return now < quorum_deadline(options_.timing.timeout_min);
+  const Duration patience = patience_.silence_max();
   return last_contact_ && asker != last_leader_ && now < deadline_after(*last_contact_, patience);
 }
 

@@ -84,6 +84,9 @@ class BreakableTransport final : public TransportWrapper {
   Task<std::optional<HelloReply>> answer(const Hello& request) override;
   void connection_ended(ServerId peer) override;
   void connection_refused(ServerId peer) override;
+  void transfer_progresses(ServerId peer) override {
+    if (!is_cut(peer)) node().transfer_progresses(peer);
+  }
 
   const Observer observer_;
   std::map<ServerId, Link> links_;

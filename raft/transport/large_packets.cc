@@ -15,21 +15,18 @@ namespace {
 constexpr std::size_t kLargeProbeBytes = std::size_t{16} << 10;  // more than a jumbo frame
 constexpr Duration kProbeTimeout = std::chrono::seconds(1);
 
+}  // namespace
+
 // No release has this method, so all of them answer with a short error.
-Task<bool> is_answered(net::RpcClient& client, std::size_t bytes) {
+Task<> probe(net::RpcClient& server, std::size_t bytes) {
   const std::string method = net::reserved_name("probe");
   const std::string padding(bytes, ' ');
   try {
-    co_await with_timeout(kProbeTimeout, client.call<bool>(method, padding));
+    co_await server.call(method, padding);
   } catch (const net::RpcError&) {
-    co_return true;
-  } catch (const TimedOut&) {
-    co_return false;
+    co_return;
   }
-  co_return true;
 }
-
-}  // namespace
 
 // In turns, so that a peer that hangs now and then is not mistaken for this.
 Task<bool> loses_large_packets(net::HostPort server, net::RpcClientOptions options) {
@@ -37,7 +34,7 @@ Task<bool> loses_large_packets(net::HostPort server, net::RpcClientOptions optio
   try {
     for (const std::size_t bytes : kSizes) {
       net::RpcClient client = co_await net::RpcClient::connect(server, options);
-      const bool has_arrived = co_await is_answered(client, bytes);
+      const bool has_arrived = co_await try_for(kProbeTimeout, probe(client, bytes));
       if (has_arrived != (bytes == 0)) co_return false;
     }
   } catch (const Error&) {

@@ -305,6 +305,19 @@ struct AppendEntries {
   friend bool operator==(const AppendEntries&, const AppendEntries&) = default;
 };
 
+// How well a follower would do as leader. (L8)
+struct Fitness {
+  std::uint32_t priority = 1;  // Options::priority
+  bool can_serve = true;       // it keeps up in applying, and is not about to stop
+  LogIndex applied = 0;
+  Duration write_time{};  // how long its disk takes for a write and its sync
+
+  static auto fields(auto& self) {
+    return std::tie(self.priority, self.can_serve, self.applied, self.write_time);
+  }
+  friend bool operator==(const Fitness&, const Fitness&) = default;
+};
+
 struct AppendEntriesReply {
   static constexpr MessageKind kKind = MessageKind::append_entries_reply;
 
@@ -318,10 +331,11 @@ struct AppendEntriesReply {
   std::uint64_t read_round = 0;  // that of the request
   bool is_full =
       false;  // the disk is: it takes entries in progress, but the leader should add none
+  std::optional<Fitness> fitness{};
 
   static auto fields(auto& self) {
     return std::tie(self.header, self.term, self.success, self.refusal, self.matched, self.durable,
-                    self.conflict, self.read_round, self.is_full);
+                    self.conflict, self.read_round, self.is_full, self.fitness);
   }
   friend bool operator==(const AppendEntriesReply&, const AppendEntriesReply&) = default;
 };
@@ -361,8 +375,12 @@ struct TimeoutNow {
 
   RequestHeader header{};
   Term term = 0;
+  std::optional<bool> is_automatic{};    // no operator has asked for it (L10)
+  std::optional<Duration> round_trip{};  // between the two, which no pre-vote will measure (C10)
 
-  static auto fields(auto& self) { return std::tie(self.header, self.term); }
+  static auto fields(auto& self) {
+    return std::tie(self.header, self.term, self.is_automatic, self.round_trip);
+  }
   friend bool operator==(const TimeoutNow&, const TimeoutNow&) = default;
 };
 
@@ -381,7 +399,7 @@ struct TimeoutNowReply {
 };
 
 // A piece of a snapshot's file, for a follower that needs entries that the leader's log no longer
-// has. (§7, S2) Each piece is sent when the one before it was answered.
+// has. (§7, S2)
 struct InstallSnapshot {
   static constexpr MessageKind kKind = MessageKind::install_snapshot;
   using Reply = struct InstallSnapshotReply;
@@ -445,8 +463,11 @@ enum class Outcome : std::uint8_t {
   unknown = 2,       // the leadership ended first: it may be applied, or never
   expired = 3,       // not applied: its session is unknown
   disk_full = 4,     // nothing was done: the result names the servers
+  too_large = 5,     // it was applied, but the result does not fit into the reply
 };
-inline constexpr Outcome kLastOutcome = Outcome::disk_full;
+inline constexpr Outcome kLastOutcome = Outcome::too_large;
+// Of the results in one reply.
+inline constexpr std::size_t kForwardedResultBytesMax = std::size_t{128} << 20;
 
 struct CommandResult {
   Outcome outcome = Outcome::not_appended;

@@ -6,7 +6,6 @@
 
 #include <coracle/raft/transport/rpc_link.h>
 #include <coracle/raft/transport/wire.h>
-#include <coracle/runtime/task_group.h>
 #include <coracle/runtime/timeout.h>
 
 namespace coracle::raft {
@@ -38,8 +37,9 @@ void RpcTransport::serve_peers() {
 Task<bool> RpcTransport::still_runs(const Hello& successor) {
   const auto link = links_.find(successor.header.from);
   if (link == links_.end() || link->second->client == nullptr) co_return false;
-  const std::shared_ptr<net::RpcClient> client = link->second->client;
-  const std::string_view method = method_for<Hello>(link->second->has_bare_names);
+  const std::shared_ptr<Link> kept = link->second;  // its client reports to it
+  const std::shared_ptr<net::RpcClient> client = kept->client;
+  const std::string_view method = method_for<Hello>(kept->has_bare_names);
   Hello hello = handler_->make_hello(successor.header.from);
   hello.has_copy = true;
   const OnWire<const Hello&> sent{hello};
@@ -68,11 +68,7 @@ Task<HelloReply> RpcTransport::answer_hello(net::RpcPeer& connection, const Hell
   } else {
     reply = co_await handler_->answer(request);
   }
-  if (const auto link = links_.find(id); link != links_.end()) {
-    link->second->redial.notify_all();
-    const bool dials = link->second->dialing != nullptr && running_ != nullptr;
-    if (dials) running_->spawn("redial", &RpcTransport::redial_if_it_hangs, link->second);
-  }
+  if (const auto link = links_.find(id); link != links_.end()) link->second->redial.notify_all();
   const bool is_new = request.header.cluster == 0;  // and waits to be added
   const bool seeks_original = id == request.header.to;
   if (!reply && !seeks_original && (is_new || !links_.contains(id))) throw not_a_member(id);
@@ -86,6 +82,13 @@ Task<HelloReply> RpcTransport::answer_hello(net::RpcPeer& connection, const Hell
   heard_[id] = {.number = connection.number(), .name = connection.name()};
   is_no_client(connection.name());
   connection.trust();
+  // A server of 0.2 would close the connection after a reply over its own limit.
+  const bool is_current = request.knows && request.knows->number >= 3;
+  connection.raise_limits(is_current ? kPeerMessageBytesMax : 0, kPeerCallsMax);
+  connection.watch_progress([this, id, &connection] {
+    if (speaker_on(connection) == id) handler_->transfer_progresses(id);
+  });
+  if (is_current) connection.report_progress();
   co_return std::move(*reply);
 }
 

@@ -21,11 +21,20 @@ namespace coracle::raft {
 // The error code if there was no hello on this connection, or a newer one on another.
 inline constexpr std::string_view kNotIntroduced = "not_introduced";
 
+// Between members, whatever their options: any command and any reply fits, so servers with other
+// limits still work together. Heartbeats go on while replies wait for a slow disk, hence the calls.
+inline constexpr std::size_t kPeerMessageBytesMax = kForwardedResultBytesMax / 4 * 5;
+inline constexpr std::size_t kPeerCallsMax = 1024;
+
 inline constexpr std::string_view kNoMembersCertificate = "its certificate is not for a member";
+
+inline bool is_from_tls(const Error& error) {
+  return std::string_view(error.code().category().name()) == "tls";
+}
 
 // Unlike a peer that restarts, such a problem does not end by itself.
 inline bool is_about_certificates(const Error& error) {
-  return std::string_view(error.code().category().name()) == "tls" ||
+  return is_from_tls(error) ||
          std::string_view(error.what()).find(kNoMembersCertificate) != std::string_view::npos;
 }
 
@@ -61,6 +70,14 @@ struct RpcTransport::Link {
     }
   }
 
+  // The peer has answered something on the current connection.
+  void hear() { unanswered_since = calls > 0 ? std::optional(now()) : std::nullopt; }
+
+  // Returns    when this connection has been given up, or at the deadline.
+  [[nodiscard]] Task<> await_end_of(const net::RpcClient& connection, TimePoint deadline) {
+    while (client.get() == &connection && now() < deadline) co_await connected.wait_until(deadline);
+  }
+
   const ServerId id;
   std::vector<net::HostPort> given;        // by set_peers()
   std::vector<net::HostPort> addresses;    // these, and perhaps one that worked; at least one
@@ -70,15 +87,14 @@ struct RpcTransport::Link {
   coracle::Event removed;                  // it is no longer a peer
   std::shared_ptr<net::RpcClient> client;  // set while connected and introduced
   TimePoint connected_at{};
-  Condition connected;
+  Condition connected;        // or no longer
   bool waits = false;         // the last introduction ended with Meeting::waits
   coracle::Event introduces;  // this server has news since its last hello
   Condition redial;           // the peer has sent a hello: dial it at once
-  TaskGroup* dialing =
-      nullptr;  // the attempt to connect that is in progress, unless it is a repetition
-  TimePoint dialed_at{};
-  coracle::Event dead;  // no reply for too long, or the peer knows a newer connection
+  coracle::Event dead;        // the peer knows a newer connection
+  std::size_t calls = 0;      // in progress
   std::optional<TimePoint> unanswered_since;
+  Condition asks;            // there is a call without an answer now
   bool fell_silent = false;  // the last connection did, and no attempt to connect has failed since
   std::string reported;
 };

@@ -2,6 +2,7 @@
 // and calls.
 #include <algorithm>
 #include <chrono>
+#include <type_traits>
 #include <utility>
 #include <variant>
 
@@ -22,11 +23,44 @@ using namespace std::chrono_literals;
 
 constexpr Duration kShortestPause = 1ms;  // between two attempts to connect
 constexpr Duration kLongestPause = 1s;
-constexpr Duration kDialTimeout = 1s;     // for a connection, and again for its hello
+// For a connection, and again for its hello. With TLS a connection takes two round trips.
+constexpr Duration kDialTimeout = 3s;
+constexpr Duration kSeekTimeout = 1s;  // the same for the original, which delays each start
+constexpr Duration kProbeAfter =
+    500ms;  // without a reply: is the peer slow, or the connection dead?
 constexpr Duration kCallTimeout = 24h;    // callers have their own deadlines
 constexpr Duration kSilenceMax = 2s;      // a connection without a reply for this long is closed
 constexpr Duration kRedialAfter = 100ms;  // an attempt that hangs, although the peer is up
 constexpr Duration kMeetAgain = 20ms;     // while a new cluster waits for all its members
+
+// A proxy accepts the connection even if nobody listens behind it, and then closes it.
+bool is_hung_up(const Error& error) {
+  return error.code() == std::errc::connection_reset || error.code() == std::errc::broken_pipe ||
+         error.code() == std::errc::connection_aborted || is_from_tls(error);
+}
+
+// Returns when the peer has introduced itself, and an attempt to connect to it is still running.
+Task<> await_hanging(Condition& redial) {
+  const TimePoint began = now();
+  co_await redial.wait();
+  co_await sleep_until(deadline_after(began, kRedialAfter));
+}
+
+Task<> probe_until_closed(net::RpcClient& peer) {
+  try {
+    co_await probe(peer, 0);
+  } catch (const Error&) {
+    co_return;  // RpcClient::closed() says why
+  }
+}
+
+// If the peer's machine has been restarted, only another message shows that the connection is gone.
+Task<> give_up_hello(net::RpcClient& peer) {
+  const TimePoint deadline = deadline_after(now(), kDialTimeout);
+  co_await sleep_for(kProbeAfter);
+  co_await try_for(deadline - now(), probe_until_closed(peer));
+  co_await sleep_until(deadline);
+}
 
 template <class Request>
 bool has_entries(const Request& request) {
@@ -61,9 +95,11 @@ Task<bool> RpcTransport::finds_original(const Hello& hello, const std::string& a
   const OnWire<const Hello&> sent{hello};
   OnWire<HelloReply> reply;
   try {
-    net::RpcClient client = co_await net::RpcClient::connect(*place, dial_options());
+    net::RpcClientOptions options = dial_options();
+    options.connect_timeout = kSeekTimeout;
+    net::RpcClient client = co_await net::RpcClient::connect(*place, options);
     reply = co_await with_timeout(
-        kDialTimeout,
+        kSeekTimeout,
         client.call<OnWire<HelloReply>>(method_for<Hello>(/*has_bare_names=*/false), sent));
   } catch (const Error&) {
     co_return false;  // nobody is there, or this very process
@@ -82,16 +118,19 @@ Task<> RpcTransport::serve_link(std::shared_ptr<Link> link) {
 // The pause grows while attempts fail. It is random, so that peers do not dial in lockstep.
 Task<> RpcTransport::keep_connected(Link& link) {
   Duration pause = kShortestPause;
-  for (;;) {
+  for (int hang_ups = 0;;) {
+    const TimePoint began = now();
     bool was_connected = false;
     try {
       co_await connect_once(link);
     } catch (const Error& error) {
       was_connected = link.client != nullptr;
       link.client.reset();
+      link.connected.notify_all();
       link.report(error);
       if (std::exchange(link.waits, false)) handler_->connection_ended(link.id);
-      const bool is_refused = error.code() == std::errc::connection_refused;
+      hang_ups = !was_connected && is_hung_up(error) ? hang_ups + 1 : 0;  // one may be chance
+      const bool is_refused = error.code() == std::errc::connection_refused || hang_ups > 1;
       if (is_refused && link.answered == link.address()) handler_->connection_refused(link.id);
       if (!was_connected) ++link.turn;
       if (!was_connected) link.fell_silent = false;
@@ -102,7 +141,7 @@ Task<> RpcTransport::keep_connected(Link& link) {
     if (was_connected) pause = kShortestPause;
     // The first attempt follows at once: if the process has ended, this shows it.
     const bool lasted = was_connected && now() - link.connected_at > kShortestPause;
-    if (lasted) continue;
+    if (lasted || (!was_connected && now() - began >= kDialTimeout)) continue;
     const Duration drawn = rng().between(pause / 2, pause);
     const bool heard = co_await link.redial.wait_until(deadline_after(now(), drawn));
     pause = heard ? kShortestPause : std::min(pause * 2, kLongestPause);
@@ -111,7 +150,8 @@ Task<> RpcTransport::keep_connected(Link& link) {
 
 net::RpcClientOptions RpcTransport::dial_options() const {
   net::RpcClientOptions options;
-  options.limits = limits_;
+  options.limits.message_bytes_max = kPeerMessageBytesMax;
+  options.calls_max = kPeerCallsMax;
   options.call_timeout = kCallTimeout;
   options.connect_timeout = kDialTimeout;
   if (options_.encryption != nullptr) options.encryption = &options_.encryption->urgent();
@@ -122,26 +162,33 @@ Task<net::RpcClient> RpcTransport::dial(const Link& link) const {
   return net::RpcClient::connect(link.address(), dial_options());
 }
 
-Task<net::RpcClient> RpcTransport::dial_interruptibly(Link& link) const {
-  std::optional<net::RpcClient> client;
-  co_await task_group([&](TaskGroup& attempt) -> Task<> {
-    struct AtEnd {
-      TaskGroup*& dialing;
-      ~AtEnd() { dialing = nullptr; }
-    } const at_end{link.dialing = &attempt};
-    link.dialed_at = now();
-    client.emplace(co_await dial(link));
-  });
+// If the peer's machine was off when the attempt began, TCP would try again only after a second.
+Task<net::RpcClient> RpcTransport::dial_again_if_it_hangs(Link& link) const {
+  auto first = co_await when_any(dial(link), await_hanging(link.redial));
+  std::optional<net::RpcClient>& client = std::get<0>(first.results);
   if (!client) client.emplace(co_await dial(link));
   co_return *std::move(client);
 }
 
-// The peer has introduced itself. If its machine was off when the attempt began, TCP would try
-// again only after a second.
-Task<> RpcTransport::redial_if_it_hangs(std::shared_ptr<Link> link) {
-  const TimePoint began = link->dialed_at;
-  co_await sleep_until(deadline_after(began, kRedialAfter));
-  if (link->dialing != nullptr && link->dialed_at == began) link->dialing->cancel();
+// Replies may wait for the peer's disk or its state machine. A probe waits for neither.
+Task<> RpcTransport::await_silence(Link& link, net::RpcClient& client) {
+  const auto silence_of = [&link](Duration span) -> Task<> {
+    for (;;) {
+      while (!link.unanswered_since) co_await link.asks.wait();
+      const TimePoint end = deadline_after(*link.unanswered_since, span);
+      if (now() >= end) co_return;
+      co_await sleep_until(end);
+    }
+  };
+  for (;;) {
+    co_await silence_of(kProbeAfter);
+    // If this process was paused, the probe still gets its time.
+    link.unanswered_since = now() - kProbeAfter;
+    const auto first = co_await when_any(probe_until_closed(client), silence_of(kSilenceMax));
+    if (!std::get<0>(first.results)) break;
+    link.hear();
+  }
+  link.fell_silent = true;
 }
 
 // One connection got no more answers, but the next one works at once. (N5)
@@ -158,7 +205,7 @@ Task<> RpcTransport::explain_silence(ServerId peer, net::HostPort address) {
 
 // Connects and introduces this server. Never returns: when the connection ends, it throws an Error.
 Task<> RpcTransport::connect_once(Link& link) {
-  net::RpcClient dialed = co_await dial_interruptibly(link);
+  net::RpcClient dialed = co_await dial_again_if_it_hangs(link);
   const auto client = std::make_shared<net::RpcClient>(std::move(dialed));
   link.has_bare_names = false;
   for (Meeting meeting = Meeting::waits; meeting != Meeting::accepted;) {
@@ -168,6 +215,10 @@ Task<> RpcTransport::connect_once(Link& link) {
   }
 
   link.client = client;
+  client->on_progress([this, &link] {
+    link.hear();
+    handler_->transfer_progresses(link.id);
+  });
   link.connected_at = now();
   link.answered = link.address();
   link.dead.reset();
@@ -178,8 +229,8 @@ Task<> RpcTransport::connect_once(Link& link) {
   if (std::exchange(link.fell_silent, false)) {
     running_->spawn("large_packets", &RpcTransport::explain_silence, this, link.id, link.address());
   }
-  const auto ended =
-      co_await when_any(client->closed(), keep_introduced(link, *client), link.dead.wait());
+  const auto ended = co_await when_any(client->closed(), keep_introduced(link, *client),
+                                       link.dead.wait(), await_silence(link, *client));
   const std::string why =
       std::get<0>(ended.results)
           .value_or(std::get<1>(ended.results).value_or("it no longer answers"));
@@ -209,9 +260,12 @@ Task<Meeting> RpcTransport::introduce_to(Link& link, net::RpcClient& client) {
   OnWire<HelloReply> reply;
   for (;;) {
     try {
-      reply = co_await with_timeout(
-          kDialTimeout,
-          client.call<OnWire<HelloReply>>(method_for<Hello>(link.has_bare_names), sent));
+      auto first = co_await when_any(
+          client.call<OnWire<HelloReply>>(method_for<Hello>(link.has_bare_names), sent),
+          give_up_hello(client));
+      std::optional<OnWire<HelloReply>>& answer = std::get<0>(first.results);
+      if (!answer) throw TimedOut("introduce this server to", link.address().to_string());
+      reply = *std::move(answer);
       break;
     } catch (const net::RpcError& refusal) {
       if (link.has_bare_names || refusal.fault().code != net::kUnknownMethod) throw;
@@ -261,8 +315,8 @@ Task<std::optional<AnyReply>> RpcTransport::call_any(RequestRef request, TimePoi
   return std::visit([&](const auto* each) { return exchange(*each, deadline); }, request);
 }
 
-// Calls share a connection. It ends for all of them when the link gives it up, and is destroyed
-// with the last call.
+// Calls share a connection, which is destroyed with the last of them. Those that forward a client's
+// request have long deadlines, so they end when the link gives the connection up.
 template <class Request>
 Task<std::optional<AnyReply>> RpcTransport::exchange(const Request& request, TimePoint deadline) {
   const auto found = links_.find(request.header.to);
@@ -270,39 +324,58 @@ Task<std::optional<AnyReply>> RpcTransport::exchange(const Request& request, Tim
   const std::shared_ptr<Link> kept = found->second;
   Link& link = *kept;
   const std::shared_ptr<net::RpcClient> client = link.client;
-  const bool first_unanswered = !link.unanswered_since;
-  if (first_unanswered) link.unanswered_since = now();
+  struct InProgress {
+    Link& link;
+    const net::RpcClient* client;
+    bool is_answered = false;
+    ~InProgress() {
+      --link.calls;
+      if (is_answered && client == link.client.get()) link.hear();
+    }
+  } call{link, client.get()};
+  ++link.calls;
+  if (!link.unanswered_since) {
+    link.unanswered_since = now();
+    link.asks.notify_one();
+  }
   const OnWire<const Request&> sent{request};
   std::optional<OnWire<typename Request::Reply>> reply;
   try {
-    reply = co_await try_for(deadline - now(), client->call<OnWire<typename Request::Reply>>(
-                                                   method_for<Request>(link.has_bare_names), sent));
+    auto asking = client->call<OnWire<typename Request::Reply>>(
+        method_for<Request>(link.has_bare_names), sent);
+    if constexpr (std::is_same_v<Request, Propose> || std::is_same_v<Request, ReadIndex>) {
+      auto first = co_await when_any(std::move(asking), link.await_end_of(*client, deadline));
+      reply = std::move(std::get<0>(first.results));
+    } else {
+      reply = co_await try_for(deadline - now(), std::move(asking));
+    }
   } catch (const net::RpcError& refusal) {  // an answer, too
+    call.is_answered = true;
     link.report(refusal);
-    link.unanswered_since.reset();
     if (refusal.fault().code == kNotIntroduced && client == link.client) link.dead.set();
     if (has_entries(request) && refusal.fault().code == net::kBadParams) {
       handler_->entries_unreadable(link.id);
     }
+    const bool is_too_large =
+        refusal.fault().code == net::kBadMessage || refusal.fault().code == net::kTooLarge;
+    if (is_too_large) warn_of_limit(link, refusal);
     co_return std::nullopt;
-  } catch (const TimedOut&) {
-    reply.reset();  // the connection's own limit: no reply, like the deadline
   } catch (const Error&) {
     co_return std::nullopt;  // keep_connected() notices the end of the connection, and logs why
-  } catch (...) {
-    if (first_unanswered) link.unanswered_since.reset();  // canceled: nothing waits for it any more
-    throw;
-  }
-  if (client == link.client) {
-    if (reply) {
-      link.unanswered_since.reset();
-    } else if (link.unanswered_since && now() - *link.unanswered_since > kSilenceMax) {
-      link.fell_silent = true;
-      link.dead.set();
-    }
   }
   if (!reply) co_return std::nullopt;
+  call.is_answered = true;
   co_return std::move(reply->message);
+}
+
+// Only servers of 0.2 and earlier have a limit that a correct message can exceed.
+void RpcTransport::warn_of_limit(const Link& link, const Error& refusal) {
+  const std::uint64_t count = over_limit_.count();
+  if (count == 0) return;
+  log_warn(
+      "peer={} event=message_over_limit count={} reason={} advice=\"upgrade this peer, or give "
+      "its RpcTransport larger sizes: until then the message is repeated in vain\"",
+      link.id, count, quote(refusal.what()));
 }
 
 }  // namespace coracle::raft

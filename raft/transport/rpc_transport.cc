@@ -12,7 +12,8 @@
 namespace coracle::raft {
 namespace {
 
-// Allows messages as large as a batch or the largest command, and at least RPC's default size.
+// Allows clients messages as large as a batch or the largest command, and at least RPC's default
+// size.
 net::MessageLimits limits_of(const Replication& sizes) {
   constexpr std::size_t kEnvelope = std::size_t{64} << 10;
   net::MessageLimits limits;
@@ -26,8 +27,7 @@ net::MessageLimits limits_of(const Replication& sizes) {
 RpcTransport::RpcTransport(net::TcpListener listener, const RpcTransportOptions& options)
     : listener_(std::move(listener)),
       options_(options),
-      limits_(limits_of(options.sizes)),
-      server_(net::RpcServerOptions{.limits = limits_}) {
+      server_(net::RpcServerOptions{.limits = limits_of(options.sizes)}) {
   serve_peers();
 }
 
@@ -77,9 +77,7 @@ void RpcTransport::set_peers(const PeerAddresses& peers) {
 }
 
 void RpcTransport::use_sizes(const Replication& sizes) {
-  limits_.message_bytes_max =
-      std::max(limits_.message_bytes_max, limits_of(sizes).message_bytes_max);
-  server_.raise_message_limit(limits_.message_bytes_max);
+  server_.raise_message_limit(limits_of(sizes).message_bytes_max);
 }
 
 bool RpcTransport::introduce_again() {

@@ -177,6 +177,16 @@ TEST(Demo, KeepsItsMap) {
   demo.expect("^node=" + first + " is not up$");
 }
 
+TEST(Demo, GoesOnWhenItStallsTheDiskOfTheLeader) {
+  Demo demo;
+  demo.wait_leader();
+  const std::string stalled = demo.ask("stall-disk leader", "^node=([0-9]+) .*stalled=disk");
+  demo.ask("set x 1", "^x=1 ");
+  EXPECT_TRUE(demo.becomes(stalled, "role=follower"));
+  demo.ask("unstall " + stalled, "stalled=nothing");
+  demo.ask("get x", "^x=1$");
+}
+
 TEST(Demo, ElectsNobodyWithoutAMajority) {
   Demo demo;
   const std::string leader = demo.wait_leader();

@@ -130,7 +130,10 @@ TEST(RandomScripts, SayWhatTheirFaultsAre) {
                                                          {"upgrade", "program "},
                                                          {"restore", "restore "},
                                                          {"clone", "try clone "},
-                                                         {"image", " latest\n"}};
+                                                         {"image", " latest\n"},
+                                                         {"apply", " heal\n"},
+                                                         {"priority", "priority 1 "},
+                                                         {"slowness", " as slow0\n"}};
   EXPECT_EQ(statements.size(), kFaultKinds);
   for (const auto& [kind, statement] : statements) {
     const RandomScript drawn(setup_of(2, 60s, *parse_fault_kinds(kind)));

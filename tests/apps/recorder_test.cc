@@ -178,7 +178,7 @@ TEST(Recorder, ExplainsFaultsThatNoPictureShows) {
   const Recorded run(
       "cluster 3\nelect 1\ndisk 2 slow 20ms\nclock 3 rate=1.5\ntry stop 1,2\n"
       "at 1s messages drop=0.1\nmessages\ndisk 2 flip 7\nstrangers on\ncrash machine 3\n"
-      "drop all pre_vote 1 -> 2\nrun 1s\n");
+      "drop all pre_vote 1 -> 2\napply 2 slow 5ms\napply 2 hold\nrun 1s\n");
   std::vector<std::string> said;
   for (const Json& note : run.all("note")) {
     if (note["about"] == "fault" && note["t"] <= 1000) said.push_back(note["text"]);
@@ -191,6 +191,8 @@ TEST(Recorder, ExplainsFaultsThatNoPictureShows) {
   EXPECT_EQ(std::vector<std::string>(said.begin(), said.begin() + 3), expected);
   EXPECT_TRUE(run.says("From now on, some messages are lost, delayed or repeated."));
   EXPECT_TRUE(run.says("From now on, no message is lost, delayed or repeated on purpose."));
+  EXPECT_TRUE(run.says("On server 2, apply() takes 5ms."));
+  EXPECT_TRUE(run.says("On server 2, apply() hangs."));
   EXPECT_TRUE(run.says("A bit on server 2's disk is flipped."));
   EXPECT_TRUE(run.says("Servers of another cluster send messages to this one."));
   EXPECT_TRUE(run.says("Server 3's machine loses power."));

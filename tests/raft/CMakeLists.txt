@@ -48,6 +48,7 @@ coracle_test(raft_tests
     state/members_test.cc
     state/membership_test.cc
     state/options_test.cc
+    state/patience_test.cc
     state/pre_vote_test.cc
     state/progress_model_test.cc
     state/progress_test.cc
@@ -85,6 +86,7 @@ coracle_test(raft_sim_tests
     sim/scenarios_test.cc
     sim/script_test.cc
     sim/service_test.cc
+    sim/slow_service_test.cc
     sim/statistics_test.cc
   USES raft_sim rapidcheck)
 target_compile_definitions(raft_sim_tests PRIVATE

@@ -13,12 +13,14 @@
 #include <coracle/raft/options.h>
 #include <coracle/raft/replicated_map.h>
 #include <coracle/raft/state/sessions.h>
+#include <coracle/raft/transport/messages.h>
 #include <coracle/runtime/run/log_output.h>
 
 namespace coracle::raft {
 namespace {
 
 const std::map<std::string, std::uint64_t> kLimits{
+    {"kForwardedResultBytesMax", kForwardedResultBytesMax},
     {"kMapKeyBytesMax", kMapKeyBytesMax},
     {"kMapValueBytesMax", kMapValueBytesMax},
     {"Replication::command_bytes_max", Replication().command_bytes_max},

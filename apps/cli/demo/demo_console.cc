@@ -8,6 +8,7 @@
 #include <optional>
 #include <vector>
 
+#include <coracle/net/rpc_client.h>
 #include <coracle/raft/client.h>
 #include <coracle/runtime/duration_text.h>
 #include <coracle/runtime/error.h>
@@ -258,6 +259,40 @@ Task<> DemoConsole::resume(Arguments number) {
   show(*server);
 }
 
+// ---- Disks and state machines ----
+
+Task<> DemoConsole::stall_disk(Arguments which) { return stall(which[0], true, std::nullopt); }
+
+Task<> DemoConsole::stall_apply(Arguments which) { return stall(which[0], std::nullopt, true); }
+
+Task<> DemoConsole::unstall(Arguments which) { return stall(which[0], false, false); }
+
+Task<> DemoConsole::stall(std::string_view which, std::optional<bool> disk,
+                          std::optional<bool> apply) {
+  DemoServer* server = co_await find_or_leader(which);
+  if (server == nullptr) co_return;
+  if (server->state() != DemoServer::State::up) {
+    show(*server, "(only a server that is up can answer)");
+    co_return;
+  }
+  try {
+    net::RpcClientOptions options;
+    options.connect_timeout = options.call_timeout = kTasksTimeout;
+    net::RpcClient client = co_await net::RpcClient::connect(server->address(), options);
+    co_await client.call<void>("stall", disk, apply);
+  } catch (const Error& error) {
+    answer_(fmt::format("node={} does not answer: {}", server->id(), error.what()));
+    co_return;
+  }
+  const bool ends = disk == false;
+  const std::string_view part = disk ? "disk" : "apply()";
+  show(*server, ends ? "stalled=nothing" : disk ? "stalled=disk" : "stalled=apply");
+  cluster_.view().note(
+      "fault", server->id(),
+      ends ? fmt::format("The disk and apply() of server {} work again.", server->id())
+           : fmt::format("The {} of server {} stalls.", part, server->id()));
+}
+
 // ---- Links and timeouts ----
 
 bool DemoConsole::are_two(std::uint64_t one, std::uint64_t other) const {
@@ -410,6 +445,10 @@ std::span<const DemoConsole::Command> DemoConsole::commands() {
       {"start", "N", "start it again with the same data", &DemoConsole::start},
       {"pause", "N|leader", "pause a server's process (SIGSTOP)", &DemoConsole::pause},
       {"resume", "N", "let it continue (SIGCONT)", &DemoConsole::resume},
+      {"stall-disk", "N|leader", "hold up all writes to a server's disk", &DemoConsole::stall_disk},
+      {"stall-apply", "N|leader", "let apply() of a server's state machine hang",
+       &DemoConsole::stall_apply},
+      {"unstall", "N|leader", "let both continue", &DemoConsole::unstall},
       {"add", "", "start one more server, and make it a member", &DemoConsole::add},
       {"remove", "N|leader", "remove a server from the cluster", &DemoConsole::remove},
       {"transfer", "[N]", "have another server take over from the leader", &DemoConsole::transfer},

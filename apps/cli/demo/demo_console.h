@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -51,6 +52,9 @@ class DemoConsole {
   [[nodiscard]] Task<> transfer(Arguments number);
   [[nodiscard]] Task<> pause(Arguments which);
   [[nodiscard]] Task<> resume(Arguments number);
+  [[nodiscard]] Task<> stall_disk(Arguments which);
+  [[nodiscard]] Task<> stall_apply(Arguments which);
+  [[nodiscard]] Task<> unstall(Arguments which);
   [[nodiscard]] Task<> cut(Arguments two_servers);
   [[nodiscard]] Task<> slow(Arguments two_servers_and_delay);
   [[nodiscard]] Task<> heal(Arguments two_servers_or_none);
@@ -68,6 +72,10 @@ class DemoConsole {
   //            after printing that.
   [[nodiscard]] DemoServer* find(std::uint64_t number) const;
   [[nodiscard]] Task<DemoServer*> find_or_leader(std::string_view which);
+
+  // Stalls a server's disk or its apply(), or ends that; nothing leaves it as it is.
+  [[nodiscard]] Task<> stall(std::string_view which, std::optional<bool> disk,
+                             std::optional<bool> apply);
 
   // Runs an operator's command, and prints its answer, or why it failed.
   template <class Act>

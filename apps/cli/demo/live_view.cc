@@ -145,7 +145,7 @@ void LiveView::take(Server& server, const Observation& seen) {
   }
   if (seen.timing != timing_ && seen.life != 0) {
     timing_ = seen.timing;
-    feed_.at(Worth::fact, at).add(at, timing_);
+    feed_.at(Worth::fact, at).add(at, timing_, seen.adaptive_timeouts);
   }
   for (const ObservedEvent& event : seen.events) take(server, event);
   for (const ObservedVote& vote : seen.votes) take(server, vote);
@@ -164,6 +164,7 @@ void LiveView::take(Server& server, const Observation& seen) {
   picture.deadline = may_stand ? at + in_milliseconds(seen.until_election) : 0;
   picture.voters = voters_of(seen.members);
   picture.accepts = seen.accepts.number;
+  picture.stalls = seen.stalls;
   feed_.changes();
 }
 

@@ -98,6 +98,10 @@ void ServerObserver::serve(net::RpcServer& server, const raft::Node& node,
     cut ? transport_->cut(peer) : transport_->mend(peer);
     transport_->slow_down(peer, std::clamp(delay, Duration::zero(), kLongestWait));
   });
+  server.handle("stall", [this](std::optional<bool> disk, std::optional<bool> apply) {
+    if (disk) stalls_.disk.set(*disk);
+    if (apply) stalls_.apply.set(*apply);
+  });
   server.handle("silence", [this] { return silence(); });
   server.handle("speak", [this] { transport_->speak(); });
 }
@@ -112,7 +116,10 @@ Task<Observation> ServerObserver::observe(std::uint64_t life, std::uint64_t afte
   }
   const raft::State& state = node_->state();
   Observation seen{.life = life_, .status = status_of(*node_), .timing = state.options().timing};
-  seen.timeout = timeout_;
+  seen.timeout = timeout_ + state.timeout_extension();
+  seen.adaptive_timeouts = state.options().adaptive_timeouts;
+  if (stalls_.disk.is_set()) seen.stalls.emplace_back("disk");
+  if (stalls_.apply.is_set()) seen.stalls.emplace_back("apply");
   if (state.election_deadline() != kNever) {
     seen.until_election = std::max(state.election_deadline() - now(), Duration::zero());
   }

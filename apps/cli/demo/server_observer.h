@@ -1,5 +1,6 @@
 // What a server tells the page that shows its cluster: the RPC method `observe`. `break_link`,
-// `silence` and `speak` let the demo break the server's links.
+// `silence` and `speak` let the demo break the server's links, and `stall` its disk and its
+// state machine.
 #pragma once
 
 #include <cstdint>
@@ -16,6 +17,7 @@
 #include <coracle/raft/transport/breakable_transport.h>
 #include <coracle/runtime/condition.h>
 #include <coracle/runtime/task.h>
+#include "apps/cli/demo/stalls.h"
 #include "apps/cli/server_status.h"
 
 namespace coracle::app {
@@ -74,12 +76,14 @@ struct Observation {
   std::vector<ObservedVote> votes{};
   // The newest release that the server lets its cluster go on to: `--keep-release` limits it.
   raft::Release accepts = raft::kUnnamedRelease;
+  bool adaptive_timeouts = false;
+  std::vector<std::string> stalls{};  // "disk", "apply"
 
   static constexpr std::size_t kRequiredFields = 11;  // new fields go last (codec.h)
   static auto fields(auto& self) {
     return std::tie(self.life, self.now, self.status, self.timing, self.timeout,
                     self.until_election, self.log, self.members, self.links, self.events,
-                    self.votes, self.accepts);
+                    self.votes, self.accepts, self.adaptive_timeouts, self.stalls);
   }
 };
 
@@ -99,7 +103,9 @@ class ServerObserver {
   [[nodiscard]] raft::BreakableTransport::Observer messages();
   [[nodiscard]] raft::TimeoutSource timeouts();
 
-  // Registers the methods. Only `lets_break` offers those that break links.
+  [[nodiscard]] Stalls& stalls() { return stalls_; }
+
+  // Registers the methods. Only `lets_break` offers those that break something.
   //   Borrows    everything as long as `server` serves.
   void serve(net::RpcServer& server, const raft::Node& node, raft::BreakableTransport& transport,
              bool lets_break);
@@ -120,6 +126,7 @@ class ServerObserver {
   std::deque<ObservedEvent> events_;  // the latest ones
   std::deque<ObservedVote> votes_;    // the same
   Condition happened_;
+  Stalls stalls_;
 };
 
 }  // namespace coracle::app

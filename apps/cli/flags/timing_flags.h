@@ -12,11 +12,11 @@ namespace coracle::app {
 
 class TimingFlags {
  public:
-  // Adds --election-timeout, --heartbeat and --plain, with Raft's defaults.
+  // Adds --election-timeout, --heartbeat, --quick-failover, --random-timeouts and --plain.
   //   Borrows    this object until `command` has been parsed.
   void add_to(Flags& command);
 
-  // Replaces the times; --plain stays as it is.
+  // Replaces the times; --random-timeouts and --plain stay as they are.
   //   Requires   valid times (raft::validate()).
   void change(const raft::Timing& timing);
 
@@ -31,6 +31,8 @@ class TimingFlags {
   DurationRange election_timeout_{raft::Timing{}.timeout_min, raft::Timing{}.timeout_max};
   Duration heartbeat_ = raft::Timing{}.heartbeat;
   bool plain_ = false;
+  bool quick_ = false;
+  bool random_ = false;
 };
 
 }  // namespace coracle::app

@@ -77,7 +77,9 @@ Task<> run_map_server(MapServerSetup setup) {
   ServerObserver observer(setup.id);
   raft::BreakableTransport transport(rpc, observer.messages());
   raft::ReplicatedMap map;
-  raft::Node node(storage, members, transport, map, setup.options, observer.sink(),
+  StallingStorage disk(storage, observer.stalls().disk);
+  StallingMachine machine(map, observer.stalls().apply);
+  raft::Node node(disk, members, transport, machine, setup.options, observer.sink(),
                   observer.timeouts());
   check_keeps_release(node, setup.options);
   MapService service(node, map);

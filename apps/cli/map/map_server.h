@@ -26,7 +26,8 @@ struct MapServerSetup {
   const net::Encryption* encryption = nullptr;
   const net::Encryption* http_encryption = nullptr;
   bool insecure = false;
-  // Lets whoever reaches this server cut and slow down its links to others, as the demo does.
+  // Lets whoever reaches this server cut and slow down its links to others, and stall its disk and
+  // its state machine, as the demo does.
   bool breakable = false;
 };
 

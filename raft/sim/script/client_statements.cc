@@ -88,6 +88,20 @@ Action parse_propose(Words& words) {
   };
 }
 
+Action parse_write(Words& words) {
+  const ServerId server = words.server();
+  AskedCommand asked{.command = read_command(words), .insists = true};
+  if (const std::optional<Comparison> given = words.comparison()) {
+    const std::size_t bytes = words.number_of(given->value);
+    if (given->name != "bytes" || bytes > kMapValueBytesMax) {
+      words.fail("a write can have bytes=, up to the size of a value");
+    }
+    if (asked.command.value.size() < bytes) asked.command.value.resize(bytes, '.');
+  }
+  const std::string name = read_name(words);
+  return [=](ScenarioRun& run) { ask(run, server, name, asked); };
+}
+
 Action parse_session(Words& words) {
   const ServerId server = words.server();
   const Duration idle_max = words.take("for") ? words.duration() : std::chrono::minutes(1);
@@ -168,7 +182,7 @@ Action parse_operator(Words& words) {
   };
 }
 
-constexpr std::array<Statement, 6> kClientStatements = {{
+constexpr std::array<Statement, 7> kClientStatements = {{
     {"clients",
      "clients N [rate=20]   (write and read; the rate is in operations per second, for all clients "
      "together) | clients stop | clients finish [A,B]   (write once more, then read everything "
@@ -180,6 +194,10 @@ constexpr std::array<Statement, 6> kClientStatements = {{
      "to "
      "N; with bytes=N the value is filled up with dots)",
      parse_propose},
+    {"write",
+     "write A KEY=VALUE [bytes=100] [as NAME]   (a client opens a session through A, and repeats "
+     "the command until it is done)",
+     parse_write},
     {"session", "session A [for 10s] as NAME   (a client opens a session through A)",
      parse_session},
     {"operator",

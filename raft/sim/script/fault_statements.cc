@@ -110,8 +110,11 @@ Action parse_link(Words& words) {
       (given->name == "loss" ? link.loss : link.duplication) = share;
     } else if (given->name == "mtu") {
       link.packet_bytes_max = words.number_of(given->value);
+    } else if (given->name == "bytes_per_second") {
+      link.bytes_per_second = static_cast<std::int64_t>(
+          std::min<std::uint64_t>(words.number_of(given->value), 1'000'000'000'000));
     } else {
-      words.fail("a link can have latency=, loss=, duplication= and mtu=");
+      words.fail("a link can have latency=, loss=, duplication=, mtu= and bytes_per_second=");
     }
   }
   return [servers, link](ScenarioRun& run) {
@@ -191,6 +194,21 @@ Action parse_clone(Words& words) {
 Action parse_clones(Words& words) {
   if (!words.take("restart")) words.fail("write `clones restart`");
   return [](ScenarioRun& run) { run.restart_clones(); };
+}
+
+Action parse_apply(Words& words) {
+  const std::vector<ServerId> servers = words.servers();
+  Duration delay{};
+  if (words.take("slow")) {
+    delay = words.duration();
+  } else if (words.take("hold")) {
+    delay = Duration::max();
+  } else if (!words.take("heal")) {
+    words.fail("missing: slow DURATION, hold or heal");
+  }
+  return [servers, delay](ScenarioRun& run) {
+    for (const ServerId id : servers) run.cluster().slow_down_apply(id, delay);
+  };
 }
 
 // Reads `+5s` or `-5s`.
@@ -303,15 +321,21 @@ Action parse_disk(Words& words) {
     return on_disk(id, [extra](Disk& disk) { disk.slow_down(extra); });
   }
   if (words.take("flip")) {
+    const bool is_snapshot = words.take("snapshot");
     const std::string file =
-        words.take("log") ? "/data/log/" + segment_name(1) : "/data/hard_state";
+        !is_snapshot && words.take("log") ? "/data/log/" + segment_name(1) : "/data/hard_state";
     const std::uint64_t byte = words.count();
     std::uint64_t bit = 0;
     if (const std::optional<Comparison> given = words.comparison()) {
       bit = words.number_of(given->value);
       if (given->name != "bit" || bit > 7) words.fail("the bit must be bit=0 to bit=7");
     }
-    return flip_bit(id, file, byte, static_cast<unsigned>(bit));
+    if (!is_snapshot) return flip_bit(id, file, byte, static_cast<unsigned>(bit));
+    return [id, byte, bit](ScenarioRun& run) {
+      const std::string newest = run.cluster().newest_snapshot(id);
+      demand(!newest.empty(), run.cluster().name(id) + " has no snapshot");
+      flip_bit(id, newest, byte, static_cast<unsigned>(bit))(run);
+    };
   }
   if (words.take("lost")) return on_directory<&RaftCluster::lose_directory>(id);
   if (words.take("copied")) return [id](ScenarioRun& run) { run.cluster().copy_directory(id); };
@@ -344,7 +368,7 @@ Action parse_restore(Words& words) {
   };
 }
 
-constexpr std::array<Statement, 22> kFaultStatements = {{
+constexpr std::array<Statement, 23> kFaultStatements = {{
     {"partition", "partition A | B,C", parse_partition},
     {"isolate", "isolate A,B", parse_isolate},
     {"cut", "cut A -> B,C   (one way) | cut A <-> B,C", parse_cut},
@@ -352,9 +376,13 @@ constexpr std::array<Statement, 22> kFaultStatements = {{
     {"reject", "reject A -> B   (B's firewall answers A with resets, until heal)", parse_reject},
     {"reset", "reset A -> B   (all connections between them, both ways)", parse_reset},
     {"heal", "heal   (reconnects all cables, and stops losing messages)", parse_heal},
-    {"repair", "repair   (heals, repairs links, clocks and disks, and resumes paused servers)",
+    {"repair",
+     "repair   (heals, repairs links, clocks, disks and apply, and resumes paused servers)",
      parse_repair},
-    {"link", "link A,B,C [latency=1-5ms] [loss=0.1] [duplication=0.1] [mtu=1400]", parse_link},
+    {"link",
+     "link A,B,C [latency=1-5ms] [loss=0.1] [duplication=0.1] [mtu=1400] "
+     "[bytes_per_second=2500000]",
+     parse_link},
     {"strangers", "strangers on|off   (another cluster lists the address of our first server)",
      parse_strangers},
     {"crash",
@@ -374,11 +402,14 @@ constexpr std::array<Statement, 22> kFaultStatements = {{
      parse_each<&RaftCluster::let_join>},
     {"pause", "pause A,B", parse_each<&RaftCluster::pause>},
     {"resume", "resume A,B", parse_each<&RaftCluster::resume>},
+    {"apply", "apply A,B slow 50ms | hold | heal   (each call of their state machine)",
+     parse_apply},
     {"clock", "clock A rate=1.5 | clock A jump=1s | clock A time_of_day=+5s|-5s", parse_clock},
     {"disk",
      "disk A fail datasync|write|any|... [nth=N] [error=EIO|ENOSPC] | disk A slow 50ms | "
      "disk A hold | release | full | heal | flip BYTE   (of hard_state) | flip log BYTE   (of its "
-     "first segment) | disk A lost   (its next start finds an empty directory) | copied   (also "
+     "first segment) | flip snapshot BYTE   (of its newest one) | disk A lost   (its next start "
+     "finds an empty directory) | copied   (also "
      "while it runs) | restored   (from the copy) | latest   (undoes restored)",
      parse_disk},
     {"restore",

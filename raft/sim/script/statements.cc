@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <limits>
 
 #include <coracle/raft/sim/script/condition.h>
 
@@ -17,6 +18,10 @@ bool read_option(Words& words, Options& options) {
     const Timing timing = options.timing;
     options = Options::plain();
     options.timing = timing;
+    return true;
+  }
+  if (words.take("quick")) {
+    options.timing = Timing::quick();
     return true;
   }
   const std::optional<Comparison> option = words.comparison();
@@ -39,6 +44,10 @@ bool read_option(Words& words, Options& options) {
     options.check_quorum = words.switch_of(option->value);
   } else if (option->name == "connection_hint") {
     options.connection_hint = words.switch_of(option->value);
+  } else if (option->name == "adaptive") {
+    options.adaptive_timeouts = words.switch_of(option->value);
+  } else if (option->name == "apply_timeout") {
+    options.apply_timeout = words.duration_of(option->value);
   } else if (option->name == "sticky_leader") {
     options.sticky_leader = words.switch_of(option->value);
   } else {
@@ -103,6 +112,17 @@ Action parse_program(Words& words) {
     for (const ServerId id : servers) {
       run.cluster().set_program(id, newest);
       if (name) run.cluster().set_state_machine(id, *name);
+    }
+  };
+}
+
+Action parse_priority(Words& words) {
+  const std::vector<ServerId> servers = words.servers();
+  const std::uint64_t priority = words.count();
+  if (priority > std::numeric_limits<std::uint32_t>::max()) words.fail("the priority is too high");
+  return [servers, priority](ScenarioRun& run) {
+    for (const ServerId id : servers) {
+      run.cluster().set_priority(id, static_cast<std::uint32_t>(priority));
     }
   };
 }
@@ -200,11 +220,11 @@ Action parse_expect(Words& words) {
   };
 }
 
-constexpr std::array<Statement, 11> kBasicStatements = {{
+constexpr std::array<Statement, 12> kBasicStatements = {{
     {"options",
      "options A,B [plain] [pre_vote=off] [check_quorum=off] [sticky_leader=off] "
      "[connection_hint=off] [proposal_bytes=1000] "
-     "[timeout=150-300ms] [heartbeat=50ms]",
+     "[timeout=150-300ms] [heartbeat=50ms] [quick] [adaptive=off] [apply_timeout=1s]",
      parse_options},
     {"voters",
      "voters A,B C,D   (when A and B next start, their members are C and D) | voters A none",
@@ -214,6 +234,7 @@ constexpr std::array<Statement, 11> kBasicStatements = {{
      "no newer release of Coracle, and no later behaviour of its service; and their state machine "
      "has this name)",
      parse_program},
+    {"priority", "priority A,B 2   (from their next start on)", parse_priority},
     {"timeouts", "timeouts A 202ms,250ms   (the next election timeouts of A)", parse_timeouts},
     {"hard_state", "hard_state A term=3 vote=B   (on A's disk before the first start)",
      parse_hard_state},
@@ -231,6 +252,7 @@ constexpr std::array<Statement, 11> kBasicStatements = {{
 constexpr std::string_view kClusterUsage =
     "cluster N [new] [seed=S] [plain] [names=A,B,C] [timeout=150-300ms] [heartbeat=50ms] "
     "[members=A,B] (the others wait to be added) [learners=C] [pre_vote=off] [check_quorum=off] "
+    "[quick] [adaptive=off] (all timeouts are random) [apply_timeout=1s] "
     "[sticky_leader=off] [release=1] (of the data, and of the programs at first) "
     "[snapshot_bytes=4096] [batch_bytes=500]   (of log entries between two snapshots, and of a "
     "message with entries or a piece of a snapshot)";

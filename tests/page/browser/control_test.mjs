@@ -63,6 +63,17 @@ demoTest('a paused leader is replaced, and follows when it resumes', async (page
   assert.notEqual(await stateOfProcess(demo, first.id), 'T');
 });
 
+demoTest('a disk and apply() are stalled, and work again', async (page, demo) => {
+  const first = await seeLeader(page);
+  await press(page, 'Stall apply()');
+  await see(page, 'body', 'Its apply() is stalled.');
+  await press(page, 'Stall disk');
+  await see(page, 'body', 'Its disk is stalled.');
+  await press(page, 'Unstall');
+  await see(page, 'body', `The disk and apply() of server ${first.id} work again.`);
+  assert.equal((await demo.status())[first.id - 1].state, 'up');
+});
+
 demoTest('a leader hands over, to any server or to a certain one', async (page) => {
   const first = await seeLeader(page);
   await press(page, 'Hand over');

@@ -135,11 +135,9 @@ class Numbers final : public StateMachine {
   Database database_;
 };
 
-// A single server is elected at once. Without the quorum check, a real disk that is busy does not
-// depose it.
+// A single server is elected at once.
 Options with_snapshots() {
   Options options;
-  options.check_quorum = false;
   options.snapshot_log_bytes = 2000;
   return options;
 }

@@ -35,7 +35,9 @@ TEST(OptionsOfACluster, TimesMustFitTogether) {
 // C7: random timeouts depend on the seed, and each wait has a new one.
 TEST(OptionsOfACluster, TimeoutsAreDrawnFromTheSeedWithinTheRange) {
   const auto deadlines = [](std::uint64_t seed) {
-    Server server({.options = paced(1ms, 12ms, 24ms), .seed = seed});
+    Options options = paced(1ms, 12ms, 24ms);
+    options.adaptive_timeouts = false;
+    Server server({.options = options, .seed = seed});
     std::vector<TimePoint> drawn;
     for (int i = 0; i < 50; ++i) {
       const TimePoint now = at(i * 1ms);

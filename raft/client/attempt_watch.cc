@@ -1,0 +1,209 @@
+#include <coracle/raft/client/attempt_watch.h>
+
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include <coracle/net/rpc/reserved_method.h>
+#include <coracle/runtime/combinators.h>
+#include <coracle/runtime/error.h>
+#include <coracle/runtime/sleep.h>
+#include <coracle/runtime/timeout.h>
+
+namespace coracle::raft {
+namespace {
+
+using namespace std::chrono_literals;
+
+// An answer is late after this time, or after twice the usual one. Then the next server is asked.
+constexpr Duration kLateAfter = 20ms;
+constexpr Duration kPingEvery = 250ms;
+constexpr int kRoundTrips = 3;  // that any answer may take
+// Nobody would answer sooner than a leader that lives, unless it has been deposed without knowing.
+constexpr int kTimeoutsOfALeader = 8;
+// The server answers within 10 s, even if nothing has changed.
+constexpr Duration kNewsTimeout = 12s;
+
+Task<LeaderInfo> ask_who_leads(net::RpcClient& server, std::optional<Term> after) {
+  static const std::string method = net::reserved_name("await_leader");
+  return server.call<LeaderInfo>(method, after);
+}
+
+}  // namespace
+
+Task<GivingUp> AttemptWatch::watch(const Attempt& attempt) {
+  const Duration late =
+      std::min({std::max(kLateAfter, 2 * usual_), kPingEvery, options_.attempt_timeout / 2});
+  co_await sleep_until(std::min(attempt.deadline, deadline_after(attempt.began, late)));
+  GivingUp verdict;
+  co_await task_group([&](TaskGroup& questions) -> Task<> {
+    questions.spawn("ping", &AttemptWatch::keep_pinging, this, std::ref(attempt.server));
+    questions.spawn("news", &AttemptWatch::keep_informed, this, std::cref(attempt.server));
+    for (bool has_led = false;;) {
+      has_led = has_led || is_named(attempt.server);
+      const TimePoint due = judge(attempt, has_led, verdict);
+      if (now() >= due) break;
+      co_await changed_.wait_until(due);
+    }
+    questions.cancel();
+  });
+  co_return verdict;
+}
+
+TimePoint AttemptWatch::after(const Attempt& attempt, TimePoint since, Duration span) {
+  span = std::min<Duration>(std::max(span, kRoundTrips * attempt.server.round_trip), 24h);
+  return deadline_after(std::max(since, attempt.began), span * (1 << attempt.doublings));
+}
+
+TimePoint AttemptWatch::dial_until(const Attempt& attempt) const {
+  return std::min(attempt.deadline, after(attempt, attempt.began, options_.attempt_timeout));
+}
+
+// A server says who it is only after the client has connected.
+bool AttemptWatch::is_named(const KnownServer& server) const {
+  if (!news_ || news_->leader == kNobody) return false;
+  if (server.id() != kNobody) return news_->leader == server.id();
+  return net::HostPort::parse(news_->address) == server.address;
+}
+
+TimePoint AttemptWatch::judge(const Attempt& attempt, bool has_led, GivingUp& verdict) const {
+  const KnownServer& server = attempt.server;
+  const bool is_informed = news_ && informant_ != &server;
+  const bool names_another = is_informed && news_->leader != kNobody && !is_named(server);
+  verdict = {.informant = is_informed ? informant_ : nullptr,
+             .leader = names_another ? news_->address : ""};
+  TimePoint due = attempt.deadline;
+  const auto consider = [&](TimePoint when, GivingUp::Why why) {
+    if (when >= due) return;
+    due = when;
+    verdict.why = why;
+  };
+  const Duration timeout = std::min<Duration>(options_.attempt_timeout, 24h);
+  const bool is_busy_leader = server.is_crowded() && is_informed && is_named(server);
+  consider(after(attempt, server.heard_at, (is_busy_leader ? kTimeoutsOfALeader : 1) * timeout),
+           GivingUp::Why::silent);
+  if (!attempt.is_sent) due = deadline_after(due, 1ms);  // see dial_until()
+  if (attempt.is_sent && server.heard_at > attempt.began) {
+    const int timeouts =
+        server.leads && !names_another && !attempt.is_read ? kTimeoutsOfALeader : 1;
+    const TimePoint since =
+        std::max(server.progressed_at, has_led ? leader_changed_at_ : TimePoint());
+    consider(after(attempt, since, timeouts * timeout), GivingUp::Why::no_result);
+  }
+  if (!names_another) return due;
+  if (!attempt.is_sent) {  // nothing is lost if it is given up too soon
+    consider(after(attempt, server.heard_at, kLateAfter), GivingUp::Why::replaced);
+  } else if (server.pinged_at != kNever) {  // a follower gets as long as it gives the leader
+    consider(
+        after(attempt, std::max(server.pinged_at, server.heard_at), has_led ? 1ms : news_->timeout),
+        GivingUp::Why::replaced);
+  }
+  return due;
+}
+
+// On the connection of the operation: another one could hide that this one is dead.
+Task<> AttemptWatch::keep_pinging(KnownServer& server) {
+  const Mutex::Guard turn = co_await server.pinging.lock();
+  struct AtEnd {
+    KnownServer& server;
+    ~AtEnd() { server.pinged_at = kNever; }
+  } const at_end{server};
+  const Duration pause = std::min(kPingEvery, options_.attempt_timeout / 4);
+  for (;;) {
+    const std::shared_ptr<net::RpcClient> client = server.client;
+    if (client == nullptr || server.dialing.locked()) {
+      co_await sleep_for(kLateAfter);
+      continue;
+    }
+    server.pinged_at = now();
+    changed_.notify_all();
+    bool has_answered = true;
+    try {
+      // While a large request is being sent, nobody else reads the reports of its progress.
+      const auto first = co_await when_any(ask_who_leads(*client, std::nullopt), client->closed());
+      const std::optional<LeaderInfo>& info = std::get<0>(first.results);
+      has_answered = info.has_value();
+      const bool has_led = std::exchange(server.leads, info && info->leader == info->server);
+      if (has_led && !server.leads) leader_changed_at_ = now();
+    } catch (const net::RpcError&) {
+      server.leads = false;  // a server of 0.2 cannot say
+    } catch (const Error&) {
+      has_answered = false;  // the operation fails, too
+    }
+    if (has_answered) {
+      server.heard_at = now();
+      server.round_trip = std::min(server.round_trip, server.heard_at - server.pinged_at);
+    }
+    server.pinged_at = kNever;
+    changed_.notify_all();
+    co_await sleep_for(pause);
+  }
+}
+
+// Asks one server after the other, without giving up the earlier ones: some may hang, too.
+Task<> AttemptWatch::keep_informed(const KnownServer& except) {
+  const Mutex::Guard turn = co_await asking_.lock();
+  struct AtEnd {
+    std::optional<LeaderInfo>& news;
+    ~AtEnd() { news.reset(); }
+  } const at_end{news_};
+  for (;;) {
+    std::vector<KnownServer*> others = servers_.in_order();
+    std::erase(others, &except);
+    std::ranges::stable_partition(others, [this](KnownServer* each) { return each == informant_; });
+    Condition failed;
+    co_await task_group([&](TaskGroup& asked) -> Task<> {
+      for (KnownServer* const other : others) {
+        asked.spawn("ask", &AttemptWatch::ask_first, this, std::ref(*other), std::ref(asked),
+                    std::ref(failed));
+        co_await failed.wait_until(deadline_after(now(), kLateAfter));
+      }
+    });
+    if (news_) co_await follow_informant();
+    news_.reset();
+    co_await sleep_for(kPingEvery);
+  }
+}
+
+Task<> AttemptWatch::ask_first(KnownServer& server, TaskGroup& others, Condition& failed) {
+  try {
+    std::shared_ptr<net::RpcClient> client;
+    co_await server.connect(options_, deadline_after(now(), kNewsTimeout), client);
+    const ClusterId cluster = server.cluster_id();
+    if (cluster != 0 && (servers_.cluster() == 0 || cluster == servers_.cluster())) {
+      const LeaderInfo info = co_await ask_who_leads(*client, std::nullopt);
+      server.heard_at = now();
+      if (news_) co_return;
+      informant_ = &server;
+      news_ = info;
+      changed_.notify_all();
+      co_return others.cancel();
+    }
+  } catch (const Error&) {  // NOLINT(bugprone-empty-catch): operations report what is wrong
+  }
+  failed.notify_one();
+}
+
+// Returns when the informant fails, or has had nothing new to say for long.
+Task<> AttemptWatch::follow_informant() {
+  const std::shared_ptr<net::RpcClient> client = informant_->client;
+  while (client != nullptr) {
+    const bool knows_leader = news_->leader != kNobody || news_->term == 0;
+    const Term after = knows_leader ? news_->term : news_->term - 1;
+    std::optional<LeaderInfo> info;
+    try {
+      info = co_await try_for(kNewsTimeout, ask_who_leads(*client, after));
+    } catch (const Error&) {
+      co_return;
+    }
+    if (!info || info->term <= after || info->leader == kNobody) co_return;
+    news_ = info;
+    leader_changed_at_ = now();
+    changed_.notify_all();
+  }
+}
+
+}  // namespace coracle::raft
