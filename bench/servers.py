@@ -26,7 +26,8 @@ def free_ports(count):
 class Cluster:
     """Three `coracle serve` processes, which are stopped at the end. `tls`: they encrypt."""
 
-    def __init__(self, program, directory, tls=False):
+    def __init__(self, program, directory, tls=False, flags=()):
+        self.flags = flags
         self.program = program
         self.certificates = os.path.join(directory, "certificates") if tls else None
         if tls:
@@ -49,7 +50,8 @@ class Cluster:
 
     def _start(self, i):
         return processes.start([self.program, "serve", "--id", str(i + 1), "--members",
-                                self.members, "--data", self.data(i), *self._tls("server")],
+                                self.members, "--data", self.data(i), *self._tls("server"),
+                                *self.flags],
                                self.logs[i])
 
     def _tls(self, who):

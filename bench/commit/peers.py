@@ -13,15 +13,15 @@ import subprocess
 import sys
 from collections.abc import Callable
 
-from bench import debian, processes, projects
+from bench import processes, projects
 from bench.failover import clusters, network
+from bench.failover.clusters import PATIENCE
 from bench.servers import free_ports
 
 Figures = dict[str, float | None]  # as load.cc prints them
 Peer = Callable[[str, float, list[int]], list[Figures]]
 
 CALLS_OF_ONE_CONNECTION = 32  # as in load.cc
-PATIENCE = 60  # seconds
 
 
 def figures_of(microseconds: list[float], seconds: float) -> Figures:
@@ -70,7 +70,7 @@ def measure_libraft(program: str, directory: str, seconds: float,
 def find_etcd() -> Peer | None:
     if not shutil.which("h2load"):
         return None
-    folder = debian.find(["etcd", "etcdctl"], ["etcd-server", "etcd-client"])
+    folder = clusters.find_etcd()
     return functools.partial(measure_etcd, folder) if folder else None
 
 

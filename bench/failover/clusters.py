@@ -9,12 +9,18 @@ import sys
 import time
 from datetime import datetime
 
-from bench import processes
+from bench import debian, processes
 from bench.servers import free_ports
 
 PATIENCE = 60  # seconds
 STATE_KEYS, STATE_VALUE_BYTES = 4096, 1024
 SIGNALS = {"kill -9": signal.SIGKILL, "SIGTERM": signal.SIGTERM, "SIGSTOP": signal.SIGSTOP}
+
+
+def find_etcd() -> str | None:
+    """The folder with etcd and etcdctl; None if they cannot be installed."""
+    folder: str | None = debian.find(["etcd", "etcdctl"], ["etcd-server", "etcd-client"])
+    return folder
 
 
 class Cluster:
@@ -114,11 +120,13 @@ class Coracle(Cluster):
         super().__init__(*where)
         self.binaries = binaries
         self.program = os.path.join(binaries, "..", "apps", "coracle")
+        self.options = []
 
     def server(self, i):
         members = ",".join(f"{k}={address}" for k, address in enumerate(self.addresses, 1))
         return [self.program, "serve", "--id", str(i + 1), "--members", members,
                 "--data", os.path.join(self.directory, str(i + 1)), "--log", "debug",
+                *self.options,
                 "--insecure"]  # nobody else reaches the network of the benchmark
 
     def load(self):

@@ -18,7 +18,7 @@ import sys
 import tempfile
 import time
 
-from bench import chart, debian, options, table
+from bench import chart, options, table
 from bench.election.statistics import summarize
 from bench.failover import clusters, network
 
@@ -39,9 +39,14 @@ PARTS = {  # of the time after kill -9, with the event that ends each
 }
 SYSTEMS = {  # with the options for their servers
     "coracle": [],
+    "coracle quick": ["--quick-failover"],
     "etcd": [],
     "etcd 50 ms": ["--heartbeat-interval", "10", "--election-timeout", "50"],
 }
+
+
+def is_ours(system: str) -> bool:
+    return system.startswith("coracle")
 
 
 def parse():
@@ -139,8 +144,9 @@ def cluster_of(chosen, system, servers, faults):
                 tempfile.TemporaryDirectory(prefix="coracle-failover-"))
         connected = cleanup.enter_context(network.make_switch(servers)) if has_cables else (
             network.Loopback())
-        if system == "coracle":
+        if is_ours(system):
             cluster = clusters.Coracle(chosen.binaries, directory, connected, servers)
+            cluster.options = SYSTEMS[system]
         else:
             cluster = clusters.Etcd(chosen.etcd, SYSTEMS[system], directory, connected, servers)
         if stalls:
@@ -158,7 +164,7 @@ class Measurement:
 
     def run(self, system, servers, faults):
         """All trials of these faults with one cluster."""
-        count = self.chosen.trials if system == "coracle" else self.chosen.etcd_trials
+        count = self.chosen.trials if is_ours(system) else self.chosen.etcd_trials
         with cluster_of(self.chosen, system, servers, faults) as cluster:
             for fault in faults:
                 done = self.trials[system, servers, fault] = []
@@ -203,11 +209,11 @@ def main():
     if STALL in chosen.faults and (reason := why_no_stall(chosen.binaries)):
         print(f"bench: skipping the stalled disk: {reason}", file=sys.stderr)
         chosen.faults.remove(STALL)
-    if chosen.systems != ["coracle"]:
-        chosen.etcd = debian.find(["etcd", "etcdctl"], ["etcd-server", "etcd-client"])
+    if not all(map(is_ours, chosen.systems)):
+        chosen.etcd = clusters.find_etcd()
         if not chosen.etcd:
             print("bench: skipping etcd, which cannot be installed", file=sys.stderr)
-            chosen.systems = [each for each in chosen.systems if each == "coracle"]
+            chosen.systems = [each for each in chosen.systems if is_ours(each)]
 
     measurement = Measurement(chosen)
     for system, servers in itertools.product(chosen.systems, chosen.servers):
