@@ -153,7 +153,7 @@ Task<> AttemptWatch::keep_informed(const KnownServer& except) {
   for (;;) {
     std::vector<KnownServer*> others = servers_.in_order();
     std::erase(others, &except);
-    std::ranges::stable_partition(others, [this](KnownServer* each) { return each == informant_; });
+    if (std::erase(others, informant_) > 0) others.insert(others.begin(), informant_);
     Condition failed;
     co_await task_group([&](TaskGroup& asked) -> Task<> {
       for (KnownServer* const other : others) {
