@@ -179,7 +179,7 @@ Task<> DiskLog::recover(bool cleans_up) {
   if (names.segments.empty()) {
     // It has the oldest format, and is made again for the first configuration. So it is small.
     file_ = co_await make_segment(1, std::min(options_.segment_bytes, kFirstSegmentBytes));
-    current_ = 1;
+    append_to(1, kSegmentHeaderBytes);
   } else {
     co_await recover_current(scan, segment.bytes());
     repairs_.insert(repairs_.end(), cures.begin(), cures.end());
@@ -193,7 +193,7 @@ Task<> DiskLog::recover_current(const LogScan& found, std::span<std::byte> curre
   headers_.assign(found.headers().begin(), found.headers().end());
   for (const SegmentHeader& header : headers_) format_ = std::max(format_, header.format);
   beginning_segment_ = found.beginning_segment();
-  current_ = found.current();
+  append_to(found.current(), found.tail().end);
   terms_ = found.terms();
   entries_ = found.entries();
   begin_index_ = terms_.beginning().index;
@@ -203,7 +203,6 @@ Task<> DiskLog::recover_current(const LogScan& found, std::span<std::byte> curre
   found_committed_ = found.committed();
   change_ = found.change();
   repairs_ = found.repairs();
-  end_ = found.tail().end;
   file_ = co_await files_.update(current_);
   std::fill(current.begin() + static_cast<std::ptrdiff_t>(end_), current.end(), std::byte{0});
   co_await file_->write_durably_at(current.first(found.tail().used_end), 0);
@@ -269,8 +268,13 @@ Task<> DiskLog::begin_segment(std::size_t bytes) {
     file_ =
         co_await make_segment(next, std::max(options_.segment_bytes, kSegmentHeaderBytes + bytes));
   }
-  current_ = next;
-  end_ = kSegmentHeaderBytes;
+  append_to(next, kSegmentHeaderBytes);
+}
+
+void DiskLog::append_to(std::uint64_t segment, std::size_t end) {
+  current_ = segment;
+  seed_ = header_of(segment).seed();
+  end_ = end;
 }
 
 // Replaces the segment with this number, if there is one. If it was only reserved, its space is
@@ -327,7 +331,6 @@ Task<> DiskLog::reserve_segment() {
 
 void DiskLog::encode(std::span<const Change> changes, const HardStateRecord& hard_state) {
   buffer_.clear();
-  const std::uint64_t seed = header_of(current_).seed();
   ChangeNumber last = std::max(change_, hard_state.change);
   for (const Change& change : changes) {
     CORACLE_CHECK(change.number > last, "changes must be written in order");
@@ -344,7 +347,7 @@ void DiskLog::encode(std::span<const Change> changes, const HardStateRecord& har
     } else {
       take(std::get<Truncation>(change.what), record);
     }
-    append_record(buffer_, record, seed);
+    append_record(buffer_, record, seed_);
   }
 }
 

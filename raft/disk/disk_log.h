@@ -113,6 +113,7 @@ class DiskLog {
   [[nodiscard]] Task<bool> delete_old_segment();
   [[nodiscard]] Task<> make_room(std::size_t bytes);
   [[nodiscard]] Task<> begin_segment(std::size_t bytes);
+  void append_to(std::uint64_t segment, std::size_t end);
   [[nodiscard]] const SegmentHeader& header_of(std::uint64_t number) const;
   void encode(std::span<const Change> changes, const HardStateRecord& hard_state);
   void take(const AppendedEntry& appended, LogRecord& record);
@@ -128,6 +129,7 @@ class DiskLog {
   std::uint64_t format_ = log_format_for(kUnnamedRelease);     // at least, for what is appended
   std::uint64_t current_ = 0;              // the number of the segment that is appended to
   std::shared_ptr<File> file_;             // its file
+  std::uint64_t seed_ = 0;                 // for the checksums of its records
   std::size_t end_ = kSegmentHeaderBytes;  // where its records end
   TermRuns terms_;
   EntryIndex entries_;

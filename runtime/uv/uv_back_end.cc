@@ -89,6 +89,8 @@ UvBackEnd::UvBackEnd()
 UvBackEnd::~UvBackEnd() {
   CORACLE_CHECK(descriptors_.empty(), "a Descriptor must be destroyed before its loop ends");
   if (forks() != forks_) renew_after_fork();
+  file_threads_.join();
+  blocking_threads_.join();
   uv_close(reinterpret_cast<uv_handle_t*>(async_), delete_async);
   uv_close(reinterpret_cast<uv_handle_t*>(&timer_), nullptr);
   polls_.end();

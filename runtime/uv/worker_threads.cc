@@ -16,22 +16,38 @@ constexpr std::size_t kThreads = 4;
 
 }  // namespace
 
+WorkerThreads::WorkerThreads(BackEnd& back_end, void (*function)(Request&))
+    : back_end_(back_end), function_(function) {
+  if (const int code = uv_sem_init(&asked_, 0); code < 0) throw Error(code, "create a semaphore");
+}
+
 WorkerThreads::~WorkerThreads() {
+  join();
+  uv_sem_destroy(&asked_);
+}
+
+void WorkerThreads::join() {
   {
     const std::lock_guard lock(mutex_);
     CORACLE_CHECK(queued_.empty() && ended_.empty() && begun_.empty(),
                   "every request must end before its loop");
     closing_ = true;
   }
-  asked_.notify_all();
-  for (std::thread& thread : threads_) thread.join();
+  for (std::size_t i = 0; i < threads_.size(); ++i) uv_sem_post(&asked_);
+  for (std::thread& thread : std::exchange(threads_, {})) thread.join();
 }
 
+// Here and in work(), the other thread is woken after unlocking. It often takes over this core at
+// once, and would then have to sleep again until the mutex is free.
 void WorkerThreads::perform(Request& request) {
   request.ticket = this;
+  enqueue(request);
+  uv_sem_post(&asked_);
+}
+
+void WorkerThreads::enqueue(Request& request) {
   const std::lock_guard lock(mutex_);
   queued_.push_back(&request);
-  asked_.notify_one();
   if (threads_.size() == kThreads || begun_.size() + queued_.size() <= threads_.size()) return;
   try {
     start_thread();
@@ -48,10 +64,11 @@ void WorkerThreads::start_thread() {
 
 void WorkerThreads::work() {
   const unsigned born = forks();
-  std::unique_lock<std::mutex> lock(mutex_);
   for (;;) {
-    asked_.wait(lock, [this] { return closing_ || !queued_.empty(); });
+    uv_sem_wait(&asked_);
+    std::unique_lock<std::mutex> lock(mutex_);
     if (closing_) return;
+    if (queued_.empty()) continue;  // it was canceled
     Request* const request = queued_.front();
     queued_.pop_front();
     begun_.push_back(request);
@@ -63,8 +80,9 @@ void WorkerThreads::work() {
     lock.lock();
     std::erase(begun_, request);
     ended_.push_back({.request = request, .ran = true});
+    lock.unlock();
     performed_.notify_all();
-    // Under the lock: once all requests have ended, the back end may be destroyed.
+    const std::lock_guard whole(waking_);
     back_end_.wake();
   }
 }
@@ -100,14 +118,15 @@ void WorkerThreads::report_ended() {
   }
 }
 
-// The thread objects and the condition variables still refer to the threads of the other process.
-// Their destructors would wait for these, so new objects replace them without that.
+// The thread objects, and those in which they waited, still refer to the threads of the other
+// process. Their destructors would wait for these, so new objects replace them without that.
 std::size_t WorkerThreads::forked() {
   for (std::thread& thread : threads_) std::construct_at(&thread);
   threads_.clear();
-  std::construct_at(&asked_);
   std::construct_at(&performed_);
   const std::lock_guard lock(mutex_);
+  CORACLE_CHECK(uv_sem_init(&asked_, static_cast<unsigned>(queued_.size())) == 0,
+                "renewing a semaphore must succeed");
   try {
     while (threads_.size() < std::min(kThreads, queued_.size())) start_thread();
   } catch (const std::system_error&) {

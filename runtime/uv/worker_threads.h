@@ -1,6 +1,8 @@
 // The threads on which a loop runs blocking work.
 #pragma once
 
+#include <uv.h>
+
 #include <condition_variable>
 #include <cstddef>
 #include <deque>
@@ -23,12 +25,14 @@ class WorkerThreads {
  public:
   // The threads call `function` with each request. When a request has ended, they wake `back_end`,
   // which then calls report_ended().
-  WorkerThreads(BackEnd& back_end, void (*function)(Request&))
-      : back_end_(back_end), function_(function) {}
+  WorkerThreads(BackEnd& back_end, void (*function)(Request&));
   WorkerThreads(const WorkerThreads&) = delete;
   WorkerThreads& operator=(const WorkerThreads&) = delete;
-  //   Requires   that every request has ended or was abandoned.
   ~WorkerThreads();
+
+  // Waits until the threads have ended. Until then, they may still wake the back end.
+  //   Requires   that every request has ended or was abandoned.
+  void join();
 
   // These three are documented in BackEnd.
   void perform(Request& request);
@@ -49,6 +53,7 @@ class WorkerThreads {
     bool ran;
   };
 
+  void enqueue(Request& request);
   void start_thread();
   void work();
 
@@ -58,12 +63,14 @@ class WorkerThreads {
 
   // A request is first in `queued_`, then on a thread, then in `ended_` until it is reported.
   ForkSafeMutex mutex_;
-  std::condition_variable asked_;      // there is a request, or the threads must end
+  uv_sem_t asked_{};                   // posted for each request, and for each thread that must end
   std::condition_variable performed_;  // another request is in `ended_`
   std::deque<Request*> queued_;
   std::vector<Request*> begun_;
   std::deque<Ended> ended_;
   bool closing_ = false;
+
+  ForkSafeMutex waking_;  // after a fork() in the middle of a wake-up, libuv would wait for its end
 };
 
 }  // namespace coracle::uv
