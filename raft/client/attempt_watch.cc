@@ -27,18 +27,20 @@ constexpr int kTimeoutsOfALeader = 8;
 // The server answers within 10 s, even if nothing has changed.
 constexpr Duration kNewsTimeout = 12s;
 
+}  // namespace
+
 Task<LeaderInfo> ask_who_leads(net::RpcClient& server, std::optional<Term> after) {
   static const std::string method = net::reserved_name("await_leader");
   return server.call<LeaderInfo>(method, after);
 }
 
-}  // namespace
-
-Task<GivingUp> AttemptWatch::watch(const Attempt& attempt) {
+Task<GivingUp> AttemptWatch::watch(Attempt& attempt) {
   const Duration late =
       std::min({std::max(kLateAfter, 2 * usual_), kPingEvery, options_.attempt_timeout / 2});
-  co_await sleep_until(std::min(attempt.deadline, deadline_after(attempt.began, late)));
+  const bool is_in_time = co_await attempt.answered.wait_until(
+      std::min(attempt.deadline, deadline_after(attempt.began, late)));
   GivingUp verdict;
+  if (is_in_time) co_return verdict;
   co_await task_group([&](TaskGroup& questions) -> Task<> {
     questions.spawn("ping", &AttemptWatch::keep_pinging, this, std::ref(attempt.server));
     questions.spawn("news", &AttemptWatch::keep_informed, this, std::cref(attempt.server));

@@ -11,12 +11,17 @@
 #include <coracle/raft/client.h>
 #include <coracle/raft/client/known_servers.h>
 #include <coracle/runtime/condition.h>
+#include <coracle/runtime/event.h>
 #include <coracle/runtime/mutex.h>
 #include <coracle/runtime/task.h>
 #include <coracle/runtime/task_group.h>
 #include <coracle/runtime/time.h>
 
 namespace coracle::raft {
+
+// Asks a server who leads. With `after`, it first waits for the leader of a later term.
+//   Throws     net::RpcError (`unknown_method`) for a server of 0.2.
+[[nodiscard]] Task<LeaderInfo> ask_who_leads(net::RpcClient& server, std::optional<Term> after);
 
 // One attempt to have a server carry out an operation.
 struct Attempt {
@@ -26,6 +31,7 @@ struct Attempt {
   int doublings = 0;     // of all timeouts, because earlier attempts may have been too impatient
   bool is_read = false;  // any server can answer it, and a repetition costs little
   bool is_sent = false;
+  coracle::Event answered{};
 };
 
 // Why an attempt is given up.
@@ -47,10 +53,12 @@ class AttemptWatch {
   AttemptWatch(KnownServers& servers, const ClientOptions& options)
       : servers_(servers), options_(options) {}
 
-  // Returns    when the attempt should be given up.
+  // Returns    when the attempt should be given up; or, with no meaning, when it was answered in
+  // time.
+  //            That spares the usual operation the cost of a cancellation.
   //   Canceled   throws.
   //   Borrows    `attempt` until it returns.
-  [[nodiscard]] Task<GivingUp> watch(const Attempt& attempt);
+  [[nodiscard]] Task<GivingUp> watch(Attempt& attempt);
 
   // Returns    until when the attempt may try to connect. That fails before watch() gives up, so
   //            its error can say which step hangs.

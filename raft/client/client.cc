@@ -136,6 +136,33 @@ class Operation {
 template <class Result, class... Args>
 using ServiceCall = client_detail::CallOf<Result, client_detail::CallKind::service, Args...>;
 
+// Asks the leader to hand over to any other server. If that takes long, the call is repeated, and
+// the next leader must not hand over, too.
+class TransferToAnother final : public Call {
+ public:
+  Task<> send(net::RpcClient& server, const SessionCommand& /*once*/) override {
+    std::optional<LeaderInfo> info;
+    try {
+      info = co_await ask_who_leads(server, std::nullopt);
+    } catch (const net::RpcError& refusal) {
+      if (refusal.fault().code != net::kUnknownMethod) throw;  // a server of 0.2 cannot say
+    }
+    if (info && asked_ && info->term > asked_->term && info->leader != asked_->server) {
+      if (info->leader == kNobody) throw net::RpcError(kNotLeader, "");
+      leader_ = info->leader;
+      co_return;
+    }
+    if (info && info->leader == info->server) asked_ = info;
+    leader_ = co_await server.call_reserved<ServerId>("transfer_leadership", kNobody);
+  }
+
+  [[nodiscard]] ServerId leader() const { return leader_; }
+
+ private:
+  std::optional<LeaderInfo> asked_;  // the leader that is to be replaced
+  ServerId leader_ = kNobody;
+};
+
 }  // namespace
 
 class Client::Core {
@@ -291,6 +318,7 @@ class Client::Core {
     if (server.is_crowded()) server.progressed_at = now();
     watch_.succeeded_in(server.heard_at - attempt.began);
     was_served_ = true;
+    attempt.answered.set();
     co_return true;
   }
 
@@ -422,8 +450,15 @@ Task<> Client::close() { return core_->close(); }
 // ---- For operators ----
 
 Task<ServerId> Client::transfer_leadership(ServerId to) {
-  using Call = ServiceCall<ServerId, ServerId>;
-  return Call::run(*this, Call("transfer_leadership", to), "transfer leadership");
+  const std::string operation = "transfer leadership";
+  if (to == kNobody) {
+    TransferToAnother call;
+    co_await carry_out(call, operation, /*writes=*/false);
+    co_return call.leader();
+  }
+  ServiceCall<ServerId, ServerId> call("transfer_leadership", to);
+  co_await carry_out(call, operation, /*writes=*/false);
+  co_return call.take();
 }
 
 Task<> Client::add_server(ServerId id, std::string address) {

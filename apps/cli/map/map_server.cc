@@ -77,8 +77,11 @@ Task<> run_map_server(MapServerSetup setup) {
   ServerObserver observer(setup.id);
   raft::BreakableTransport transport(rpc, observer.messages());
   raft::ReplicatedMap map;
-  StallingStorage disk(storage, observer.stalls().disk);
-  StallingMachine machine(map, observer.stalls().apply);
+  StallingStorage stalling_storage(storage, observer.stalls().disk);
+  StallingMachine stalling_map(map, observer.stalls().apply);
+  raft::Storage& disk = setup.breakable ? static_cast<raft::Storage&>(stalling_storage) : storage;
+  raft::StateMachine& machine =
+      setup.breakable ? static_cast<raft::StateMachine&>(stalling_map) : map;
   raft::Node node(disk, members, transport, machine, setup.options, observer.sink(),
                   observer.timeouts());
   check_keeps_release(node, setup.options);

@@ -253,6 +253,20 @@ TEST(SlowService, NothingIsSentTwiceWhenManyWritesHoldUpThePing) {
   EXPECT_EQ(at.at(1).node->state().log().last().index, before + 201);
 }
 
+TEST(SlowService, ASlowTransferWithoutATargetIsNotRepeated) {
+  SlowWorld at;
+  at.client_options.timeout = 60s;
+  at.start();
+  for (SlowWorld::Server& server : at.servers) server.host->disk().slow_down(1s);
+  EXPECT_EQ(at.run(write_once), "");
+  at.world.run_for(200ms);  // until the leader knows how slow they are
+  const Term before = at.at(1).node->state().term();
+  EXPECT_EQ(at.run([](Client& operators) -> Task<> { co_await operators.transfer_leadership(); }),
+            "");
+  at.world.run_for(20s);
+  EXPECT_EQ(at.at(1).node->state().term(), before + 1);
+}
+
 TEST(SlowService, AReadLeavesALeaderWhoseApplyHangs) {
   SlowWorld at;
   at.client_options.timeout = 2s;
@@ -435,6 +449,16 @@ TEST(SlowService, AFollowerWarnsWhileItsCommandsGetNoResult) {
   const auto propose = [](Node& node) -> Task<> { co_await node.propose(SharedBytes("x")); };
   EXPECT_EQ(at.run_on(2, propose), OutcomeUnknown("propose").what());
   EXPECT_EQ(at.count("node=2 event=waits_long what=\"the leader to apply commands\""), 1);
+}
+
+TEST(SlowService, WarnsWhileASnapshotIsNotWritten) {
+  SlowWorld at;
+  at.start();
+  at.at(2).host->disk().hold();
+  at.at(2).job = [&]() -> Task<> { co_await at.at(2).node->take_snapshot(); };
+  at.world.run_for(310s);
+  EXPECT_EQ(at.count("node=2 event=waits_long what=\"a snapshot to be written\""), 1)
+      << at.warnings;
 }
 
 TEST(SlowService, WarnsOfStalledDisksAndOfWhatFollowsFromThem) {
