@@ -18,7 +18,7 @@ import tempfile
 import time
 from collections.abc import Iterator
 
-from bench import options, processes, table
+from bench import options, table
 from bench.servers import Cluster
 
 NETWORKS = {  # one way
@@ -70,8 +70,10 @@ def simulate(chosen: argparse.Namespace, program: str, network: str, setting: st
     for seed in range(1, chosen.trials + 1):
         try:
             story = play(program, network, setting, seed, "pause A\n" + WRITE.format(2))
-        except subprocess.CalledProcessError:
-            continue  # a write was refused, because there was no leader for too long
+        except subprocess.CalledProcessError as failure:
+            if not re.search("found: (not_leader|unknown)", failure.stdout + failure.stderr):
+                raise
+            continue  # a write has failed, because there was no leader for too long
         asked, answered = times_of("asks B: put", story), times_of("client: done", story)
         writes.append(answered[0] - asked[0])
         pauses.append(answered[1] - asked[1])
@@ -90,7 +92,6 @@ def running(command: list[str]) -> Iterator[None]:
         try:
             yield
         finally:
-            processes.let_end(process)
             process.kill()
 
 

@@ -54,6 +54,8 @@ struct Peer {
   Lag storing = Lag::unknown();  // its log behind the leader's
   bool keeps_up = false;         // it answers, and stores entries in time
   TimePoint fit_since = kNever;  // since when it has kept up and could serve
+
+  [[nodiscard]] bool is_fit() const { return fit_since != kNever; }
 };
 
 class Peers {

@@ -33,6 +33,8 @@ void State::timeout(TimePoint now) {
 void State::start_pre_vote(TimePoint now) {
   if (role_ == Role::candidate) step_down(StepDown::round_failed, now);
   asks_for_pre_votes_ = true;
+  is_first_round_ = wait_ == Wait::for_leader && options_.adaptive_timeouts;
+  defers_ = false;
   enter_next_epoch();
   draw_deadline(now, Wait::for_pre_votes);
   emit({.kind = EventKind::began_pre_vote, .term = term() + 1});
@@ -56,7 +58,8 @@ void State::start_election(bool transfer, TimePoint now) {
 }
 
 bool State::pre_vote_won() const {
-  return asks_for_pre_votes_ && knows_more_ == kNobody && configuration_.has_majority(votes());
+  return asks_for_pre_votes_ && !defers_ && knows_more_ == kNobody &&
+         configuration_.has_majority(votes());
 }
 
 // The server's own vote must be durable before it counts, and before the server leads. (V11, V14)
@@ -73,8 +76,10 @@ std::vector<ServerId> State::votes() const {
 
 Outgoing<PreVote> State::compose_pre_vote(ServerId voter) {
   CORACLE_CHECK(asks_for_pre_votes_, "a server must be in a pre-vote round to ask for pre-votes");
-  return outgoing(
-      PreVote{.header = header_to(voter), .term = term() + 1, .last_log = log_.durable()});
+  return outgoing(PreVote{.header = header_to(voter),
+                          .term = term() + 1,
+                          .last_log = log_.durable(),
+                          .rank = is_first_round_ ? std::optional(rank_) : std::nullopt});
 }
 
 // Sent once the server's own vote is durable. By then all its entries are, too, because they are

@@ -53,6 +53,10 @@ void State::note_failed_takeover(TimePoint now) {
 
 // ---- As leader ----
 
+bool State::answers(const Peer& peer, TimePoint now) const {
+  return now - peer.heard < patience_with(peer, options_.timing.timeout_min);
+}
+
 // Called at each reply, and so at least once in each heartbeat interval.
 void State::assess_members(TimePoint now) {
   const Duration allowed = quorum_timeout() + 2 * patience_.write_time();
@@ -62,8 +66,7 @@ void State::assess_members(TimePoint now) {
     Peer& peer = peers_.member(voter);
     peer.storing.update(peer.progress.matched(), log_.last().index, now);
     peer.keeps_up = !peer.is_full && peer.fitness.write_time < allowed / 2 &&
-                    peer.storing.at(now) < allowed + 2 * peer.round_trip &&
-                    now - peer.heard < patience_with(peer, options_.timing.timeout_min);
+                    peer.storing.at(now) < allowed + 2 * peer.round_trip && answers(peer, now);
     if (peer.keeps_up) most_applied = std::max(most_applied, peer.fitness.applied);
     const bool is_fit = peer.keeps_up && peer.fitness.can_serve;
     peer.fit_since = is_fit ? std::min(peer.fit_since, now) : kNever;
@@ -77,9 +80,8 @@ std::uint32_t State::rank_of(ServerId follower) const {
   if (!configuration_.is_voter(follower)) return 0;
   const auto merits = [this](ServerId id) {
     const Peer& peer = peers_.member(id);
-    const bool is_fit = peer.fit_since != kNever;
-    return std::tuple(is_fit, peer.keeps_up, peer.fitness.priority, peer.durable,
-                      is_fit ? 0 : peer.fitness.applied, ~id);
+    return std::tuple(peer.is_fit(), peer.keeps_up, peer.fitness.priority, peer.durable,
+                      peer.is_fit() ? 0 : peer.fitness.applied, ~id);
   };
   const auto its = merits(follower);
   const auto precedes = [&](ServerId id) { return id != identity_.self && merits(id) > its; };
@@ -88,10 +90,7 @@ std::uint32_t State::rank_of(ServerId follower) const {
 
 std::vector<ServerId> State::successors(TimePoint now) const {
   std::vector<ServerId> answering = voting_peers();
-  std::erase_if(answering, [&](ServerId voter) {
-    const Peer& peer = peers_.member(voter);
-    return now - peer.heard >= patience_with(peer, options_.timing.timeout_min);
-  });
+  std::erase_if(answering, [&](ServerId voter) { return !answers(peers_.member(voter), now); });
   std::ranges::sort(answering, {}, [this](ServerId voter) { return rank_of(voter); });
   return answering;
 }
@@ -99,19 +98,18 @@ std::vector<ServerId> State::successors(TimePoint now) const {
 // Returns why this follower should lead instead; nothing if it would not do better.
 std::optional<TransferCause> State::advantage_of(const Peer& peer, TimePoint now) const {
   if (!peer.keeps_up) return std::nullopt;
-  const bool is_fit = peer.fit_since != kNever;
   // Among equally slow disks, any one may be behind by a write.
   const Duration disk_lag_max = quorum_timeout() + 2 * peer.fitness.write_time;
-  if (options_.check_quorum && is_fit && leading_.disk.at(now) >= disk_lag_max) {
+  if (options_.check_quorum && peer.is_fit() && leading_.disk.at(now) >= disk_lag_max) {
     return TransferCause::slow_disk;
   }
   const Duration apply_lag = leading_.machine.at(now);
   const bool has_served = applied_index_ >= leading_.first_index;
   const bool is_late =
       (options_.apply_timeout > Duration::zero() && apply_lag >= options_.apply_timeout) ||
-      (options_.adaptive_timeouts && !has_served && is_fit && apply_lag >= quorum_timeout());
+      (options_.adaptive_timeouts && !has_served && peer.is_fit() && apply_lag >= quorum_timeout());
   if (is_late && peer.fitness.applied > applied_index_) return TransferCause::slow_apply;
-  if (!is_fit || peer.fitness.priority <= options_.priority || is_chosen_) {
+  if (!peer.is_fit() || peer.fitness.priority <= options_.priority || is_chosen_) {
     return std::nullopt;
   }
   const bool is_due = options_.priority == 0 || now - peer.fit_since >= kHealthyFor;

@@ -57,6 +57,7 @@ Reply<PreVoteReply> State::handle(const PreVote& request, TimePoint now) {
   const Refusal refusal = refusal_of(request, now);
   const bool granted = refusal == Refusal::none;
   if (refusal == Refusal::log_behind) stop_yielding();
+  if (granted && is_first_round_ && request.rank && *request.rank < rank_) defers_ = true;  // P12
   emit({.kind = granted ? EventKind::granted_pre_vote : EventKind::refused_pre_vote,
         .peer = request.header.from,
         .term = request.term,

@@ -197,8 +197,12 @@ struct PreVote {
   RequestHeader header{};
   Term term = 0;  // the requested term: one more than the sender's
   LogPosition last_log{};
+  // The sender's place in the line of successors, in its first round after a leader. (P12)
+  std::optional<std::uint32_t> rank{};
 
-  static auto fields(auto& self) { return std::tie(self.header, self.term, self.last_log); }
+  static auto fields(auto& self) {
+    return std::tie(self.header, self.term, self.last_log, self.rank);
+  }
   friend bool operator==(const PreVote&, const PreVote&) = default;
 };
 
