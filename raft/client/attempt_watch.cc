@@ -22,7 +22,7 @@ using namespace std::chrono_literals;
 constexpr Duration kLateAfter = 20ms;
 constexpr Duration kPingEvery = 250ms;
 constexpr int kRoundTrips = 3;  // that any answer may take
-// Nobody would answer sooner than a leader that lives, unless it has been deposed without knowing.
+// The pings to a leader may wait behind other calls, but its connection may also be dead.
 constexpr int kTimeoutsOfALeader = 8;
 // The server answers within 10 s, even if nothing has changed.
 constexpr Duration kNewsTimeout = 12s;
@@ -88,12 +88,12 @@ TimePoint AttemptWatch::judge(const Attempt& attempt, bool has_led, GivingUp& ve
   consider(after(attempt, server.heard_at, (is_busy_leader ? kTimeoutsOfALeader : 1) * timeout),
            GivingUp::Why::silent);
   if (!attempt.is_sent) due = deadline_after(due, 1ms);  // see dial_until()
-  if (attempt.is_sent && server.heard_at > attempt.began) {
-    const int timeouts =
-        server.leads && !names_another && !attempt.is_read ? kTimeoutsOfALeader : 1;
+  // Nobody would answer a write sooner than a leader that lives, and a copy would wait behind it.
+  const bool is_best = server.leads && !names_another && !attempt.is_read;
+  if (attempt.is_sent && server.heard_at > attempt.began && !is_best) {
     const TimePoint since =
         std::max(server.progressed_at, has_led ? leader_changed_at_ : TimePoint());
-    consider(after(attempt, since, timeouts * timeout), GivingUp::Why::no_result);
+    consider(after(attempt, since, timeout), GivingUp::Why::no_result);
   }
   if (!names_another) return due;
   if (!attempt.is_sent) {  // nothing is lost if it is given up too soon

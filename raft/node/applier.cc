@@ -120,6 +120,15 @@ Task<std::vector<Applied>> Applier::apply(LogIndex first, std::span<const Entry>
   co_return applied;
 }
 
+std::size_t Applier::first_part(LogIndex first, std::span<const Entry> entries) {
+  bool in_session = false;
+  for (std::size_t place = 0; place < entries.size(); ++place) {
+    if (in_session && (first + place) % kEntriesPerLimit == 0) return place;
+    in_session = in_session || entries[place].kind == EntryKind::session_command;
+  }
+  return entries.size();
+}
+
 Task<> Applier::flush(Waiting& waiting, std::vector<Applied>& applied) {
   if (waiting.commands.empty()) co_return;
   std::vector<SharedBytes> results;

@@ -36,6 +36,10 @@ class Applier {
   [[nodiscard]] Task<std::vector<Applied>> apply(LogIndex first, std::span<const Entry> entries,
                                                  Release release);
 
+  // Returns    how many of these entries can be applied by themselves without more calls of the
+  //            state machine than all together need: at least one.
+  [[nodiscard]] static std::size_t first_part(LogIndex first, std::span<const Entry> entries);
+
   // Returns    an image of the state machine and the sessions, as of the last entry that was
   //            applied; nothing if the state machine has no images.
   //   Throws     what the state machine throws.

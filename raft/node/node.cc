@@ -221,27 +221,38 @@ Task<> Node::apply_committed() {
       co_await core_.committed.wait();
       continue;
     }
-    const LogIndex first = state_.applied_index() + 1;
     const std::vector<Entry> entries = co_await committed_entries();
-    // A snapshot may have replaced them in the meantime, also while they were being read.
-    if (entries.empty() || first <= state_.log().beginning().index) continue;
     const TimePoint began = now();
-    const Release release = state_.configurations().at(first - 1).release;
-    const Watchdog::Call call(core_.watchdog, "apply");
-    const std::vector<Applied> applied = co_await core_.applier.apply(first, entries, release);
+    std::span<const Entry> rest = entries;
+    // A snapshot may have replaced them in the meantime, also while they were being read.
+    while (!rest.empty() && state_.applied_index() >= state_.log().beginning().index) {
+      const std::size_t count = Applier::first_part(state_.applied_index() + 1, rest);
+      co_await apply_next(rest.first(count));
+      rest = rest.subspan(count);
+    }
+    if (rest.size() == entries.size()) continue;
     core_.apply_time = now() - began;
     core_.statistics.apply_seconds.observe(core_.apply_time);
-    core_.statistics.applied_entries += entries.size();
-    state_.applied_up_to(first + entries.size() - 1);
-    snapshots_.applied(bytes_of(entries));
-    for (std::size_t i = 0; i < applied.size(); ++i) {
-      const Outcome outcome = applied[i].expired ? Outcome::expired : Outcome::applied;
-      state_.proposals().complete(first + i, outcome, applied[i].result);
-    }
-    core_.applied.notify_all();
-    core_.room.notify_all();
-    if (state_.hands_over()) core_.changed.notify_all();  // it waits for these results
   }
+}
+
+Task<> Node::apply_next(std::span<const Entry> entries) {
+  const LogIndex first = state_.applied_index() + 1;
+  const Release release = state_.configurations().at(first - 1).release;
+  const Watchdog::Call call(core_.watchdog, "apply");
+  const std::vector<Applied> applied = co_await core_.applier.apply(first, entries, release);
+  core_.statistics.applied_entries += entries.size();
+  state_.applied_up_to(first + entries.size() - 1);
+  std::size_t bytes = 0;
+  for (const Entry& entry : entries) bytes += bytes_of(entry);
+  snapshots_.applied(bytes);
+  for (std::size_t i = 0; i < applied.size(); ++i) {
+    const Outcome outcome = applied[i].expired ? Outcome::expired : Outcome::applied;
+    state_.proposals().complete(first + i, outcome, applied[i].result);
+  }
+  core_.applied.notify_all();
+  core_.room.notify_all();
+  if (state_.hands_over()) core_.changed.notify_all();  // it waits for these results
 }
 
 // Returns the next entries to apply, from memory or from the disk. It may wait, because committed

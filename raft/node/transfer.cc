@@ -33,18 +33,45 @@ Task<ServerId> HandOver::transfer(ServerId to, TransferCause cause) {
                 "(server " + std::to_string(to) + " is not a voter; these are: " +
                     print_ids(state_.configuration().voters()) + ")");
   }
-  std::vector<ServerId> successors = state_.successors(now());
-  if (to != kNobody) successors = {to};
+  std::vector<ServerId> successors = co_await await_successors(to);
+  node_.demand_leadership(kOperation);
   const Attempt attempt = plan(successors, cause);
   co_await hand_over(std::move(successors), attempt);
   if (!node_.ended && state_.role() == Role::leader) {
-    throw Error(EAGAIN, kOperation,
-                "(no other server could take over: are they up and connected? Server " +
-                    std::to_string(self) + " goes on as leader)");
+    throw Error(
+        EAGAIN, kOperation,
+        "(" + explain_failure(to) + " Server " + std::to_string(self) + " goes on as leader)");
   }
   co_await await_leader(attempt.deadline);
   if (state_.leader() == kNobody) throw NotLeader(kOperation, kNobody);
   co_return state_.leader();
+}
+
+// Writes go on while it waits for a server that has just come back, or is catching up.
+Task<std::vector<ServerId>> HandOver::await_successors(ServerId to) {
+  const Epoch epoch = state_.epoch();
+  const TimePoint began = now();
+  std::vector<ServerId> ready;
+  while (!node_.ended && state_.still(epoch) && !state_.voting_peers().empty()) {
+    ready = state_.successors(now());
+    std::erase_if(ready, [&](ServerId id) {
+      return (to != kNobody && id != to) || state_.is_far_behind(id, now());
+    });
+    const TimePoint deadline = deadline_after(began, state_.quorum_timeout());
+    if (!ready.empty() || now() >= deadline) break;
+    co_await node_.changed.wait_until(deadline);
+  }
+  co_return ready;
+}
+
+std::string HandOver::explain_failure(ServerId to) const {
+  for (const ServerId id : state_.successors(now())) {
+    const LogIndex missing = state_.log().last().index - state_.progress(id).matched();
+    if ((to != kNobody && id != to) || missing == 0 || !state_.is_far_behind(id, now())) continue;
+    return "server " + std::to_string(id) + " is " + std::to_string(missing) +
+           " entries behind: let it catch up, or check its disk and its link.";
+  }
+  return "no other server could take over: are they up and connected?";
 }
 
 // ---- For any cause ----

@@ -18,6 +18,8 @@ constexpr Duration kLongCall = 5s;  // of the state machine, or of the disk
 constexpr Duration kLongRestore = 1min;
 constexpr Duration kLongOutage = 10s;
 constexpr Duration kLongBehind = 30s;
+constexpr Duration kLongCatchUp = 5min;
+constexpr std::size_t kBulkBytes = 64 << 10;
 constexpr Duration kSlowFor = 1s;  // answers that were held up by a cut link arrive all at once
 
 // Returns    an election timeout that is long enough for operations that take so long.
@@ -64,7 +66,12 @@ void Watchdog::wrote() {
 
 void Watchdog::answered(ServerId peer, Duration took, TimePoint now) {
   Watched& watched = peers_[peer];
-  const bool is_slow = took > state_.options().timing.timeout_min;
+  // An answer that has waited behind much data says nothing about the distance.
+  const bool is_loaded =
+      state_.role() == Role::leader && state_.is_peer(peer) &&
+      (state_.needs_snapshot(peer) || state_.progress(peer).bytes_in_flight() >= kBulkBytes);
+  if (is_loaded) watched.loaded_at = now;
+  const bool is_slow = took > state_.options().timing.timeout_min && now - took > watched.loaded_at;
   watched.slow_since = is_slow ? std::min(watched.slow_since, now) : kNever;
   if (!is_slow || now - watched.slow_since < kSlowFor || !watched.is_slow.rings()) return;
   log_warn(
@@ -79,6 +86,7 @@ Task<> Watchdog::run() {
   for (;;) {
     co_await sleep_for(kLookEvery);
     check_machine();
+    check_applying();
     check_disk();
     check_leader();
     check_followers();
@@ -98,6 +106,19 @@ void Watchdog::check_machine() {
       stays ? "; `coracle transfer` lets another server lead, and --apply-timeout "
               "(Options::apply_timeout) does so by itself"
             : "");
+}
+
+// A state machine that hangs, or restores a snapshot, has its own warning.
+void Watchdog::check_applying() {
+  const bool hangs = now() >= deadline_after(call_began_, kLongCall);
+  if (hangs && call_ != "apply") applying_ = Lag();
+  applying_.update(state_.applied_index(), state_.commit_index(), now());
+  if (hangs || applying_.at(now()) < kLongBehind || !applies_slowly_.rings()) return;
+  log_warn(
+      "node={} event=applies_slowly behind={}s applied={} commit={} advice=\"apply() does not keep "
+      "up with the log: make it faster, or write less\"",
+      state_.identity().self, applying_.at(now()) / 1s, state_.applied_index(),
+      state_.commit_index());
 }
 
 void Watchdog::check_disk() {
@@ -128,22 +149,44 @@ void Watchdog::check_leader() {
   }
 }
 
-// The transport reports followers that do not answer, and SnapshotSender those that need one.
 void Watchdog::check_followers() {
   std::erase_if(peers_, [this](const auto& each) { return !state_.is_peer(each.first); });
   for (const ServerId peer : state_.peers()) {
     Watched& watched = peers_[peer];
-    const LogIndex matched = state_.progress(peer).matched();
-    const bool should_grow = state_.role() == Role::leader && matched < state_.log().last().index &&
-                             state_.has_heard(peer, kLookEvery, now()) &&
-                             !state_.needs_snapshot(peer);
-    const Duration stuck = watched.matched.observe(matched, should_grow);
-    if (stuck < kLongBehind || !watched.is_stuck.rings()) continue;
+    check_progress(peer, watched);
+    if (!state_.is_unsteady(peer) || !watched.is_unsteady.rings()) continue;
+    log_warn(
+        "node={} event=preferred_server_is_unsteady follower={} waits={}s advice=\"it has failed "
+        "as "
+        "leader again, and must now be healthy for so long before it leads: see its log\"",
+        state_.identity().self, peer, state_.probation_of(peer) / 1s);
+  }
+}
+
+// The transport reports followers that do not answer, and SnapshotSender a snapshot that is stuck.
+void Watchdog::check_progress(ServerId follower, Watched& watched) {
+  const LogIndex matched = state_.progress(follower).matched();
+  const LogIndex last = state_.log().last().index;
+  const bool should_grow = state_.role() == Role::leader && matched < last &&
+                           state_.has_heard(follower, kSlowestAnswer, now());
+  const bool gets_entries = should_grow && state_.has_heard(follower, kLookEvery, now()) &&
+                            !state_.needs_snapshot(follower);
+  const Duration stuck = watched.matched.observe(matched, gets_entries);
+  if (stuck >= kLongBehind && watched.is_stuck.rings()) {
     log_warn(
         "node={} event=follower_is_stuck follower={} matched={} for={}s advice=\"it answers, but "
         "stores no entries: see its log\"",
-        state_.identity().self, peer, matched, stuck / 1s);
+        state_.identity().self, follower, matched, stuck / 1s);
   }
+  const bool is_behind =
+      should_grow && stuck < kLongBehind && state_.is_far_behind(follower, now());
+  watched.behind_since = is_behind ? std::min(watched.behind_since, now()) : kNever;
+  if (now() < deadline_after(watched.behind_since, kLongCatchUp) || !watched.is_behind.rings())
+    return;
+  log_warn(
+      "node={} event=follower_is_behind follower={} entries={} for={}s advice=\"it has not caught "
+      "up: its link or its disk may be slower than the writes\"",
+      state_.identity().self, follower, last - matched, (now() - watched.behind_since) / 1s);
 }
 
 void Watchdog::check_waits() {

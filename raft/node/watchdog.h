@@ -7,6 +7,7 @@
 #include <map>
 #include <string_view>
 
+#include <coracle/raft/state/lag.h>
 #include <coracle/raft/state/state.h>
 #include <coracle/runtime/task.h>
 #include <coracle/runtime/time.h>
@@ -78,16 +79,22 @@ class Watchdog {
     TimePoint since_ = kNever;
   };
   struct Watched {
+    TimePoint loaded_at = TimePoint::min();
     TimePoint slow_since = kNever;
     Alarm is_slow;
     Standstill matched;
     Alarm is_stuck;
+    TimePoint behind_since = kNever;
+    Alarm is_behind;
+    Alarm is_unsteady;
   };
 
   void check_machine();
+  void check_applying();
   void check_disk();
   void check_leader();
   void check_followers();
+  void check_progress(ServerId follower, Watched& watched);
   void check_waits();
 
   const State& state_;
@@ -95,7 +102,9 @@ class Watchdog {
   TimePoint call_began_ = kNever;
   Standstill leaderless_;
   Standstill committed_;
+  Lag applying_;
   Alarm machine_hangs_;
+  Alarm applies_slowly_;
   Alarm disk_is_slow_;
   Alarm disk_stalls_;
   Alarm has_no_leader_;

@@ -31,6 +31,9 @@ struct Peer {
   std::optional<Term> append_refused{};      // the last refused term, so that it is reported once
   Duration round_trip{};                     // of the newest request that was timed
   RequestId timed = 0;                       // that request
+  // How often in a row this server has replaced it because it had failed as leader, and when last.
+  int failures = 0;
+  TimePoint failed_at{};
   // As leader:
   TimePoint heard{};             // the time of its last reply, or of the election
   LogPosition durable;           // the end of its durable log, as last reported

@@ -13,10 +13,17 @@ using namespace std::chrono_literals;
 
 // A preferred server that has just come back may fail again.
 constexpr Duration kHealthyFor = 5s;
+// That time doubles with each further failure, unless there was none for long.
+constexpr int kDoublingsMax = 7;
+constexpr Duration kFailureCounts = 30min;
 // Each attempt to give way holds up writes, so the pause between two of them grows up to this.
 constexpr Duration kLongestPause = 1min;
 // Enough for the timeout of any other server to run out, and for its election.
 constexpr int kTimeoutsToYield = 2;
+
+Duration probation_after(int failures) {
+  return kHealthyFor * (1 << std::clamp(failures - 1, 0, kDoublingsMax));
+}
 
 }  // namespace
 
@@ -53,6 +60,24 @@ void State::note_failed_takeover(TimePoint now) {
 
 // ---- As leader ----
 
+// The next leader keeps count, because a server that crashes would forget it.
+void State::note_failed_leader(TimePoint now) {
+  Peer* const peer = peers_.find(last_leader_);
+  if (peer == nullptr) return;
+  peer->failures = now - peer->failed_at < kFailureCounts ? peer->failures + 1 : 1;
+  peer->failed_at = now;
+}
+
+Duration State::probation_of(ServerId follower) const {
+  return probation_after(peers_.member(follower).failures);
+}
+
+bool State::is_unsteady(ServerId follower) const {
+  const Peer& peer = peers_.member(follower);
+  return role_ == Role::leader && !is_chosen_ && peer.failures > 1 && peer.is_fit() &&
+         peer.fitness.priority > options_.priority;
+}
+
 bool State::answers(const Peer& peer, TimePoint now) const {
   return now - peer.heard < patience_with(peer, options_.timing.timeout_min);
 }
@@ -61,10 +86,11 @@ bool State::answers(const Peer& peer, TimePoint now) const {
 void State::assess_members(TimePoint now) {
   const Duration allowed = quorum_timeout() + 2 * patience_.write_time();
   LogIndex most_applied = 0;
-  for (const ServerId voter : configuration_.voters()) {
-    if (voter == identity_.self) continue;
-    Peer& peer = peers_.member(voter);
+  for (const Member& member : members().members) {
+    if (member.id == identity_.self) continue;
+    Peer& peer = peers_.member(member.id);
     peer.storing.update(peer.progress.matched(), log_.last().index, now);
+    if (!member.votes) continue;
     peer.keeps_up = !peer.is_full && peer.fitness.write_time < allowed / 2 &&
                     peer.storing.at(now) < allowed + 2 * peer.round_trip && answers(peer, now);
     if (peer.keeps_up) most_applied = std::max(most_applied, peer.fitness.applied);
@@ -112,7 +138,8 @@ std::optional<TransferCause> State::advantage_of(const Peer& peer, TimePoint now
   if (!peer.is_fit() || peer.fitness.priority <= options_.priority || is_chosen_) {
     return std::nullopt;
   }
-  const bool is_due = options_.priority == 0 || now - peer.fit_since >= kHealthyFor;
+  const bool is_due =
+      options_.priority == 0 || now - peer.fit_since >= probation_after(peer.failures);
   return is_due ? std::optional(TransferCause::priority) : std::nullopt;
 }
 

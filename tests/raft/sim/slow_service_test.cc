@@ -31,6 +31,7 @@ using namespace std::chrono_literals;
 struct Sluggish final : StateMachine {
   Task<std::vector<SharedBytes>> apply(std::span<const Command> commands) override {
     while (hangs) co_await sleep_for(50ms);
+    if (each > 0s) co_await sleep_for(each * std::ssize(commands));
     applied += static_cast<int>(commands.size());
     co_return std::vector<SharedBytes>(commands.size(), result);
   }
@@ -41,6 +42,7 @@ struct Sluggish final : StateMachine {
   Task<> restore(SnapshotReader& in) override { applied = (co_await in.read<int>()).value_or(0); }
 
   bool hangs = false;
+  Duration each{};
   int images_to_fail = 0;
   int applied = 0;
   SharedBytes result;
@@ -176,6 +178,23 @@ struct SlowWorld {
 
 Task<> write_once(Client& service) { return service.write("do", std::string("x")); }
 
+Task<> write_at_once(Client& service, int count) {
+  co_await task_group([&](TaskGroup& writes) -> Task<> {
+    for (int i = 0; i < count; ++i) writes.spawn("write", write_once, std::ref(service));
+    co_return;
+  });
+}
+
+Task<> keep_writing(Node& node, std::size_t bytes, Duration pause, Duration& longest) {
+  const SharedBytes command(std::string(bytes, 'x'));
+  for (;;) {
+    const TimePoint began = now();
+    co_await node.propose(command);
+    longest = std::max(longest, now() - began);
+    co_await sleep_for(pause);
+  }
+}
+
 // ---- Clients (R5) ----
 
 TEST(SlowService, AClientLeavesAHungLeaderAsSoonAsThereIsANewOne) {
@@ -243,14 +262,47 @@ TEST(SlowService, NothingIsSentTwiceWhenManyWritesHoldUpThePing) {
   at.start();
   for (SlowWorld::Server& server : at.servers) server.host->disk().slow_down(1s);
   const LogIndex before = at.at(1).node->state().log().last().index;
-  const auto write = [](Client& service) -> Task<> {
-    co_await task_group([&](TaskGroup& writes) -> Task<> {
-      for (int i = 0; i < 200; ++i) writes.spawn("write", write_once, std::ref(service));
-      co_return;
-    });
-  };
-  EXPECT_EQ(at.run(write), "");
+  EXPECT_EQ(at.run([](Client& service) { return write_at_once(service, 200); }), "");
   EXPECT_EQ(at.at(1).node->state().log().last().index, before + 201);
+}
+
+TEST(SlowService, AWriteWaitsForALeaderAsLongAsThatAnswersPings) {
+  SlowWorld at;
+  at.client_options.timeout = 60s;
+  at.start();
+  at.at(1).machine.each = 30s;
+  const LogIndex before = at.at(1).node->state().log().last().index;
+  EXPECT_EQ(at.run(write_once), "");
+  EXPECT_EQ(at.at(1).node->state().log().last().index, before + 2);
+}
+
+TEST(SlowService, WritesGoOnDuringATransferToAServerThatIsFarBehind) {
+  for (const bool is_disk : {true, false}) {
+    SlowWorld at;
+    at.start();
+    if (is_disk) at.at(3).host->disk().hold();
+    if (!is_disk)
+      at.network.link_one_way(*at.at(1).host, *at.at(3).host, {.bytes_per_second = 200'000});
+    Duration longest{};
+    at.at(1).job = [&] { return keep_writing(*at.at(1).node, 20'000, 50ms, longest); };
+    at.world.run_for(8s);
+    const std::string failure =
+        at.run([](Client& operators) -> Task<> { co_await operators.transfer_leadership(3); });
+    EXPECT_NE(failure.find("entries behind"), std::string::npos) << failure;
+    EXPECT_LT(longest, 50ms);
+  }
+}
+
+TEST(SlowService, ManyShortCallsOfApplyAreNotOneLongCall) {
+  SlowWorld at;
+  at.client_options.timeout = 60s;
+  for (SlowWorld::Server& server : at.servers) {
+    server.machine.each = 100ms;
+    server.options.apply_timeout = 3s;
+  }
+  at.start();
+  EXPECT_EQ(at.run([](Client& service) { return write_at_once(service, 200); }), "");
+  EXPECT_EQ(at.warnings, "");
 }
 
 TEST(SlowService, ASlowTransferWithoutATargetIsNotRepeated) {
@@ -449,6 +501,49 @@ TEST(SlowService, AFollowerWarnsWhileItsCommandsGetNoResult) {
   const auto propose = [](Node& node) -> Task<> { co_await node.propose(SharedBytes("x")); };
   EXPECT_EQ(at.run_on(2, propose), OutcomeUnknown("propose").what());
   EXPECT_EQ(at.count("node=2 event=waits_long what=\"the leader to apply commands\""), 1);
+}
+
+TEST(SlowService, WarnsOfAnApplyThatDoesNotKeepUp) {
+  SlowWorld at;
+  at.start();
+  at.at(2).machine.each = 200ms;
+  const auto write = [](Client& service) -> Task<> {
+    for (int i = 0; i < 1000; ++i) {
+      co_await write_once(service);
+      co_await sleep_for(100ms);
+    }
+  };
+  EXPECT_EQ(at.run(write), "");
+  EXPECT_GE(at.count("node=2 event=applies_slowly"), 1) << at.warnings;
+  EXPECT_EQ(at.count("event="), at.count("node=2 event=applies_slowly"));
+}
+
+TEST(SlowService, WarnsOfAFollowerThatNeverCatchesUpButNotOfItsDistance) {
+  SlowWorld at;
+  at.start();
+  at.network.link_one_way(*at.at(1).host, *at.at(3).host, {.bytes_per_second = 50'000});
+  Duration longest{};
+  at.at(1).job = [&] { return keep_writing(*at.at(1).node, 35'000, 500ms, longest); };
+  at.world.run_for(330s);
+  EXPECT_EQ(at.count("event=follower_is_behind follower=3"), 1) << at.warnings;
+  EXPECT_EQ(at.count("node=1 event=slow_peer"), 0) << at.warnings;
+}
+
+TEST(SlowService, APreferredServerThatKeepsHangingWaitsLongerEachTime) {  // L10
+  SlowWorld at;
+  at.at(1).options.priority = 2;
+  at.start();
+  const Term before = at.at(2).node->state().term();
+  for (int i = 0; i < 10; ++i) {
+    at.at(1).host->pause();
+    at.world.run_for(1s);
+    at.at(1).host->resume();
+    at.world.run_for(7s);
+  }
+  EXPECT_EQ(at.at(2).node->state().term(), before + 3);
+  EXPECT_GE(at.count("event=preferred_server_is_unsteady follower=1 waits=10s"), 1) << at.warnings;
+  at.world.run_for(4s);
+  EXPECT_EQ(at.at(2).node->state().leader(), 1U);
 }
 
 TEST(SlowService, WarnsWhileASnapshotIsNotWritten) {
