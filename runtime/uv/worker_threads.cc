@@ -48,6 +48,7 @@ void WorkerThreads::perform(Request& request) {
 void WorkerThreads::enqueue(Request& request) {
   const std::lock_guard lock(mutex_);
   queued_.push_back(&request);
+  if (forks() != forks_) return;  // forked() will start the threads of this process
   if (threads_.size() == kThreads || begun_.size() + queued_.size() <= threads_.size()) return;
   try {
     start_thread();
@@ -123,6 +124,7 @@ void WorkerThreads::report_ended() {
 std::size_t WorkerThreads::forked() {
   for (std::thread& thread : threads_) std::construct_at(&thread);
   threads_.clear();
+  forks_ = forks();
   std::construct_at(&performed_);
   const std::lock_guard lock(mutex_);
   CORACLE_CHECK(uv_sem_init(&asked_, static_cast<unsigned>(queued_.size())) == 0,

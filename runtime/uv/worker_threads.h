@@ -60,6 +60,7 @@ class WorkerThreads {
   BackEnd& back_end_;
   void (*const function_)(Request&);
   std::vector<std::thread> threads_;
+  unsigned forks_ = forks();  // of the process that has these threads
 
   // A request is first in `queued_`, then on a thread, then in `ended_` until it is reported.
   ForkSafeMutex mutex_;

@@ -8,8 +8,10 @@
 #include <csignal>
 #include <optional>
 #include <string>
+#include <thread>
 #include <vector>
 
+#include <coracle/runtime/combinators.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
 #include <coracle/runtime/process.h>
@@ -63,6 +65,25 @@ TEST(Fork, LeavesALoopThatCanDoEverything) {
     EXPECT_NE(of_child, of_parent) << "both processes draw the same random numbers";
   };
   run(read_both(directory / "file"));
+}
+
+TEST(Fork, MayBeFollowedAtOnceByTheFirstBlockingCall) {
+  const auto main = []() -> Task<bool> {
+    static_cast<void>(fork());
+    std::atomic<int> calls = 0;
+    const auto stand_still =
+        []() -> Task<> {  // so that a thread would begin before the loop goes on
+      std::this_thread::sleep_for(20ms);
+      co_return;
+    };
+    const auto call = [&calls] {
+      std::this_thread::sleep_for(40ms);
+      ++calls;
+    };
+    co_await when_all(run_blocking(call), stand_still());
+    co_return calls == 1;
+  };
+  EXPECT_TRUE(run_in_both(main()));
 }
 
 TEST(Fork, LetsSignalsCancelEachProcess) {
