@@ -473,7 +473,8 @@ Task<> Client::remove_server(ServerId id) {
 }
 
 Task<std::vector<MemberInfo>> Client::members() {
-  using Call = ServiceCall<std::vector<MemberInfo>>;
+  using Call =
+      client_detail::CallOf<std::vector<MemberInfo>, client_detail::CallKind::service_read>;
   return Call::run(*this, Call("members"), "list the members");
 }
 

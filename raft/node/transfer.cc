@@ -68,7 +68,8 @@ std::string HandOver::explain_failure(ServerId to) const {
   for (const ServerId id : state_.successors(now())) {
     const LogIndex missing = state_.log().last().index - state_.progress(id).matched();
     if ((to != kNobody && id != to) || missing == 0 || !state_.is_far_behind(id, now())) continue;
-    return "server " + std::to_string(id) + " is " + std::to_string(missing) +
+    const bool is_known = state_.progress(id).matched() > 0;
+    return "server " + std::to_string(id) + " is " + (is_known ? std::to_string(missing) : "some") +
            " entries behind: let it catch up, or check its disk and its link.";
   }
   return "no other server could take over: are they up and connected?";

@@ -30,10 +30,10 @@ class HandOver {
     TimePoint deadline{};
   };
 
-  // Returns    how long to try it with these servers.
   // Returns    `to`, or the line of successors, without those that are far behind.
   [[nodiscard]] Task<std::vector<ServerId>> await_successors(ServerId to);
   [[nodiscard]] std::string explain_failure(ServerId to) const;
+  // Returns    how long to try it with these servers.
   [[nodiscard]] Attempt plan(const std::vector<ServerId>& successors, TransferCause cause) const;
   // Asks these servers to take over, one after the other, until one does.
   [[nodiscard]] Task<> hand_over(std::vector<ServerId> successors, Attempt attempt);

@@ -143,7 +143,7 @@ class NoStorm {
   std::map<ServerId, Began> began_;
 };
 
-// With the quorum check on, a leader that has not heard from a majority for the longest timeout,
+// With the quorum check on, a leader that has not heard from a majority for the maximum timeout,
 // or for two round trips, steps down. (Dissertation §6.2; L5)
 class QuorumHeard {
  public:

@@ -21,6 +21,10 @@ constexpr Duration kLongestPause = 1min;
 // Enough for the timeout of any other server to run out, and for its election.
 constexpr int kTimeoutsToYield = 2;
 
+int recent_failures(const Peer& peer, TimePoint now) {
+  return now - peer.failed_at < kFailureCounts ? peer.failures : 0;
+}
+
 Duration probation_after(int failures) {
   return kHealthyFor * (1 << std::clamp(failures - 1, 0, kDoublingsMax));
 }
@@ -64,17 +68,18 @@ void State::note_failed_takeover(TimePoint now) {
 void State::note_failed_leader(TimePoint now) {
   Peer* const peer = peers_.find(last_leader_);
   if (peer == nullptr) return;
-  peer->failures = now - peer->failed_at < kFailureCounts ? peer->failures + 1 : 1;
+  peer->failures = recent_failures(*peer, now) + 1;
   peer->failed_at = now;
 }
 
-Duration State::probation_of(ServerId follower) const {
-  return probation_after(peers_.member(follower).failures);
+Duration State::probation_of(ServerId follower, TimePoint now) const {
+  return probation_after(recent_failures(peers_.member(follower), now));
 }
 
-bool State::is_unsteady(ServerId follower) const {
+bool State::is_unsteady(ServerId follower, TimePoint now) const {
   const Peer& peer = peers_.member(follower);
-  return role_ == Role::leader && !is_chosen_ && peer.failures > 1 && peer.is_fit() &&
+  return role_ == Role::leader && !is_chosen_ && options_.priority > 0 &&
+         recent_failures(peer, now) > 1 && peer.is_fit() &&
          peer.fitness.priority > options_.priority;
 }
 
@@ -139,7 +144,7 @@ std::optional<TransferCause> State::advantage_of(const Peer& peer, TimePoint now
     return std::nullopt;
   }
   const bool is_due =
-      options_.priority == 0 || now - peer.fit_since >= probation_after(peer.failures);
+      options_.priority == 0 || now - peer.fit_since >= probation_after(recent_failures(peer, now));
   return is_due ? std::optional(TransferCause::priority) : std::nullopt;
 }
 

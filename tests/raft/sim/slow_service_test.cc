@@ -326,6 +326,7 @@ TEST(SlowService, AReadLeavesALeaderWhoseApplyHangs) {
   at.at(1).machine.hangs = true;
   EXPECT_NE(at.run(write_once), "");
   EXPECT_EQ(at.run([](Client& service) { return service.read<void>("look"); }), "");
+  EXPECT_EQ(at.run([](Client& operators) -> Task<> { co_await operators.members(); }), "");
 }
 
 TEST(SlowService, AClientIsPatientWhileItsLargeWriteMakesProgress) {
@@ -544,6 +545,8 @@ TEST(SlowService, APreferredServerThatKeepsHangingWaitsLongerEachTime) {  // L10
   EXPECT_GE(at.count("event=preferred_server_is_unsteady follower=1 waits=10s"), 1) << at.warnings;
   at.world.run_for(4s);
   EXPECT_EQ(at.at(2).node->state().leader(), 1U);
+  EXPECT_EQ(at.at(2).node->state().probation_of(1, at.world.now()), 10s);
+  EXPECT_EQ(at.at(2).node->state().probation_of(1, at.world.now() + 30min), 5s);
 }
 
 TEST(SlowService, WarnsWhileASnapshotIsNotWritten) {

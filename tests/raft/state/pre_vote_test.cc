@@ -116,6 +116,18 @@ TEST(PreVote, FollowsAFailedElection) {
                                       "event=began_pre_vote for_term=2"}));
 }
 
+// P12
+TEST(PreVote, NamesTheRankOnlyInTheFirstRoundAfterALeader) {
+  Server server;
+  AppendEntries ranked = heartbeat(2, 1);
+  ranked.rank = 1;
+  (void)server.state.handle(ranked, at(10ms));
+  server.time_out();
+  EXPECT_EQ(server.state.compose_pre_vote(3).message.rank, 1U);
+  server.time_out();
+  EXPECT_EQ(server.state.compose_pre_vote(3).message.rank, std::nullopt);
+}
+
 // P7, V8, B26
 TEST(PreVote, IsSkippedForATransfer) {
   Server server;
