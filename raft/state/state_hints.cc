@@ -12,6 +12,8 @@ namespace {
 
 // The servers stand one after the other, so that they do not split the votes.
 constexpr Duration kTurn = std::chrono::milliseconds(2);
+// The first one need not be sure that the others have noticed, too, if it asks them again. (P11)
+constexpr Duration kFirstTurn = std::chrono::microseconds(500);
 
 }  // namespace
 
@@ -36,7 +38,9 @@ void State::forget_leader(TimePoint now) {
   leader_ = kNobody;
   hinted_ = false;
   last_contact_.reset();
-  election_deadline_ = std::min(election_deadline_, deadline_after(now, (rank_ + 1) * kTurn));
+  const bool asks_again = options_.pre_vote && options_.adaptive_timeouts;
+  const Duration turn = rank_ == 0 && asks_again ? kFirstTurn : (rank_ + 1) * kTurn;
+  election_deadline_ = std::min(election_deadline_, deadline_after(now, turn));
 }
 
 // The same process has connected again: a firewall had only refused this server's connections. (H3)

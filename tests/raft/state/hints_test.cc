@@ -34,7 +34,7 @@ TEST(ConnectionHint, NeedsBothTheEndAndARefusal) {
   EXPECT_EQ(server.state.leader(), 2U);
   server.state.connection_refused(2, now);
   EXPECT_EQ(server.state.leader(), kNobody);
-  EXPECT_EQ(server.state.election_deadline(), now + 2ms);
+  EXPECT_EQ(server.state.election_deadline(), now + 500us);
   EXPECT_TRUE(would_vote(server, now));
 }
 
