@@ -27,6 +27,18 @@ constexpr int kTimeoutsOfALeader = 8;
 // The server answers within 10 s, even if nothing has changed.
 constexpr Duration kNewsTimeout = 12s;
 
+// Returns    whether the server leads; nothing if the connection has ended.
+Task<std::optional<bool>> ping(net::RpcClient& server) {
+  try {
+    const LeaderInfo info = co_await ask_who_leads(server, std::nullopt);
+    co_return info.leader == info.server;
+  } catch (const net::RpcError&) {
+    co_return false;  // a server of 0.2 cannot say
+  } catch (const Error&) {
+    co_return std::nullopt;  // the operation fails, too
+  }
+}
+
 }  // namespace
 
 Task<LeaderInfo> ask_who_leads(net::RpcClient& server, std::optional<Term> after) {
@@ -122,20 +134,12 @@ Task<> AttemptWatch::keep_pinging(KnownServer& server) {
     }
     server.pinged_at = now();
     changed_.notify_all();
-    bool has_answered = true;
-    try {
-      // While a large request is being sent, nobody else reads the reports of its progress.
-      const auto first = co_await when_any(ask_who_leads(*client, std::nullopt), client->closed());
-      const std::optional<LeaderInfo>& info = std::get<0>(first.results);
-      has_answered = info.has_value();
-      const bool has_led = std::exchange(server.leads, info && info->leader == info->server);
-      if (has_led && !server.leads) leader_changed_at_ = now();
-    } catch (const net::RpcError&) {
-      server.leads = false;  // a server of 0.2 cannot say
-    } catch (const Error&) {
-      has_answered = false;  // the operation fails, too
-    }
-    if (has_answered) {
+    // While a large request is being sent, nobody else reads the reports of its progress.
+    const auto first = co_await when_any(ping(*client), client->closed());
+    const std::optional<bool> leads = std::get<0>(first.results).value_or(std::nullopt);
+    const bool has_led = std::exchange(server.leads, leads.value_or(false));
+    if (has_led && !server.leads) leader_changed_at_ = now();
+    if (leads) {
       server.heard_at = now();
       server.round_trip = std::min(server.round_trip, server.heard_at - server.pinged_at);
     }
