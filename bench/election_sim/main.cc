@@ -85,6 +85,7 @@ class Watch final : public raft::sim::ClusterObserver {
 raft::Options options_of(const Settings& settings) {
   raft::Options options = settings.setup.plain ? raft::Options::plain() : raft::Options();
   options.adaptive_timeouts = false;  // the figure is about random timeouts
+  options.announces_commits = false;  // an extra heartbeat would restart the timers
   options.timing.timeout_min = settings.timeout_min;
   options.timing.timeout_max = settings.timeout_max;
   options.timing.heartbeat = settings.timeout_min / 2;

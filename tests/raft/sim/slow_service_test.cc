@@ -305,6 +305,19 @@ TEST(SlowService, ManyShortCallsOfApplyAreNotOneLongCall) {
   EXPECT_EQ(at.warnings, "");
 }
 
+TEST(SlowService, AClientLogsNothingWhenAServerEndsDuringItsPing) {
+  SlowWorld at;
+  at.client->options().log_level = LogLevel::warn;
+  at.client->options().log_sink = [&at](std::string_view line) { at.warnings += line; };
+  at.start();
+  const auto hang_and_end = [&at] {
+    at.at(1).host->pause();
+    at.world.at(at.world.now() + 40ms, [&at] { at.at(1).host->crash(); });
+  };
+  EXPECT_LT(at.pause_after(hang_and_end, 1), 60ms);
+  EXPECT_EQ(at.warnings, "");
+}
+
 TEST(SlowService, ASlowTransferWithoutATargetIsNotRepeated) {
   SlowWorld at;
   at.client_options.timeout = 60s;
@@ -377,6 +390,25 @@ TEST(SlowService, AProxyThatHangsUpConfirmsThatTheLeaderHasEnded) {  // H8
   leader.start(hang_up_on_all, net::sim::Network::address_of(leader, 7000));
   const auto has_leader = [&] { return at.at(2).node->state().leader() > 1; };
   EXPECT_TRUE(at.world.run_until(has_leader, 30ms));
+}
+
+TEST(SlowService, WithoutAnnouncementsFollowersWaitForTheNextHeartbeat) {  // A11
+  SlowWorld at;
+  for (SlowWorld::Server& server : at.servers) {
+    server.options.announces_commits = false;
+    server.options.timing = {.heartbeat = 150ms, .timeout_min = 300ms, .timeout_max = 600ms};
+  }
+  at.start();
+  int late = 0;
+  for (int applied = 1; applied <= 3; ++applied) {
+    EXPECT_EQ(at.run_on(1, [](Node& node) -> Task<> { co_await node.propose(SharedBytes("x")); }),
+              "");
+    at.world.run_for(5ms);
+    late += at.at(2).machine.applied < applied ? 1 : 0;
+  }
+  EXPECT_GE(late, 2);
+  at.world.run_for(155ms);
+  EXPECT_EQ(at.at(2).machine.applied, 3);
 }
 
 // ---- Limits ----
