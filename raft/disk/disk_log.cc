@@ -295,6 +295,7 @@ Task<std::shared_ptr<File>> DiskLog::make_segment(std::uint64_t number, std::siz
     headers_.pop_back();
   }
   std::shared_ptr<File> file = co_await files_.make(header);
+  reserving_failed_ = false;
   if (headers_.empty() || headers_.back().number < number) {
     headers_.push_back(header);
   } else {
@@ -303,7 +304,11 @@ Task<std::shared_ptr<File>> DiskLog::make_segment(std::uint64_t number, std::siz
   co_return file;
 }
 
-Space DiskLog::space() const {
+// Writes go on while reserve() runs, so a missing segment alone does not mean that the disk is
+// full.
+Space DiskLog::space() const { return reserving_failed_ ? space_in_segments() : Space::enough; }
+
+Space DiskLog::space_in_segments() const {
   const SegmentHeader& current = header_of(current_);
   const std::size_t percent_left =
       100 * (current.size - end_) / (current.size - kSegmentHeaderBytes);
@@ -321,11 +326,12 @@ Task<> DiskLog::reserve() {
 
 Task<> DiskLog::reserve_segment() {
   const Mutex::Guard turn = co_await adding_->lock();
-  if (space() == Space::enough) co_return;
+  if (space_in_segments() == Space::enough) co_return;
   try {
     co_await make_segment(headers_.back().number + 1, options_.segment_bytes);
   } catch (const Error& error) {
     if (!says_disk_is_full(error)) throw;
+    reserving_failed_ = true;
   }
 }
 

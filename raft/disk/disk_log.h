@@ -110,6 +110,7 @@ class DiskLog {
   [[nodiscard]] Task<> recover_current(const LogScan& found, std::span<std::byte> current);
   [[nodiscard]] Task<std::shared_ptr<File>> make_segment(std::uint64_t number, std::size_t size);
   [[nodiscard]] Task<> reserve_segment();
+  [[nodiscard]] Space space_in_segments() const;
   [[nodiscard]] Task<bool> delete_old_segment();
   [[nodiscard]] Task<> make_room(std::size_t bytes);
   [[nodiscard]] Task<> begin_segment(std::size_t bytes);
@@ -144,6 +145,7 @@ class DiskLog {
   std::vector<std::byte> buffer_;       // the encoded batch
   std::vector<std::byte> read_buffer_;  // unless a read is in progress
   bool failed_ = false;
+  bool reserving_failed_ = false;  // and no segment has been made since
 };
 
 }  // namespace coracle::raft

@@ -171,6 +171,7 @@ Task<> Node::write_changes() {
     core_.watchdog.wrote();
     state_.durable_up_to(changes.back().number, ended);
     core_.became_durable.notify_all();
+    has_written_ = true;
     state_changed();
   }
 }
@@ -180,6 +181,7 @@ Task<> Node::write_changes() {
 // meanwhile could be deposed.
 Task<> Node::keep_space() {
   for (;;) {
+    has_written_ = false;
     {
       const Watchdog::Wait wait(core_.watchdog, "the disk to reserve space");
       co_await core_.storage.reserve();
@@ -197,6 +199,7 @@ Task<> Node::keep_space() {
       state_.set_space(space);
       state_changed();
     }
+    if (has_written_) continue;
     const Duration pause =
         space == Space::enough ? std::chrono::minutes(1) : state_.options().timing.timeout_max;
     co_await core_.became_durable.wait_until(deadline_after(now(), pause));

@@ -65,6 +65,26 @@ TEST(FullDisk, IsKnownWhileThereIsSpaceForWhatWasAccepted) {
   });
 }
 
+// A large write can end while reserve() is still busy with something else.
+TEST(FullDisk, IsNotAssumedBeforeASegmentCouldNotBeMade) {
+  sim::Simulation world(1);
+  sim::Host& host = world.add_host("a");
+  run_on_host(world, host, [&]() -> Task<> {
+    co_await make_directory("/data");
+    DiskLog log = co_await DiskLog::open("/data", kNewServer, kSmall);
+    host.disk().set_capacity(0);
+    for (int i = 0; i < 3; ++i) co_await append_tenth(log);
+    EXPECT_EQ(log.space(), Space::low);
+    host.disk().heal();
+    co_await log.reserve();
+    for (int i = 0; i < 30; ++i) {
+      const std::vector<Change> one = appended(log.last_index() + 1, tenth());
+      co_await log.append(one, kServer);
+      EXPECT_EQ(log.space(), Space::enough);
+    }
+  });
+}
+
 // A caller that appends anyway must wait, and loses nothing.
 TEST(FullDisk, HoldsUpABatchThatDoesNotFit) {
   sim::Simulation world(1);
