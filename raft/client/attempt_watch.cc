@@ -46,13 +46,13 @@ Task<LeaderInfo> ask_who_leads(net::RpcClient& server, std::optional<Term> after
   return server.call<LeaderInfo>(method, after);
 }
 
-Task<GivingUp> AttemptWatch::watch(Attempt& attempt) {
+Task<std::optional<GivingUp>> AttemptWatch::watch(Attempt& attempt) {
   const Duration late =
       std::min({std::max(kLateAfter, 2 * usual_), kPingEvery, options_.attempt_timeout / 2});
   const bool is_in_time = co_await attempt.answered.wait_until(
       std::min(attempt.deadline, deadline_after(attempt.began, late)));
+  if (is_in_time) co_return std::nullopt;
   GivingUp verdict;
-  if (is_in_time) co_return verdict;
   co_await task_group([&](TaskGroup& questions) -> Task<> {
     questions.spawn("ping", &AttemptWatch::keep_pinging, this, std::ref(attempt.server));
     questions.spawn("news", &AttemptWatch::keep_informed, this, std::cref(attempt.server));

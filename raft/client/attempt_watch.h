@@ -53,12 +53,11 @@ class AttemptWatch {
   AttemptWatch(KnownServers& servers, const ClientOptions& options)
       : servers_(servers), options_(options) {}
 
-  // Returns    when the attempt should be given up; or, with no meaning, when it was answered in
-  // time.
-  //            That spares the usual operation the cost of a cancellation.
+  // Returns    why the attempt should be given up, when that is so; nothing if it was answered in
+  //            time. That spares the usual operation the cost of a cancellation.
   //   Canceled   throws.
   //   Borrows    `attempt` until it returns.
-  [[nodiscard]] Task<GivingUp> watch(Attempt& attempt);
+  [[nodiscard]] Task<std::optional<GivingUp>> watch(Attempt& attempt);
 
   // Returns    until when the attempt may try to connect. That fails before watch() gives up, so
   //            its error can say which step hangs.

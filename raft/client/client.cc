@@ -271,7 +271,7 @@ class Client::Core {
       const auto ended =
           co_await when_any(send(operation, attempt, client, call, once), watch_.watch(attempt));
       if (const std::optional<bool>& is_done = std::get<0>(ended.results)) co_return *is_done;
-      give_up(operation, attempt, client, *std::get<1>(ended.results));
+      give_up(operation, attempt, client, std::get<1>(ended.results)->value());
     } catch (const net::RpcError& refusal) {
       server.heard_at = now();
       operation.silent_in_a_row = 0;

@@ -246,9 +246,7 @@ Task<> Node::apply_next(std::span<const Entry> entries) {
   const std::vector<Applied> applied = co_await core_.applier.apply(first, entries, release);
   core_.statistics.applied_entries += entries.size();
   state_.applied_up_to(first + entries.size() - 1);
-  std::size_t bytes = 0;
-  for (const Entry& entry : entries) bytes += bytes_of(entry);
-  snapshots_.applied(bytes);
+  snapshots_.applied(bytes_of(entries));
   for (std::size_t i = 0; i < applied.size(); ++i) {
     const Outcome outcome = applied[i].expired ? Outcome::expired : Outcome::applied;
     state_.proposals().complete(first + i, outcome, applied[i].result);

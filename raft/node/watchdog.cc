@@ -157,8 +157,7 @@ void Watchdog::check_followers() {
     if (!state_.is_unsteady(peer, now()) || !watched.is_unsteady.rings()) continue;
     log_warn(
         "node={} event=preferred_server_is_unsteady follower={} waits={}s advice=\"it has failed "
-        "as "
-        "leader again, and must now be healthy for so long before it leads: see its log\"",
+        "as leader again, and must now be healthy for so long before it leads: see its log\"",
         state_.identity().self, peer, state_.probation_of(peer, now()) / 1s);
   }
 }

@@ -12,7 +12,7 @@ std::size_t bytes_of(const Entry& entry) {
   return kOverhead + entry.data.size();
 }
 
-std::size_t bytes_of(const std::vector<Entry>& entries) {
+std::size_t bytes_of(std::span<const Entry> entries) {
   std::size_t bytes = 0;
   for (const Entry& entry : entries) bytes += bytes_of(entry);
   return bytes;

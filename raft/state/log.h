@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <span>
 #include <vector>
 
 #include <coracle/raft/state/term_runs.h>
@@ -103,6 +104,6 @@ class Log {
 
 // Return roughly how much memory entries take, and how much space in a message.
 [[nodiscard]] std::size_t bytes_of(const Entry& entry);
-[[nodiscard]] std::size_t bytes_of(const std::vector<Entry>& entries);
+[[nodiscard]] std::size_t bytes_of(std::span<const Entry> entries);
 
 }  // namespace coracle::raft
