@@ -2,7 +2,9 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <span>
 #include <string>
+#include <vector>
 
 #include <coracle/raft/disk_storage.h>
 #include <coracle/raft/node.h>
@@ -66,6 +68,62 @@ TEST(NodeDiskSpace, OldSegmentsAreDeletedBesideTheWrites) {
   world.run();
   if (host.failure() != nullptr) ADD_FAILURE() << describe_exception(host.failure());
   EXPECT_LT(longest, 100ms) << "each deletion takes a second";
+}
+
+// reserve() takes a second longer after it has looked at the space.
+class SlowToReserve final : public Storage {
+ public:
+  explicit SlowToReserve(Storage& inner) : inner_(inner) {}
+
+  Task<> reserve() override {
+    ++reservations;
+    co_await inner_.reserve();
+    co_await sleep_for(1s);
+  }
+
+  std::string name() const override { return inner_.name(); }
+  Identity identity() const override { return inner_.identity(); }
+  const Recovered& recovered() const override { return inner_.recovered(); }
+  const std::vector<std::string>& repairs() const override { return inner_.repairs(); }
+  Task<> write(std::span<const Change> changes) override { return inner_.write(changes); }
+  Task<std::vector<Entry>> read(LogIndex first, LogIndex last, std::size_t bytes_max) override {
+    return inner_.read(first, last, bytes_max);
+  }
+
+  int reservations = 0;
+
+ private:
+  Storage& inner_;
+};
+
+Task<> write_during_a_reservation(int& reservations) {
+  const Membership members = members_of({1});
+  DiskStorage disk = co_await DiskStorage::open_founded("/data", 1, members);
+  SlowToReserve storage(disk);
+  ScriptedTransport transport;
+  ReplicatedMap map;
+  Node node(storage, {}, transport, map);
+  co_await task_group([&](TaskGroup& group) -> Task<> {
+    group.spawn("node", &Node::run, &node);
+    co_await sleep_for(5s);
+    storage.reservations = 0;
+    co_await put(node, "starts a reservation");
+    co_await sleep_for(500ms);
+    co_await put(node, "ends during it");
+    co_await sleep_for(5s);
+    reservations = storage.reservations;
+    group.cancel();
+  });
+}
+
+TEST(NodeDiskSpace, AWriteThatEndsDuringAReservationStartsTheNextOne) {
+  sim::Simulation world(1);
+  sim::Host& host = world.add_host("one");
+  int reservations = 0;
+  host.start(write_during_a_reservation, std::ref(reservations));
+  world.run();
+  if (host.failure() != nullptr) ADD_FAILURE() << describe_exception(host.failure());
+  EXPECT_EQ(reservations, 2);
 }
 
 }  // namespace
