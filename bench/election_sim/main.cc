@@ -10,7 +10,9 @@
 #include <cstdio>
 #include <cstdlib>
 #include <map>
+#include <set>
 #include <string>
+#include <vector>
 
 #include <coracle/raft/sim/cluster.h>
 #include <coracle/runtime/random.h>
@@ -92,7 +94,8 @@ raft::Options options_of(const Settings& settings) {
   return options;
 }
 
-// The leader's log is the longest, and each following server's is shorter.
+// The leader's log is the longest, and each following server's is shorter. The replies to its
+// AppendEntries are lost, or it would make the logs equal before it dies.
 void set_up(RaftCluster& cluster, const Setup& setup) {
   cluster.network().set_default_link({.latency = setup.one_way});
   for (const ServerId server : cluster.ids()) {
@@ -102,24 +105,37 @@ void set_up(RaftCluster& cluster, const Setup& setup) {
     if (!setup.unequal_logs) continue;
     cluster.set_hard_state(server, {.term = 1, .vote = raft::kNobody});
     cluster.set_log(server, std::vector<raft::Term>(cluster.ids().size() + 1 - server, 1));
+    if (server == kLeader) continue;
+    cluster.message_faults().plan_all(raft::MessageKind::append_entries_reply, server, kLeader,
+                                      {.kind = raft::sim::Fate::Kind::drop});
   }
 }
 
 // The clocks of the others stand still until they follow, so that no other server stands for
-// election, even if a vote takes longer than a timeout. Then they run up to 100 ppm too fast or too
-// slow, as quartz clocks do: if all timeouts are equal, only that ends a series of split votes.
+// election, even if a vote takes longer than a timeout. So does the leader's while it waits for
+// them. Then they run up to 100 ppm too fast or too slow, as quartz clocks do: if all timeouts are
+// equal, only that ends a series of split votes.
 void elect_first(RaftCluster& cluster, Random& random, std::uint64_t seed) {
   for (const ServerId server : cluster.ids()) {
     if (server != kLeader) cluster.host(server).set_clock_rate(0);
   }
+  const auto leads = [&] { return cluster.leader() == kLeader; };
+  if (!cluster.run_until(leads, 1min)) fail("the first leader was not elected", seed);
+  cluster.host(kLeader).set_clock_rate(0);
   const auto all_follow = [&] { return cluster.agreed_leader(cluster.ids()) == kLeader; };
-  if (!cluster.run_until(all_follow, 1min)) fail("the first leader was not elected", seed);
+  if (!cluster.run_until(all_follow, 1min)) fail("the first leader is not followed", seed);
   for (const ServerId server : cluster.ids()) {
     constexpr std::uint64_t kMostOff = 100;
     const auto gained = static_cast<std::int64_t>(random.below(2 * kMostOff + 1));
     cluster.host(server).set_clock_rate(sim::HostClock::kTrueRate - std::int64_t{kMostOff} +
                                         gained);
   }
+}
+
+bool all_logs_differ(RaftCluster& cluster, const std::vector<ServerId>& servers) {
+  std::set<raft::LogIndex> ends;
+  for (const ServerId server : servers) ends.insert(cluster.state(server).log().last().index);
+  return ends.size() == servers.size();
 }
 
 // Returns how long the others have no lasting leader, from the moment it dies.
@@ -142,11 +158,15 @@ Duration run_trial(const Settings& settings, std::uint64_t seed) {
   cluster.run_for(0ns);
   const Duration interval = settings.timeout_min / 2;
   cluster.run_for(random.between(0ns, interval - 1ns));
+  if (cluster.leader() != kLeader) fail("the leader has stepped down", seed);
   cluster.crash_machine(kLeader);
   const TimePoint death = cluster.now();
 
   std::vector<ServerId> survivors = cluster.ids();
   std::erase(survivors, kLeader);
+  if (settings.setup.unequal_logs && !all_logs_differ(cluster, survivors)) {
+    fail("two survivors have the same log", seed);
+  }
   for (;;) {
     const auto led = [&] { return cluster.agreed_leader(survivors) != raft::kNobody; };
     if (!cluster.run_until(led, 24h)) fail("nobody was elected", seed);
