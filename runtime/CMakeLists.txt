@@ -58,6 +58,7 @@ coracle_library(runtime
     uv/uv_pipe_end.cc
     uv/worker_threads.cc
   HEADERS
+    backoff.h
     canceled.h
     channel.h
     check.h
@@ -86,6 +87,7 @@ coracle_library(runtime
     core/request.h
     core/ring_buffer.h
     core/scope.h
+    core/scope_guard.h
     core/stall_watch.h
     core/tally.h
     core/task_handle.h

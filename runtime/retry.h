@@ -2,13 +2,17 @@
 //
 //   const auto connect = [&] { return net::TcpStream::connect(address); };
 //   net::TcpStream peer = co_await retry(5, 200ms, connect);
+//   net::TcpStream later = co_await retry(20, Backoff{.first = 10ms, .longest = 5s}, connect);
 #pragma once
 
+#include <concepts>
 #include <type_traits>
 #include <utility>
 
+#include <coracle/runtime/backoff.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/random.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task_group.h>
 #include <coracle/runtime/tasks/awaited.h>
@@ -19,14 +23,21 @@ namespace retry_detail {
 
 template <class Make>
 struct Retry {
-  static Task<Awaited<std::invoke_result_t<Make&>>> run(int attempts, Duration pause, Make make) {
-    for (int left = attempts;;) {
+  static_assert(kSafeClosure<Make>,
+                "what retry() calls must not own anything (GCC 12 would destroy it twice): declare "
+                "the value before the call and capture it by reference");
+
+  static Task<Awaited<std::invoke_result_t<Make&>>> run(int attempts, Backoff pauses, bool varies,
+                                                        Make make) {
+    for (Duration pause{};;) {
       try {
         co_return co_await make();
       } catch (const Error&) {
-        if (--left == 0) throw;
+        if (--attempts == 0) throw;
       }
-      co_await sleep_for(pause);
+      pause = pauses.after(pause);
+      const Duration drawn = varies ? rng().between(pause / 2, pause) : pause;
+      co_await sleep_for(drawn);
     }
   }
 };
@@ -45,11 +56,21 @@ template <class Make>
   requires Awaitable<std::invoke_result_t<Make&>>
 [[nodiscard]] Task<Awaited<std::invoke_result_t<Make&>>> retry(int attempts, TimeSpan pause,
                                                                Make make) {
-  static_assert(kSafeClosure<Make>,
-                "what retry() calls must not own anything (GCC 12 would destroy it twice): declare "
-                "the value before the call and capture it by reference");
   CORACLE_CHECK(attempts > 0, "retry() must try at least once");
-  return retry_detail::Retry<Make>::run(attempts, pause, std::move(make));
+  return retry_detail::Retry<Make>::run(attempts, {pause, pause}, false, std::move(make));
+}
+
+// The same with pauses that double. Each is shortened at random, by up to a half, so that clients
+// that have failed together do not all come back together.
+//   Requires   also a first pause of more than 0.
+template <class Make>
+  requires Awaitable<std::invoke_result_t<Make&>>
+[[nodiscard]] Task<Awaited<std::invoke_result_t<Make&>>> retry(int attempts,
+                                                               std::same_as<Backoff> auto pauses,
+                                                               Make make) {
+  CORACLE_CHECK(attempts > 0, "retry() must try at least once");
+  CORACLE_CHECK(pauses.first > Duration::zero(), "pauses that double must not begin with 0");
+  return retry_detail::Retry<Make>::run(attempts, pauses, true, std::move(make));
 }
 
 }  // namespace coracle

@@ -65,6 +65,7 @@ coracle_test(runtime_tests
     tasks/combinators_test.cc
     tasks/dump_tasks_test.cc
     tasks/rejected_test.cc
+    tasks/retry_test.cc
     tasks/scan_test.cc
     tasks/shielded_test.cc
     tasks/sleep_test.cc
