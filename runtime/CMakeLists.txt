@@ -20,6 +20,7 @@ coracle_library(runtime
     core/scope.cc
     core/stall_watch.cc
     core/task_handle.cc
+    core/time_slice.cc
     core/timer_heap.cc
     core/wait_list.cc
     files/descriptor.cc
@@ -69,6 +70,7 @@ coracle_library(runtime
     core/build_mode.h
     core/child.h
     core/describe_fiber.h
+    core/fair_order.h
     core/fiber.h
     core/fiber_group.h
     core/file_operation.h
@@ -91,6 +93,7 @@ coracle_library(runtime
     core/stall_watch.h
     core/tally.h
     core/task_handle.h
+    core/time_slice.h
     core/timer_heap.h
     core/wait_list.h
     core/watched_descriptor.h

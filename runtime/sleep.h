@@ -42,14 +42,17 @@ class [[nodiscard]] SleepOperation final : public Leaf, private TimerNode {
 class [[nodiscard]] YieldOperation final : public Leaf {
  public:
   static bool try_complete() { return false; }
-  void start() { complete(); }
+  void start() {
+    fiber()->give_way();
+    complete();
+  }
   void take() const {}
   void on_cancel() override {}
   void on_tear_down() override {}
   [[nodiscard]] const char* waits_for() const override { return "its next turn"; }
 };
 
-// Lets all other ready fibers run first.
+// Lets all other ready fibers run first, and on a busy loop also input and timers.
 //   Canceled   throws if the scope was canceled before the call.
 [[nodiscard]] inline YieldOperation yield() { return {}; }
 

@@ -1,5 +1,7 @@
 #include <coracle/runtime/core/fiber.h>
 
+#include <utility>
+
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/core/fiber_group.h>
 #include <coracle/runtime/core/leaf.h>
@@ -23,13 +25,32 @@ Fiber::Fiber(Loop& loop, FiberGroup* group, Scope* parent_scope, std::string_vie
 Fiber::~Fiber() { --loop_.live_fibers_; }
 
 [[gnu::hot]] void Fiber::pump() {
-  streak_ = 0;
+  if (std::exchange(is_interrupted_, false)) [[unlikely]] {
+    looks_first_ = looks_first_ && scope_->canceled();
+  } else {
+    streak_ = 0;
+  }
   pending_ = nullptr;
   const FrameLink* resumed = nullptr;
   do {
     resumed = innermost_;
     resumed->handle.resume();
   } while (innermost_ != resumed && innermost_ != nullptr);
+}
+
+// An interruption depends on the speed of the machine. So by itself it changes nothing that the
+// program can see: neither the order of the fibers, nor when a cancellation is noticed, unless that
+// arrives meanwhile.
+void Fiber::yield_turn() {
+  if (streak_ >= kTurn) {
+    looks_first_ = true;
+    give_way();
+    wake();
+  } else {
+    looks_first_ = !scope_->canceled();
+    is_interrupted_ = true;
+    loop_.interrupt(*this);
+  }
 }
 
 void Fiber::fail_with_current_exception() {

@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include <coracle/runtime/core/fair_order.h>
 #include <coracle/runtime/core/scope.h>
 #include <coracle/runtime/time.h>
 
@@ -76,8 +77,8 @@ class Fiber {
   void fail_with_current_exception();
 
   // For LeafAwaiter (leaf.h), which calls it for each operation that completed without suspending.
-  // Returns true for the 128th in a row; the fiber then yields.
-  [[nodiscard]] bool budget_exhausted() { return ++streak_ >= kTurn; }
+  // Returns true for the 128th in a row, and if the fiber has run long; yield_turn() follows.
+  [[nodiscard]] inline bool budget_exhausted();
   // True if this fiber has just yielded and is canceled: it throws before it takes another result.
   [[nodiscard]] bool must_check_cancellation() {
     if (!looks_first_) [[likely]]
@@ -87,6 +88,9 @@ class Fiber {
   }
   void suspend_in(Leaf& leaf) { pending_ = &leaf; }
   void yield_turn();
+  // Called by the running fiber before it wakes itself: if the loop is busy, input and timers come
+  // first.
+  inline void give_way();
 
   // For a crash: destroys the frames of this fiber and of all fibers below it, leaf first, without
   // resuming any. The caller then destroys the root.
@@ -108,7 +112,9 @@ class Fiber {
   Leaf* pending_ = nullptr;
   Scope* scope_ = nullptr;
   TimePoint waits_since_{};
+  FairOrder::Place place_;
   std::uint8_t streak_ = 0;
+  bool is_interrupted_ = false;  // its turn goes on when it is resumed
   bool looks_first_ = false;
   bool was_canceled_ = false;
   Scope root_scope_;  // begins with `canceled_`

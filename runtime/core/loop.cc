@@ -2,6 +2,7 @@
 
 #include <spdlog/logger.h>
 
+#include <algorithm>
 #include <utility>
 
 #include <coracle/runtime/core/back_end.h>
@@ -49,6 +50,7 @@ Loop::Loop(BackEnd& back_end, std::uint64_t seed, std::shared_ptr<spdlog::logger
     : back_end_(back_end),
       random_(seed),
       stalls_(back_end),
+      slice_(back_end),
       mailbox_(std::make_shared<Mailbox>(back_end)),
       logger_(std::move(logger)) {
   statistics_->runs.set(1);
@@ -90,7 +92,7 @@ void Loop::end_pass() {
 }
 
 TimePoint Loop::work_began() {
-  if (work_began_ == kNever) work_began_ = back_end_.now();
+  if (work_began_ == kNever) slice_.begin(work_began_ = back_end_.now());
   return work_began_;
 }
 
@@ -106,38 +108,110 @@ inline void Loop::load_ahead() {
   __builtin_prefetch(next.pending_);
 }
 
-[[gnu::hot]] void Loop::run_ready() {
-  if (resuming_ || stopped_) return;
-  if (!ready_.empty()) static_cast<void>(work_began());
+[[gnu::hot]] bool Loop::has_run_long(Fiber& fiber) {
+  const bool is_last = running_ == nullptr && !has_ready();
+  if (!slice_.count_step(is_last) || exact_budget_ || !slice_.is_over()) [[likely]]
+    return false;
+  budget_ = 0;
+  if (slice_.time() - resumed_at_ < TimeSlice::kLength) return false;
+  if (is_resumed_at_exact_) FairOrder::ran_long(fiber.place_, pass_);
+  return true;
+}
+
+void Loop::interrupt(Fiber& fiber) {
+  FairOrder::interrupt(fiber.place_);
+  if (has_news()) ++news_until_;
+  ready_.push_front_reserved(&fiber);
+}
+
+inline void Loop::resume(Fiber& fiber) {
+  --budget_;
+  ++resumptions_;
+  if (stalls_.on()) [[unlikely]]
+    stalls_.goes_on(fiber);
+  running_ = &fiber;
+  resumed_at_ = slice_.time();
+  is_resumed_at_exact_ = slice_.is_exact();
+  order_.begin_turn(fiber.place_, fiber.is_interrupted_);
+  fiber.pump();
+  running_ = nullptr;
+  static_cast<void>(has_run_long(fiber));
+  if (stalls_.on()) [[unlikely]]
+    stalls_.has_suspended(fiber);
+  if (!fiber.ended()) {
+    fiber.waits_since_ = work_began_;
+    order_.suspend(fiber.place_);
+    CORACLE_CHECK(fiber.pending() != nullptr,
+                  "a task must go on until it ends or waits: the compiler has skipped its code");
+  } else if (&fiber == main_) {
+    main_ = nullptr;
+  } else {
+    fiber.group()->child_ended(fiber);
+  }
+  order_.end_turn();
+}
+
+// As long as the loop keeps up, or nothing new arrives, fibers run strictly in order.
+[[gnu::hot]] bool Loop::look_at_backlog() {
+  const TimePoint began = work_began();
+  if (ready_.size() > left_ready_) news_until_ = resumptions_ + ready_.size();
+  const bool is_late = slice_.is_over() ||
+                       (backlog_since_ != kNever && began - backlog_since_ >= TimeSlice::kLength);
+  if (!is_late || exact_budget_) return false;
+  if (has_news()) input_comes_first_ = true;
+  return !has_news();
+}
+
+[[gnu::hot]] void Loop::run_ready(bool has_polled) {
+  if (resuming_ || stopped_ || ready_.empty()) return;
+  const bool can_wait = look_at_backlog();
+  if (can_wait && (!has_polled || budget_ == 0)) return;
   resuming_ = true;
   if (budget_ == 0 && !exact_budget_) budget_ = 1;
   if (stalls_.on()) stalls_.batch_begins();
   while (!ready_.empty() && budget_ > 0) {
-    --budget_;
-    ++resumptions_;
     Fiber& fiber = *ready_.front();
     ready_.pop_front();
     load_ahead();
-    if (stalls_.on()) [[unlikely]]
-      stalls_.goes_on(fiber);
-    running_ = &fiber;
-    fiber.pump();
-    running_ = nullptr;
-    if (stalls_.on()) [[unlikely]]
-      stalls_.has_suspended(fiber);
-    if (!fiber.ended()) {
-      fiber.waits_since_ = work_began_;
-      CORACLE_CHECK(fiber.pending() != nullptr,
-                    "a task must go on until it ends or waits: the compiler has skipped its code");
-      continue;
-    }
-    if (&fiber == main_) {
-      main_ = nullptr;
+    if (input_comes_first_ && FairOrder::is_busy(fiber.place_)) [[unlikely]] {
+      busy_.push_back(&fiber);
+    } else if (input_comes_first_ && FairOrder::is_slow(fiber.place_, pass_)) [[unlikely]] {
+      slow_.push_back(&fiber);
     } else {
-      fiber.group()->child_ended(fiber);
+      resume(fiber);
     }
   }
   resuming_ = false;
+  left_ready_ = ready_.size();
+  backlog_since_ = has_ready() ? std::min(backlog_since_, work_began_) : kNever;
+}
+
+void Loop::run_deferred() {
+  if (!input_comes_first_ || stopped_) return;
+  const bool has_caught_up = ready_.empty();
+  if (has_deferred()) {
+    const TimePoint began = work_began();
+    const TimePoint time = back_end_.now();
+    slice_.begin(time, std::max(TimeSlice::kLength, time - began));  // as long as the others had
+    budget_ = resumptions_per_pass_;
+    resuming_ = true;
+    if (stalls_.on()) stalls_.batch_begins();
+    while (has_deferred() && budget_ > 0) {
+      RingBuffer<Fiber*>& queue =
+          busy_.empty() || (slow_is_next_ && !slow_.empty()) ? slow_ : busy_;
+      slow_is_next_ = &queue == &busy_;
+      Fiber& fiber = *queue.front();
+      queue.pop_front();
+      resume(fiber);
+    }
+    resuming_ = false;
+    left_ready_ = ready_.size();
+    if (!has_ready()) backlog_since_ = kNever;
+  }
+  if (has_caught_up && !has_deferred()) {
+    input_comes_first_ = false;
+    news_until_ = 0;
+  }
 }
 
 void Loop::stop_resuming() {
@@ -159,7 +233,9 @@ void Loop::tear_down() {
   CORACLE_CHECK(!resuming_, "a running frame must not be destroyed");
   const CurrentLoop current(*this);
   tearing_down_ = true;
-  while (!ready_.empty()) ready_.pop_front();
+  for (RingBuffer<Fiber*>* queue : {&ready_, &busy_, &slow_}) {
+    while (!queue->empty()) queue->pop_front();
+  }
   if (main_ != nullptr) std::exchange(main_, nullptr)->tear_down();
   timers_.clear();
 }

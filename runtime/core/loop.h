@@ -11,11 +11,13 @@
 #include <vector>
 
 #include <coracle/runtime/check.h>
+#include <coracle/runtime/core/fair_order.h>
 #include <coracle/runtime/core/fiber.h>
 #include <coracle/runtime/core/forks.h>
 #include <coracle/runtime/core/loop_statistics.h>
 #include <coracle/runtime/core/ring_buffer.h>
 #include <coracle/runtime/core/stall_watch.h>
+#include <coracle/runtime/core/time_slice.h>
 #include <coracle/runtime/core/timer_heap.h>
 #include <coracle/runtime/random.h>
 
@@ -66,7 +68,7 @@ class Mailbox {
 
 class Loop {
  public:
-  // How many resumptions there may be in a pass. Tests can change it.
+  // How many resumptions there may be in a pass, if its time lasts. Tests can change it.
   static constexpr int kResumptionsPerPass = 256;
 
   Loop(BackEnd& back_end, std::uint64_t seed, std::shared_ptr<spdlog::logger> logger);
@@ -99,6 +101,8 @@ class Loop {
   // How many bytes of input this pass has read so far.
   [[nodiscard]] std::size_t input_of_pass() const { return input_of_pass_; }
   void add_input(std::size_t bytes) { input_of_pass_ += bytes; }
+  // The running fiber has read input, so it does not count as one that only computes.
+  void took_input() { order_.took_input(running_->place_); }
   // True while frames are destroyed instead of resumed: waking, spawning and I/O do nothing then.
   [[nodiscard]] bool tearing_down() const { return tearing_down_; }
 
@@ -115,12 +119,13 @@ class Loop {
   void end_pass();
   // The time at which the last pass that had work ended.
   [[nodiscard]] TimePoint pass_ended() const { return pass_ended_; }
-  // For tests: allows exactly `count` resumptions in a pass, whatever the back end completes.
+  // For tests: allows exactly `count` resumptions in a pass, whatever the back end completes, and
+  // however long they take.
   void set_resumptions_per_pass(int count) {
     resumptions_per_pass_ = count;
     exact_budget_ = true;
   }
-  // True once the pass has used up its resumptions.
+  // True once the pass has used up its resumptions, or its time.
   [[nodiscard]] bool pass_is_spent() const { return budget_ <= 0; }
   // The number of resumptions since the loop was created.
   [[nodiscard]] std::uint64_t resumptions() const { return resumptions_; }
@@ -128,8 +133,13 @@ class Loop {
   // callback ends by calling it, and may resume one fiber even if the budget is spent. Otherwise, a
   // thousand connections would all be read before most of them are served, and their buffers would
   // have left the cache by then. Has no effect inside a fiber, or inside another call of it.
-  void run_ready();
-  [[nodiscard]] bool has_ready() const { return !ready_.empty(); }
+  // Fibers left from an earlier slice of time wait until the driver calls it, with `has_polled`,
+  // unless something new is behind them.
+  void run_ready(bool has_polled = false);
+  // The last part of a pass: resumes fibers that have given way to input, with a budget of their
+  // own.
+  void run_deferred();
+  [[nodiscard]] bool has_ready() const { return !ready_.empty() || has_deferred(); }
   // The running fiber has worked for long: the others run after the back end was asked for news.
   void spend_pass() { budget_ = 0; }
   // Makes the loop resume no more fibers once the running one has suspended, because it is about to
@@ -138,7 +148,7 @@ class Loop {
   [[nodiscard]] bool stopped() const { return stopped_; }
   // Expires the deadlines up to `now`. Called after the poll, so that I/O comes first.
   void expire_timers(TimePoint now) {
-    if (work_began_ == kNever) work_began_ = now;
+    if (work_began_ == kNever) slice_.begin(work_began_ = now);
     timers_.expire(now);
   }
   // Reports fibers that run longer than `limit` without suspending; 0 turns it off.
@@ -165,23 +175,45 @@ class Loop {
 
   // Always inlined, because g++ 12 drops the call of a function that only prefetches.
   [[gnu::always_inline]] void load_ahead();
+  [[gnu::always_inline]] void resume(Fiber& fiber);
+  // Decides whether input comes first from now on.
+  //   Returns    true if the loop is late, and no news has arrived.
+  [[nodiscard]] bool look_at_backlog();
+  [[nodiscard]] bool has_deferred() const { return !busy_.empty() || !slow_.empty(); }
+  [[nodiscard]] bool has_news() const { return resumptions_ < news_until_; }
+  // Counts a step of the running fiber.
+  //   Returns    true if it has had a whole slice of time for itself.
+  [[nodiscard]] bool has_run_long(Fiber& fiber);
+  // Ends the pass. The running fiber keeps its place, unless it has to give way.
+  void interrupt(Fiber& fiber);
 
   BackEnd& back_end_;
   Random random_;
   TimerHeap timers_;
   StallWatch stalls_;
+  TimeSlice slice_;
+  FairOrder order_;
   RingBuffer<Fiber*> ready_;  // has room for all fibers
+  RingBuffer<Fiber*> busy_;   // both were ready, but have given way (fair_order.h)
+  RingBuffer<Fiber*> slow_;
   Fiber* running_ = nullptr;
   Fiber* main_ = nullptr;
   std::uint32_t pass_ = 0;
   TimePoint work_began_ = kNever;  // in this pass; kNever until it has
   TimePoint pass_ended_;
+  TimePoint resumed_at_;              // the running fiber, as exactly as `slice_` knows
+  TimePoint backlog_since_ = kNever;  // fibers have been ready all the time
+  std::size_t left_ready_ = 0;        // when fibers last ran; any more are news: input or timers
+  std::uint64_t news_until_ = 0;      // after so many resumptions, all news has been taken
   std::size_t input_of_pass_ = 0;
   std::size_t live_fibers_ = 0;
   int resumptions_per_pass_ = kResumptionsPerPass;
   int budget_ = 0;
   std::uint64_t resumptions_ = 0;
   bool exact_budget_ = false;
+  bool is_resumed_at_exact_ = false;
+  bool input_comes_first_ = false;
+  bool slow_is_next_ = true;
   bool stopped_ = false;
   bool resuming_ = false;
   bool tearing_down_ = false;
@@ -235,17 +267,17 @@ inline Fiber& Fiber::running() {
 inline void Loop::make_ready(Fiber& fiber) {
   if (tearing_down_) [[unlikely]]
     return;
+  order_.wake(fiber.place_);
   ready_.push_back_reserved(&fiber);
 }
+
+inline void Fiber::give_way() { loop_.order_.give_way(); }
 
 inline void Fiber::wake() {
   loop_.make_ready(*this);
   __builtin_prefetch(innermost_);  // it runs soon, and its frame may not be in the cache
 }
 
-inline void Fiber::yield_turn() {
-  looks_first_ = true;
-  wake();
-}
+inline bool Fiber::budget_exhausted() { return ++streak_ >= kTurn || loop_.has_run_long(*this); }
 
 }  // namespace coracle

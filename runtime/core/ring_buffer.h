@@ -41,6 +41,11 @@ class RingBuffer {
     ++end_;
   }
 
+  //   Requires   room for it: see reserve().
+  void push_front_reserved(T&& value) {
+    std::construct_at(slots_ + (--begin_ & mask_), std::move(value));
+  }
+
   //   Requires   that it is not empty.
   [[nodiscard]] T& front() { return slots_[begin_ & mask_]; }
   //   Requires   `index` < size(). The front has index 0.
@@ -65,7 +70,7 @@ class RingBuffer {
 
   T* slots_ = nullptr;
   std::size_t mask_ = 0;   // the number of slots, a power of two, less one
-  std::size_t begin_ = 0;  // both only count up; their low bits are the slot
+  std::size_t begin_ = 0;  // the low bits of both are the slot
   std::size_t end_ = 0;
 };
 

@@ -182,7 +182,8 @@ bool LoopDriver::step() {
   const bool may_wait = !loop.has_ready() && earliest > loop.pass_ended();
   parts_->back_end->poll(may_wait ? earliest : kNever, may_wait);  // kNever needs no timer
   if (loop.timers().size() > 0) loop.expire_timers(parts_->back_end->now());
-  loop.run_ready();
+  loop.run_ready(/*has_polled=*/true);
+  loop.run_deferred();
   loop.end_pass();
   return loop.main_runs();
 }
@@ -190,7 +191,7 @@ bool LoopDriver::step() {
 void LoopDriver::cancel_main() {
   const CurrentLoop current(parts_->loop);
   if (parts_->loop.main_runs()) parts_->main->root_scope().cancel();
-  parts_->loop.run_ready();
+  parts_->loop.run_ready(/*has_polled=*/true);
 }
 
 int LoopDriver::canceled_by() const { return parts_->signals->canceled_by(); }

@@ -8,6 +8,7 @@ namespace coracle {
 void SleepOperation::start() {
   Loop& loop = fiber()->loop();
   if (deadline() <= loop.back_end().now()) {
+    fiber()->give_way();
     complete();
   } else {
     loop.timers().arm(*this, deadline());

@@ -47,6 +47,7 @@ coracle_test(runtime_tests
     run/stall_test.cc
     run/standard_input_test.cc
     run/standard_output_test.cc
+    run/time_slice_test.cc
     semaphore_test.cc
     sim/blocking_test.cc
     sim/child_test.cc

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -14,16 +15,19 @@
 
 namespace coracle {
 
-// Each poll takes an hour.
+// Each poll takes an hour, unless `on_poll` says what it does.
 class StandingClock final : public BackEnd {
  public:
   explicit StandingClock(Duration& time) : time_(time) {}
 
   void serve(Loop& /*loop*/) override {}
-  void poll(TimePoint /*earliest*/, bool /*may_wait*/) override { time_ += std::chrono::hours(1); }
+  void poll(TimePoint earliest, bool may_wait) override {
+    if (on_poll) return on_poll(earliest, may_wait);
+    time_ += std::chrono::hours(1);
+  }
   [[nodiscard]] TimePoint now() override { return TimePoint(time_); }
   [[nodiscard]] WallTime wall_time() override { return {}; }
-  [[nodiscard]] Duration coarse_now() override { return time_; }
+  [[nodiscard]] Duration coarse_now() override { return time_ - time_ % tick; }
   void wake() override {}
   [[nodiscard]] std::unique_ptr<SignalWatch> watch_signal(int /*number*/,
                                                           SignalSink& /*sink*/) override {
@@ -46,6 +50,9 @@ class StandingClock final : public BackEnd {
   }
   [[nodiscard]] std::string program_path() override { return {}; }
   void check_failed(std::string_view /*message*/) override {}
+
+  std::function<void(TimePoint earliest, bool may_wait)> on_poll;
+  Duration tick{1};  // of the coarse clock
 
  private:
   Duration& time_;
