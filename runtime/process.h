@@ -31,9 +31,9 @@ class WaitForExitOperation;
 class Process {
  public:
   // Starts a process. All its signals have their default action, and it inherits no descriptors
-  // except the three standard streams. Blocks the loop until the program is loaded, which takes
-  // about a millisecond. If this program ignores SIGCHLD, gives that its default action, because
-  // the system would otherwise discard how the process ends.
+  // except the three standard streams and `passed_descriptors`. Blocks the loop until the program
+  // is loaded, which takes about a millisecond. If this program ignores SIGCHLD, gives that its
+  // default action, because the system would otherwise discard how the process ends.
   //   Throws     Error `start PROGRAM: No such file or directory`, or if the system cannot create
   //              a process.
   //   Requires   a current loop.

@@ -10,14 +10,20 @@
 //   SIGXFSZ get a handler that does nothing, unless they have one. Programs that this one starts,
 //   with system() for example, have the default actions.
 // - The soft limit of open files becomes the hard limit. Child processes get the original limit.
+// - Standard output and standard error become blocking, also for the processes that share them.
+// - glibc returns freed blocks of 1 MiB and more to the system (mallopt).
 // - If standard output is a pipe, it holds 512 KiB, if the system allows that. std::cout and printf
 //   wait for its reader, and the loop with them, but only when it is full. If nobody reads it for
 //   five seconds then, a line `printing_waits` on standard error says so. Writing to
 //   PipeWriter::standard_output() never stops the loop.
 //
 // A task may call fork() and daemon(): the loop goes on in the new process, and after fork() in the
-// old one too. Two things are different in the new process:
+// old one too. Three things are different in the new process:
 // - It does not have the other threads. Calls that they were performing fail with ECANCELED.
+// - The connections of HTTP and RPC stay with the old process, unless the new one begins a
+//   session at once, as daemon() does: then the old one must end. Otherwise, also after a second
+//   fork(), raft::Client connects again, and an RpcClient is closed. HttpClient always connects
+//   again.
 // - Child processes that were started before are not its own. It can wait for them and signal them,
 //   but does not learn how they end, and does not kill them. The old process, which daemon() ends,
 //   takes those with it that have ProcessOptions::dies_with_parent.

@@ -17,6 +17,10 @@
 
 namespace coracle {
 
+// Returns    on how many hardware threads this process may run: fewer than the machine has after
+//            `taskset`, or in a container with a set of processors.
+[[nodiscard]] std::size_t available_processors();
+
 // Creates the main task of loop `core`: 0, 1, ... Called once on each thread, inside its loop, so
 // it may call now() or current_loop_ref(). Several threads may call it at the same time.
 using CoreMain = std::function<Task<>(std::size_t core)>;
@@ -30,7 +34,7 @@ using CoreMain = std::function<Task<>(std::size_t core)>;
 //              logged. Error if the system cannot create a loop or a thread.
 //   Borrows    `make_main`, and what it refers to.
 //   Requires   a thread that runs no loop. `cores` is at most a few times the number of hardware
-//              threads; 0 means one loop for each hardware thread.
+//              threads; 0 means available_processors().
 //
 // The options are those of run(), for each loop. The first SIGINT or SIGTERM cancels all loops; the
 // second has its default action. The calling thread runs none of the loops: it watches for these

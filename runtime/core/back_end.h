@@ -116,6 +116,12 @@ class BackEnd {
 
   // The standard output of this process.
   [[nodiscard]] virtual std::unique_ptr<PipeEnd> standard_output() { return nullptr; }
+  // The same for all its writers, so that they can take turns.
+  [[nodiscard]] std::shared_ptr<PipeEnd> shared_standard_output() {
+    std::shared_ptr<PipeEnd> end = standard_output_.lock();
+    if (end == nullptr) standard_output_ = end = standard_output();
+    return end;
+  }
 
   // Watches an open descriptor of this process. Throws Error if that is not possible. Takes it
   // over, even then, if the owner is `us`; only if this loop watches it already, that owner keeps
@@ -150,6 +156,7 @@ class BackEnd {
  private:
   std::function<void(const FileCall&)> file_observer_;
   bool met_unsynced_directory_ = false;
+  std::weak_ptr<PipeEnd> standard_output_;
 };
 
 }  // namespace coracle

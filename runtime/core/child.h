@@ -28,7 +28,8 @@ struct ProcessOptions {
 
   std::string program;
   std::vector<std::string> arguments;
-  // Added to our own environment. Replaces variables of the same name.
+  // Added to our own environment. Replaces variables of the same name. A PATH here is searched for
+  // the program before our own.
   std::vector<std::pair<std::string, std::string>> environment;
   ChildStream input = ChildStream::inherit;
   ChildStream output = ChildStream::inherit;
@@ -39,6 +40,9 @@ struct ProcessOptions {
   // The child gets its own process group, so Ctrl-C in a terminal does not reach it. It must not
   // read from the terminal, which would stop it (SIGTTIN): ssh and sudo ask for passwords there.
   bool own_group = false;
+  // The child gets these descriptors, with the same numbers: a listener's, for example. It gets no
+  // others, apart from its three streams.
+  std::vector<int> passed_descriptors;
 };
 
 // How a process ended: with an exit code, or by a signal.

@@ -11,6 +11,11 @@ namespace coracle {
 extern constinit std::atomic<unsigned> fork_count;
 [[nodiscard]] inline unsigned forks() { return fork_count.load(std::memory_order_relaxed); }
 
+// Returns    a number that tells whose connections are whose. It changes in a process that a task
+//            has forked, unless that has begun a session by now, as in daemon(): such a process
+//            takes the place of the old one.
+[[nodiscard]] unsigned lineage();
+
 // A mutex that fork() locks too, so that in the new process it is unlocked, and what it protects is
 // consistent. For short critical sections that do not call fork().
 class ForkSafeMutex : public std::mutex {

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <list>
 #include <span>
 #include <string>
 #include <string_view>
@@ -55,7 +56,11 @@ class PipeEnd {
   virtual void wait(PipeSink& sink) = 0;
   virtual void stop_waiting() = 0;
 
+  // The writes that are not complete, in order. Only the first one waits for the pipe.
+  [[nodiscard]] std::list<PipeSink*>& writers() { return writers_; }
+
  private:
+  std::list<PipeSink*> writers_;
   std::string name_;
   Home home_;
 };

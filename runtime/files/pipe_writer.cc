@@ -8,6 +8,15 @@ namespace coracle {
 
 bool PipeWriteOperation::try_complete() {
   end_.check_thread();
+  return end_.writers().empty() && write_more();
+}
+
+void PipeWriteOperation::start() {
+  if (end_.writers().empty()) end_.wait(*this);
+  end_.writers().push_back(this);
+}
+
+bool PipeWriteOperation::write_more() {
   while (!bytes_.empty() && error_ == 0) {
     const PipeResult result = end_.write(bytes_);
     if (result.blocked) return false;
@@ -18,11 +27,23 @@ bool PipeWriteOperation::try_complete() {
 }
 
 void PipeWriteOperation::ready() {
-  if (try_complete()) {
+  if (write_more()) {
+    leave();
     complete();
   } else {
     end_.wait(*this);
   }
+}
+
+void PipeWriteOperation::leave() {
+  std::list<PipeSink*>& writers = end_.writers();
+  if (writers.front() != this) {
+    writers.remove(this);
+    return;
+  }
+  end_.stop_waiting();
+  writers.pop_front();
+  if (!writers.empty()) end_.wait(*writers.front());
 }
 
 void PipeWriteOperation::take() const {
@@ -30,16 +51,16 @@ void PipeWriteOperation::take() const {
 }
 
 void PipeWriteOperation::on_cancel() {
-  end_.stop_waiting();
+  leave();
   finish_canceled();
 }
 
 void PipeWriteOperation::on_tear_down() {
-  if (waiting()) end_.stop_waiting();
+  if (waiting()) leave();
 }
 
 PipeWriter PipeWriter::standard_output() {
-  return PipeWriter(Loop::current().back_end().standard_output());
+  return PipeWriter(Loop::current().back_end().shared_standard_output());
 }
 
 PipeWriteOperation PipeWriter::write(std::span<const std::byte> bytes) {

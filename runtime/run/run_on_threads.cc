@@ -231,7 +231,7 @@ void Cores::cancel(const Core& core) {
 }  // namespace
 
 void run_on_threads(std::size_t cores, const CoreMain& make_main, const RunOptions& options) {
-  if (cores == 0) cores = std::max(1U, std::thread::hardware_concurrency());
+  if (cores == 0) cores = available_processors();
   Cores all(cores, make_main, options);
   coracle::run(all.run(), all.own_options());
   all.join();

@@ -1,6 +1,7 @@
 #include <coracle/runtime/core/forks.h>
 
 #include <pthread.h>
+#include <unistd.h>
 
 #include <csignal>
 #include <thread>
@@ -60,8 +61,13 @@ namespace {
 
 constinit AllForkSafeMutexes all_mutexes;
 thread_local sigset_t signals_before;
+thread_local pid_t session_before = 0;
+constinit std::atomic<unsigned> lineage_count = 0;
+constinit std::atomic<pid_t> session_of_parent = -1;  // from a fork until lineage() is called
 
 void before_fork() {
+  static_cast<void>(lineage());
+  session_before = ::getsid(0);
   sigset_t all;
   ::sigfillset(&all);
   ::pthread_sigmask(SIG_SETMASK, &all, &signals_before);
@@ -89,6 +95,7 @@ void leave_parent() {
   Loop* loop = Loop::current_or_null();
   auto* back_end = loop == nullptr ? nullptr : dynamic_cast<uv::UvBackEnd*>(&loop->back_end());
   if (back_end == nullptr) return;
+  session_of_parent = session_before;
   uv_walk(back_end->uv(), forget_signals, nullptr);
   CORACLE_CHECK(uv_loop_fork(back_end->uv()) == 0, "a loop must be able to go on after fork()");
   loop->random() = Random(uv::UvBackEnd::system_seed());  // not the same numbers in both processes
@@ -102,6 +109,13 @@ void in_child() {
 }
 
 }  // namespace
+
+[[gnu::hot]] unsigned lineage() {
+  if (session_of_parent.load(std::memory_order_relaxed) >= 0) [[unlikely]] {
+    if (session_of_parent.exchange(-1) == ::getsid(0)) ++lineage_count;
+  }
+  return lineage_count.load(std::memory_order_relaxed);
+}
 
 ForkSafeMutex::ForkSafeMutex() {
   static const int handlers = ::pthread_atfork(before_fork, in_parent, in_child);

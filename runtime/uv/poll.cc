@@ -2,11 +2,27 @@
 
 #include <unistd.h>
 
+#if defined(__linux__)
+#include <sys/epoll.h>
+#endif
+
 #include <memory>
 
 #include <coracle/runtime/check.h>
 
 namespace coracle::uv {
+
+// Those versions put the removal off until the callback has ended (libuv#4323). By then the
+// descriptor is closed. If a duplicate or another process keeps its file open, epoll would report
+// it forever.
+void leave_epoll([[maybe_unused]] const uv_loop_t& uv, [[maybe_unused]] int descriptor) {
+#if defined(__linux__)
+  constexpr unsigned kFirstLate = 0x012d00;  // 1.45.0
+  constexpr unsigned kMended = 0x013100;     // 1.49.0
+  if (uv_version() < kFirstLate || uv_version() >= kMended) return;
+  ::epoll_ctl(uv_backend_fd(&uv), EPOLL_CTL_DEL, descriptor, nullptr);
+#endif
+}
 
 void PollHandle::start() {
   const int code = uv_poll_start(&poll, events, on_ready);
@@ -23,7 +39,10 @@ void PollHandle::close() {
   auto& handle = *reinterpret_cast<PollHandle*>(poll);
   Loop& loop = *handle.polls().loop_;
   const bool failed = status < 0;
-  handle.sink().ready(failed || (ready & UV_READABLE) != 0, failed || (ready & UV_WRITABLE) != 0);
+  // After a fork(), the rest of this poll may be the old process's. The next reports what is ours.
+  if (forks() == handle.polls().forks_) [[likely]] {
+    handle.sink().ready(failed || (ready & UV_READABLE) != 0, failed || (ready & UV_WRITABLE) != 0);
+  }
   if (failed && handle.events != 0 && uv_is_active(reinterpret_cast<uv_handle_t*>(poll)) == 0) {
     handle.start();
   }
@@ -36,8 +55,17 @@ bool Polls::report_closed() {
   return true;
 }
 
-void Polls::end() {
-  report_closed();
+void Polls::report_fork() {
+  forks_ = forks();
+  const auto report = [](uv_handle_t* any, void* /*unused*/) {
+    if (any->type != UV_POLL || uv_is_active(any) == 0) return;
+    auto* poll = reinterpret_cast<uv_poll_t*>(any);
+    if (poll->poll_cb == PollHandle::on_ready) reinterpret_cast<PollHandle*>(poll)->sink().forked();
+  };
+  uv_walk(&uv_, report, nullptr);
+}
+
+void Polls::close_kept() {
   for (PollHandle* handle : std::exchange(kept_, {})) {
     if (handle != nullptr) handle->close();
   }
@@ -87,7 +115,7 @@ void Poll::close() {
   } else {
     handle.close();
   }
-  // libuv has removed it from epoll by now.
+  leave_epoll(*handle.poll.loop, handle.descriptor);
   if (handle.owns_descriptor) ::close(handle.descriptor);
 }
 

@@ -8,9 +8,14 @@
 #include <utility>
 #include <vector>
 
+#include <coracle/runtime/core/forks.h>
 #include <coracle/runtime/core/loop.h>
 
 namespace coracle::uv {
+
+// Makes sure that libuv no longer waits for a descriptor whose handle was stopped or closed. Must
+// be called before the descriptor is closed.
+void leave_epoll(const uv_loop_t& uv, int descriptor);
 
 // Is told when a watched descriptor is ready.
 class PollSink {
@@ -20,6 +25,8 @@ class PollSink {
   virtual void ready(bool readable, bool writable) = 0;
   // Called after close_later(), when nothing else on the stack uses the sink.
   virtual void closed() {}
+  // Called after a fork(), in the new process, if it is being watched.
+  virtual void forked() {}
 
  protected:
   PollSink() = default;
@@ -42,8 +49,12 @@ class Polls {
   // Calls closed() where it is due. Must be called before each poll, which must not wait if this
   // returns true.
   bool report_closed();
+  // Tells the sinks of a fork().
+  void report_fork();
   // Closes the handles that are kept. libuv must run once more afterwards.
-  void end();
+  //   Requires   that nothing is watched any more: libuv removes the number of each handle from
+  //              epoll, whoever has it now.
+  void close_kept();
 
  private:
   friend class Poll;
@@ -51,6 +62,7 @@ class Polls {
 
   uv_loop_t& uv_;
   Loop* loop_ = nullptr;
+  unsigned forks_ = forks();  // that the sinks know of
   std::vector<PollSink*> closed_;
   // Handles of sockets that are closed now, by descriptor. Making one costs four system calls, and
   // the next socket usually gets the same number.
@@ -80,7 +92,10 @@ class Poll {
 
   Poll() = default;
   Poll(Poll&& other) noexcept : handle_(std::exchange(other.handle_, nullptr)) {}
-  Poll& operator=(Poll&&) = delete;
+  Poll& operator=(Poll&& other) noexcept {
+    std::swap(handle_, other.handle_);
+    return *this;
+  }
   ~Poll() { close(); }
 
   // Begins to watch a descriptor, and makes it non-blocking.

@@ -27,6 +27,7 @@ bool becomes_program() { return is_starting; }
 
 #include <fcntl.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 
 #include <algorithm>
@@ -106,10 +107,26 @@ StringList environment_of(const ProcessOptions& options) {
   return StringList(std::move(environment));
 }
 
-// Everything that the child needs, prepared before the fork. After the fork, only functions that
-// are safe in a signal handler are allowed, because another thread may have held any lock.
+// Returns    the file that a PATH in `environment` leads to, else the program as it was given.
+std::string program_of(const ProcessOptions& options) {
+  if (options.program.find('/') != std::string::npos) return options.program;
+  for (const auto& [name, value] : options.environment) {
+    std::istringstream folders(name == "PATH" ? value : "");
+    for (std::string folder; std::getline(folders, folder, ':');) {
+      std::string path = (folder.empty() ? "." : folder) + "/" + options.program;
+      struct stat file{};
+      const bool is_file = ::stat(path.c_str(), &file) == 0 && S_ISREG(file.st_mode);
+      if (is_file && ::access(path.c_str(), X_OK) == 0) return path;
+    }
+  }
+  return options.program;
+}
+
+// Everything that the child needs, prepared before it starts. Until its program is loaded, it
+// shares our memory, so it only makes system calls.
 struct Plan {
   const ProcessOptions& options;
+  std::string program;
   StringList arguments;
   StringList environment;
   std::array<Descriptor, 3> streams;  // the child's ends
@@ -174,25 +191,39 @@ void become_program(const Plan& plan) {
   if (::setrlimit(RLIMIT_NOFILE, &plan.descriptors) != 0) return;
   // Closes descriptors that other code opened without O_CLOEXEC. Before Linux 5.11, they stay open.
   static_cast<void>(::close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC));
-  ::execvpe(options.program.c_str(), plan.arguments.pointers(), plan.environment.pointers());
+  for (const int passed : options.passed_descriptors) {
+    if (::fcntl(passed, F_SETFD, 0) != 0) return;
+  }
+  ::execvpe(plan.program.c_str(), plan.arguments.pointers(), plan.environment.pointers());
 }
 
-// Forks with all signals blocked, so that none of our handlers runs in the child. If the child
-// cannot start its program, it writes the errno value to `failure`.
+// In the child. If it cannot start its program, it writes the errno value to `failure`.
+[[noreturn, gnu::noinline]] void run_child(const Plan& plan, int failure) {
+  become_program(plan);
+  const int code = errno;
+  static_cast<void>(!::write(failure, &code, sizeof(code)));
+  ::_exit(kExecFailed);
+}
+
+// As in Go and Python. fork() would copy the page tables, for 100 ms per gigabyte, and
+// posix_spawn() can neither tie the child's life to ours nor give it another limit.
+[[gnu::noinline]] pid_t start_child(const Plan& plan, int failure) {
+  // NOLINTBEGIN(*vfork,*Vfork)
+  const pid_t pid = ::vfork();
+  if (pid == 0) run_child(plan, failure);
+  // NOLINTEND(*vfork,*Vfork)
+  return pid;
+}
+
+// Blocks all signals meanwhile, so that none of our handlers runs in the child.
 pid_t fork_child(const Plan& plan, int failure) {
   sigset_t all;
   sigset_t before;
   ::sigfillset(&all);
   ::pthread_sigmask(SIG_SETMASK, &all, &before);
   is_starting = true;
-  const pid_t pid = ::fork();
+  const pid_t pid = start_child(plan, failure);
   is_starting = false;
-  if (pid == 0) {
-    become_program(plan);
-    const int code = errno;
-    static_cast<void>(!::write(failure, &code, sizeof(code)));
-    ::_exit(kExecFailed);
-  }
   const int code = errno;
   ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
   errno = code;
@@ -251,6 +282,7 @@ int start_when_not_busy(const Plan& plan, int& pid) {
 
 StartedProcess start_process(const ProcessOptions& options) {
   Plan plan{.options = options,
+            .program = program_of(options),
             .arguments = arguments_of(options),
             .environment = environment_of(options),
             .streams = {}};

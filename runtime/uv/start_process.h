@@ -1,4 +1,4 @@
-// Starting a process with fork and exec.
+// Starting a process with vfork and exec.
 #pragma once
 
 #include <array>
@@ -36,8 +36,8 @@ struct StartedProcess {
 //   Throws     Error if that fails; there is no process then.
 [[nodiscard]] StartedProcess start_process(const ProcessOptions& options);
 
-// Returns    whether this thread is starting a process, so that after its fork(), the new process
-//            only loads its program.
+// Returns    whether this thread is starting a process. ThreadSanitizer makes a fork() of that,
+//            after which the new process only loads its program.
 [[nodiscard]] bool becomes_program();
 
 }  // namespace coracle::uv

@@ -17,6 +17,7 @@
 #include <coracle/runtime/core/standard_streams.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/log.h>
+#include <coracle/runtime/run_on_threads.h>
 #include <coracle/runtime/uv/descriptor_limit.h>
 #include <coracle/runtime/uv/failed_writes.h>
 #include <coracle/runtime/uv/perform_file.h>
@@ -93,8 +94,10 @@ UvBackEnd::~UvBackEnd() {
   blocking_threads_.join();
   uv_close(reinterpret_cast<uv_handle_t*>(async_), delete_async);
   uv_close(reinterpret_cast<uv_handle_t*>(&timer_), nullptr);
-  polls_.end();
-  uv_run(&uv_loop_, UV_RUN_DEFAULT);  // until each close has been called back
+  polls_.report_closed();
+  uv_run(&uv_loop_, UV_RUN_DEFAULT);  // until all is closed, and each child is gone
+  polls_.close_kept();
+  uv_run(&uv_loop_, UV_RUN_DEFAULT);
 #if defined(__linux__)
   close(timer_descriptor_);
 #endif
@@ -129,6 +132,7 @@ std::size_t UvBackEnd::renew_after_fork() {
 void UvBackEnd::go_on_after_fork() {
   const std::size_t lost = renew_after_fork();
   if (loop_->extension() != nullptr) loop_->extension()->forked();
+  polls_.report_fork();
   if (lost > 0) {
     log_error("lost_calls count={} reason=\"fork() or daemon() was called while they ran\"", lost);
   }
@@ -246,3 +250,5 @@ void UvBackEnd::set_timer(TimePoint earliest) {
 #endif
 
 }  // namespace coracle::uv
+
+std::size_t coracle::available_processors() { return uv_available_parallelism(); }

@@ -460,6 +460,57 @@ TEST(Process, MayBeMovedWhileSomebodyWaits) {
   }());
 }
 
+TEST(PipeWriter, LetsWritersTakeTurns) {
+  run([]() -> Task<> {
+    ProcessOptions options("cat");
+    options.input = options.output = ChildStream::pipe;
+    Process cat = Process::spawn(options);
+    constexpr std::size_t kBytes = 500'000;  // more than the pipes hold
+    const auto write = [&](char letter) -> Task<> {
+      const std::string text(kBytes, letter);
+      co_await cat.input().write(std::as_bytes(std::span(text)));
+    };
+    const auto write_all = [&]() -> Task<> {
+      co_await when_all(write('a'), try_for(0s, write('-')), write('b'));
+      cat.input().close();
+    };
+    std::string copied;
+    const auto read = [&]() -> Task<> {
+      co_await sleep_for(10ms);
+      copied = co_await cat.output().read_to_end();
+    };
+    co_await when_all(write_all(), read());
+    EXPECT_TRUE(copied == std::string(kBytes, 'a') + std::string(kBytes, 'b'));
+  }());
+}
+
+TEST(Process, GetsThePassedDescriptors) {
+  run([]() -> Task<> {
+    const int zero = open("/dev/zero", O_RDONLY | O_CLOEXEC);
+    ProcessOptions options("readlink", {"/proc/self/fd/" + std::to_string(zero)});
+    options.passed_descriptors.push_back(zero);
+    const std::string output = co_await output_of(options);
+    EXPECT_EQ(output, "/dev/zero\n");
+    EXPECT_EQ(fcntl(zero, F_GETFD), FD_CLOEXEC) << "other children do not get it";
+    close(zero);
+    options.passed_descriptors = {-1};
+    EXPECT_THROW(static_cast<void>(Process::spawn(options)), Error);
+  }());
+}
+
+TEST(Process, IsSearchedInThePathOfItsEnvironmentFirst) {
+  const TemporaryDirectory directory;
+  ASSERT_EQ(symlink("/bin/echo", (directory / "false").c_str()), 0);
+  run([](std::string folder) -> Task<> {
+    for (const char* name : {"false", "echo"}) {
+      ProcessOptions options(name, {"found"});
+      options.environment.emplace_back("PATH", folder);
+      const std::string output = co_await output_of(options);
+      EXPECT_EQ(output, "found\n");
+    }
+  }(directory / ""));
+}
+
 TEST(PipeWriter, FailsWhenNobodyReads) {
   run([]() -> Task<> {
     ProcessOptions options = shell("exec <&-; echo closed; exec sleep 1000");

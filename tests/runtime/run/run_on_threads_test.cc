@@ -90,7 +90,7 @@ TEST(RunOnThreads, TakesAsManyAsTheMachineRunsForZero) {
     ++begun;
     co_return;
   });
-  EXPECT_EQ(begun, std::max(1U, std::thread::hardware_concurrency()));
+  EXPECT_EQ(begun, available_processors());
 }
 
 TEST(RunOnThreads, GoesOnWhenOneHasEnded) {

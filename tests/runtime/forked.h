@@ -1,0 +1,29 @@
+// Runs a part of a test in a process that a task has forked.
+#pragma once
+
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <coracle/runtime/task.h>
+
+namespace coracle {
+
+// Runs `in_child` in a new process, and returns its result. This loop stands still meanwhile.
+template <class Check>
+Task<bool> passes_after_fork(Check in_child) {
+  const pid_t child = fork();
+  if (child == 0) {
+    bool is_good = false;
+    try {
+      is_good = co_await in_child();
+    } catch (...) {
+      _exit(2);
+    }
+    _exit(is_good ? 0 : 1);
+  }
+  int status = -1;
+  waitpid(child, &status, 0);
+  co_return status == 0;
+}
+
+}  // namespace coracle
