@@ -11,6 +11,7 @@ coracle_library(net
     core/listener_core.cc
     core/resolve.cc
     core/serve.cc
+    core/service_manager.cc
     core/handshake_turns.cc
     core/silent_clients.cc
     core/statistics.cc
@@ -45,6 +46,7 @@ coracle_library(net
     rpc/rpc_peer.cc
     rpc/rpc_reply.cc
     rpc/rpc_server.cc
+    uv/inherited_sockets.cc
     uv/lookup_threads.cc
     uv/page_cache.cc
     uv/uv_connect.cc
@@ -91,6 +93,7 @@ coracle_library(net
     rpc_peer.h
     rpc_server.h
     serve.h
+    service_manager.h
     statistics.h
     stream.h
     tcp.h

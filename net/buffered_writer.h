@@ -5,6 +5,7 @@
 //   co_await writer.flush();
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <span>
 #include <string_view>
@@ -45,6 +46,16 @@ class BufferedWriter {
   [[nodiscard]] std::size_t unflushed_bytes() const { return gathered_.size(); }
 
  private:
+  friend class MessageWriter;
+
+  // Does what write() does if that need not flush, without the cost of a coroutine.
+  //   Returns    whether it could.
+  [[nodiscard]] bool try_gather(std::span<const std::byte> bytes) {
+    if (gathered_.size() + bytes.size() >= std::min(limit_, gathered_.capacity())) return false;
+    gathered_.insert(gathered_.end(), bytes.begin(), bytes.end());
+    return true;
+  }
+
   Stream& stream_;
   std::size_t limit_;
   std::vector<std::byte> gathered_;

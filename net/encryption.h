@@ -3,8 +3,10 @@
 #pragma once
 
 #include <string>
+#include <utility>
 
 #include <coracle/net/stream.h>
+#include <coracle/runtime/event.h>
 #include <coracle/runtime/task.h>
 #include <coracle/runtime/wall_time.h>
 
@@ -24,6 +26,13 @@ class Encryption {
   //   Canceled   closes the connection.
   //   Borrows    this object until it returns.
   [[nodiscard]] virtual Task<Stream> accept(Stream plain) const = 0;
+
+  // The same for a server that may stop. Once `stopping` is set, it does not wait long for a client
+  // that has sent nothing at all.
+  //   Borrows    also `stopping`.
+  [[nodiscard]] virtual Task<Stream> accept_unless_silent(Stream plain, Event& /*stopping*/) const {
+    return accept(std::move(plain));
+  }
 
   // The client's side. `server` is the name or IP address that it wants to talk to; the peer must
   // prove that this is its own.

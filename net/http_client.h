@@ -49,6 +49,9 @@ struct HttpClientOptions {
   // Error without the end mark of TLS. Many servers do not send the mark, and curl does not ask for
   // it; but without it, whoever can end the connection can shorten such a response unnoticed.
   bool needs_end_mark = false;
+  // Whether `http+unix://` URLs are allowed. Turn it off if URLs come from users, as those of
+  // webhooks do: they would reach every Unix socket that this process may use.
+  bool allows_unix_sockets = true;
 };
 
 // Provides the body of a request while it is sent: puts the next bytes into the buffer, and returns

@@ -46,8 +46,10 @@ struct HttpServerOptions {
   // How long a client may send nothing of a body that the handler waits for (408), or read nothing
   // of a response (the connection is closed). It also has to be faster than 1,000 bytes per second.
   TimeSpan silence_max = std::chrono::seconds(30);
-  // The most bytes of bodies that are in memory because clients have not finished sending or
-  // reading them, over all connections. Beyond that, the client that holds the most loses its
+  // How many bytes of bodies may be in memory because clients have not finished sending or reading
+  // them, over all connections. Beyond that, large uploads wait, and requests to routes whose last
+  // responses were large begin one a second, up to four times this. There is always room for one,
+  // of any size. Meanwhile, clients that hold memory and make no progress for 5 to 15 s lose their
   // connection. Every connection takes up to 500 KB more; an idle one, 9 KB.
   std::size_t held_bytes_max = std::size_t{64} << 20;
   // How long a handler may go on after its client has left; then it is canceled. Duration::max():
@@ -91,6 +93,7 @@ using HttpResponseHook = std::function<void(const HttpRequest& request, HttpResp
 //   408  413  414  431                    a limit of HttpServerOptions
 //   417  501  505                         an expectation, method, coding or version that it lacks
 //   500  the handler threw something other than an HttpError; that is also logged
+//   503  responses that were begun at once take eight times `held_bytes_max`; 500 if not a GET
 class HttpServer : public ConnectionServer {
  public:
   explicit HttpServer(const HttpServerOptions& options = {});
@@ -146,7 +149,9 @@ class HttpServer : public ConnectionServer {
   }
   // Adds a function that sees each response before it is sent, and may change it: also the errors
   // of the server itself, and the headers of a response in parts. For a malformed request, method
-  // and target are empty. If it throws, the answer is 500.
+  // and target are empty. If it throws, the answer is 500. A request that ends before its response
+  // has begun is shown with one that is not sent: 499 if the client has left, as in nginx's log,
+  // and 503 if the server has stopped.
   void on_response(HttpResponseHook hook) { response_hooks_.push_back(std::move(hook)); }
 
   // Serves one connection, until the client or the server closes it. Once `stopping` is set, it
@@ -158,11 +163,6 @@ class HttpServer : public ConnectionServer {
   //   Borrows    this server and `stopping` until serve() has ended.
   [[nodiscard]] Task<> serve(Stream stream, Event& stopping) override;
   using ConnectionServer::serve;
-  template <AnyListener ListenerType>
-  [[nodiscard]] Task<> serve(ListenerType& listener, ServeOptions options = {}) {
-    options.drains_queue = true;
-    return ConnectionServer::serve(listener, options);
-  }
 
  private:
   friend class HttpConnection;
@@ -173,6 +173,7 @@ class HttpServer : public ConnectionServer {
     std::function<Task<HttpResponse>(HttpRequest&)> respond;
     std::function<Task<>(HttpRequest&, HttpResponseStream&)> stream;
     std::string route{};  // its name in statistics: `GET /hello/{name}`
+    mutable HeldBytes::Estimate response_size{};
   };
 
   // Makes a coroutine of a handler that is a plain function.

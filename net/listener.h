@@ -26,27 +26,42 @@ class Listener {
   //   Throws     Error when the listener fails, not when a single client does. After EMFILE or
   //              ENFILE (out of descriptors), or EPERM or EACCES (a security module refuses every
   //              connection), the connection stays in the kernel's queue, and a later accept may
-  //              succeed. serve() (serve.h) retries for you.
+  //              succeed. serve() (serve.h) retries for you. See also stop_listening().
   //   Canceled   loses nothing: the connection is returned by the next accept.
   [[nodiscard]] AcceptOperation<Stream> accept() { return AcceptOperation<Stream>(core()); }
 
   // Returns    its address or path, for logs: `10.0.0.7:7000`.
   [[nodiscard]] const std::string& name() const { return core().name(); }
 
-  // Mechanism, for a server that stops. Until the next accept(), attempts to connect get no answer.
-  // Their kernels repeat them, and so reach the next server.
-  //   Returns    false if this kind of socket cannot do that.
-  [[nodiscard]] bool hold_back() { return core().hold_back(); }
-  // After that, with `reuse_port`: the other listeners get all new clients. The queue is lost.
-  //   Returns    false without `reuse_port`.
-  [[nodiscard]] bool leave_shared_port() { return core().leave_shared_port(); }
-  // Returns    whether a task waits in accept(); then the two above must not be called.
+  // Returns    the socket's file descriptor, to pass it to another process; -1 in a simulation and
+  //            after stop_listening(). It belongs to this listener: do not close it.
+  [[nodiscard]] int descriptor() const { return core().descriptor(); }
+
+  // Closes this process's descriptor. Unless another process has the same socket, new clients are
+  // refused, and those in the kernel's queue are reset. The next accept() listens again at the same
+  // address; it throws if another socket has that by then, or another process still has the old
+  // one.
+  //   Requires   no accept in progress.
+  void stop_listening() { core().stop_listening(); }
+  // Returns    whether a task waits in accept().
   [[nodiscard]] bool is_accepting() const { return core().is_accepting(); }
   // Returns    a connection that is in the kernel's queue now; else a stream that is not connected.
   [[nodiscard]] Stream accept_queued() {
     AcceptOperation<Stream> attempt(core());
     return core().accept_queued(attempt) ? attempt.take() : Stream();
   }
+
+  // Earlier names. No kind of socket holds clients back, so hold_back() only returns false.
+  // leave_shared_port() is stop_listening() for a listener with `reuse_port`, and returns false for
+  // others.
+  [[nodiscard]] bool hold_back() { return static_cast<void>(core()), false; }
+  [[nodiscard]] bool leave_shared_port() {
+    if (core().shares_port()) stop_listening();
+    return core().shares_port();
+  }
+
+  // Mechanism: how many calls of serve() take connections from it.
+  [[nodiscard]] int& servers() { return core().servers(); }
 
  protected:
   explicit Listener(std::unique_ptr<ListenerCore> core) : core_(std::move(core)) {}

@@ -47,8 +47,9 @@ struct RpcClientOptions {
 // One connection to a server, or a UDP socket connected to it; any number of fibers may call at the
 // same time. Belongs to one loop. It has no fiber of its own: one of the waiting fibers reads for
 // all. So an idle client notices only in the next call, or in closed(), that its connection has
-// ended. A closed client stays closed: connect a new one. It may be moved while calls are in
-// progress; destroying it then fails a check.
+// ended. A closed client stays closed: connect a new one. In a process that was forked later, it is
+// closed, too. It may be moved while calls are in progress; destroying it then fails a check.
+// Destroying it later cancels the calls that it has given up, if the server is an RpcServer.
 class RpcClient {
  public:
   // Takes over a connected stream.

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include <coracle/net/core/held_bytes.h>
 #include <coracle/net/rpc/buffer_pool.h>
 #include <coracle/runtime/condition.h>
 #include <coracle/runtime/task.h>
@@ -70,6 +71,13 @@ class RpcPeer {
   //              string, and remove_unread() must follow.
   [[nodiscard]] virtual std::string add_unread(std::size_t /*bytes*/) { return {}; }
   virtual void remove_unread(std::size_t /*bytes*/) {}
+  // Reserves room for a reply that is yet to be made: if there is some now, or after waiting for
+  // it. end_reservation() must follow.
+  [[nodiscard]] virtual bool try_reserve(std::size_t /*bytes*/) { return true; }
+  [[nodiscard]] virtual Task<std::size_t> reserve(const HeldBytes::Estimate& /*size*/) {
+    co_return 0;
+  }
+  virtual void end_reservation(std::size_t /*bytes*/) {}
   // One of its calls has been answered or canceled.
   virtual void call_ended(std::size_t bytes) = 0;
   // Counts a log line about this client. Only some of them are written (runtime/log_throttle.h),
@@ -91,6 +99,9 @@ class RpcPeer {
   void has_read();
 
  private:
+  friend class RpcReply;
+
+  const void* got_little_from_ = nullptr;  // the method of its last reply, if that was small
   BufferPool buffers_;
   std::size_t message_bytes_max_;
   std::uint64_t number_ = 0;

@@ -21,7 +21,9 @@
 namespace coracle::net {
 
 struct ServeOptions {
-  // How long connections may continue after serve() was canceled; then they are canceled too.
+  // How long connections may continue after serve() was canceled; then they are canceled too. With
+  // more than 0, it first takes the clients that have already connected, and stops listening
+  // (Listener::stop_listening()), so that later ones go elsewhere at once.
   TimeSpan drain = Duration::zero();
   // Encrypts the connections. Must exist until serve() has ended. nullptr: no encryption.
   const Encryption* encryption = nullptr;
@@ -29,10 +31,7 @@ struct ServeOptions {
   // its connection. true: serve(), which cancels all connections and throws it. For programs that
   // would rather restart than continue after a bug.
   bool stop_on_bugs = false;
-  // With `drain`: connections in the kernel's queue are served, too, because their clients may have
-  // sent a request. Later attempts to connect over TCP get no answer, until the listener is
-  // destroyed or accepts again; with `reuse_port` they go to the other listeners. HttpServer always
-  // sets this.
+  // Has no effect: `drain` always includes the clients in the kernel's queue.
   bool drains_queue = false;
 };
 

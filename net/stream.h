@@ -68,8 +68,9 @@ class Stream {
     return WriteOperation(core(), std::as_bytes(std::span(text)));
   }
 
-  // Writes the next piece of a file: at most `bytes` bytes from `offset`. Without encryption, the
-  // kernel sends what it has in its cache by itself (sendfile).
+  // Writes the next piece of a file: at most `bytes` bytes from `offset`. If the file is open only
+  // for reading, and without encryption, the kernel sends what it has in its cache by itself
+  // (sendfile). Then the peer may see later changes: replace such files instead of changing them.
   //   Returns    how many bytes were accepted; 0 at the end of the file.
   //   Throws     as write(), and as File::read_at().
   //   Canceled   throws; the piece may have been accepted.
@@ -133,6 +134,23 @@ class Stream {
   //            slowly it reads. 0 once the connection is broken. For a Unix socket: how many bytes
   //            the kernel has not taken.
   [[nodiscard]] std::size_t unacknowledged_bytes() { return core().unacknowledged_bytes(); }
+
+  // After a fork(), both processes have this connection. With this, it is broken (ECANCELED) in the
+  // new process, where nothing then disturbs the old one. The connections of HTTP and RPC are such.
+  // A new process that begins a session at once, as daemon() does, keeps them.
+  void leave_to_parent_after_fork() { core().leave_to_parent_after_fork(); }
+  // Returns    whether it was made before a fork(), and this is the new process, which has not
+  //            taken it over by using it. Destroying it then sends nothing.
+  [[nodiscard]] bool is_inherited() const { return core().is_inherited(); }
+
+  // Mechanism: accepts a short message without waiting, as a canceled write() does.
+  void write_now(std::span<const std::byte> bytes) { core().write_now(bytes); }
+  // Mechanism: grows with each byte that arrives or is acknowledged, and begins again after 2^32.
+  [[nodiscard]] std::uint32_t traffic() { return core().transport().traffic(); }
+
+  // Mechanism: asks the kernel whether the peer has finished sending, or the connection broke,
+  // however much is unread. Always false in a simulation.
+  [[nodiscard]] bool is_end_behind_input() { return core().transport().is_end_behind_input(); }
 
   // Mechanism: sets `event` when the peer has finished sending or the connection broke, even if
   // nobody reads then. Works until 64 KiB are unread: call it again when they have been read.

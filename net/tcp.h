@@ -56,6 +56,12 @@ class TcpStream final : public Stream {
   // The same for `HOST:PORT`, as accepted by resolve().
   [[nodiscard]] static Task<TcpStream> connect(std::string where);
 
+  // Takes over a TCP connection that was opened elsewhere. Makes it non-blocking, and closes it in
+  // the end.
+  //   Throws     Error, after closing it, if it is anything else; always in a simulation.
+  //   Requires   a current loop.
+  [[nodiscard]] static TcpStream from_descriptor(int descriptor);
+
   // Takes over a stream that a Listener accepted.
   //   Requires   a TCP connection.
   explicit TcpStream(Stream&& stream);
@@ -107,11 +113,18 @@ class TcpListener final : public Listener {
 
   // Binds and listens; does not wait. Port 0 chooses a free port: see local_address(). `0.0.0.0`
   // means all IPv4 addresses of the machine, `::` all IPv6 ones (but not IPv4): to serve both,
-  // listen on both.
+  // listen on both. If a service manager listens there for us, takes its socket
+  // (service_manager.h).
   //   Throws     Error: `listen 127.0.0.1:7000: Address already in use`.
   //   Requires   a current loop.
   [[nodiscard]] static TcpListener listen(const Address& address,
                                           const ListenOptions& options = {});
+
+  // Takes over a listening TCP socket that was opened elsewhere, such as by the server that this
+  // one replaces. Makes it non-blocking, and closes it in the end.
+  //   Throws     Error, after closing it, if it is anything else; always in a simulation.
+  //   Requires   a current loop.
+  [[nodiscard]] static TcpListener from_descriptor(int descriptor);
 
   // Waits for a connection, as Listener::accept() does.
   [[nodiscard]] AcceptOperation<TcpStream> accept() { return AcceptOperation<TcpStream>(core()); }

@@ -99,6 +99,7 @@ class Tls final : public Encryption {
   // unless the connection itself broke; TimedOut after `handshake_timeout`.
   //   Requires   a stream that is not encrypted yet; for connect() a name that is not empty.
   [[nodiscard]] Task<Stream> accept(Stream plain) const override;
+  [[nodiscard]] Task<Stream> accept_unless_silent(Stream plain, Event& stopping) const override;
   [[nodiscard]] Task<Stream> connect(Stream plain, std::string server) const override;
 
   // Its clients offer one more protocol, `coracle-urgent`, which servers never choose.
@@ -110,7 +111,7 @@ class Tls final : public Encryption {
 
   // `server`: whom a client wants to talk to; nullopt for the server's side.
   [[nodiscard]] Task<Stream> shake_hands(Stream plain, std::optional<std::string> server,
-                                         bool is_urgent = false) const;
+                                         bool is_urgent = false, Event* stopping = nullptr) const;
 
   const TlsOptions options_;
   const std::unique_ptr<TlsFiles> files_;

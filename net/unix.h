@@ -55,6 +55,12 @@ class UnixStream final : public Stream {
     return UnixConnectOperation(std::move(path));
   }
 
+  // Takes over a connected Unix socket that was opened elsewhere, such as by socketpair(). Makes it
+  // non-blocking, and closes it in the end.
+  //   Throws     Error, after closing it, if it is anything else; always in a simulation.
+  //   Requires   a current loop.
+  [[nodiscard]] static UnixStream from_descriptor(int descriptor);
+
   // Takes over a stream that a Listener accepted.
   //   Requires   a Unix socket.
   explicit UnixStream(Stream&& stream);
@@ -78,8 +84,8 @@ struct UnixListenOptions {
   std::optional<std::uint32_t> mode = std::nullopt;
 };
 
-// A listening Unix socket; see Listener. Destroying it removes its socket file, unless another file
-// has taken that path.
+// A listening Unix socket; see Listener. Destroying it or stop_listening() removes its socket file,
+// unless another process still has the socket, or another file has taken that path.
 class UnixListener final : public Listener {
  public:
   using Connection = UnixStream;
@@ -90,12 +96,19 @@ class UnixListener final : public Listener {
   // Binds and listens; does not wait. Replaces a stale socket file that a killed process has left.
   // (If several servers do this at the same time, one of them gets the path. A lock on the
   // directory makes them take turns; the call blocks for at most 20 ms to get it.) Anything else at
-  // this path is left alone, and a server that is running there does not notice the check.
+  // this path is left alone, and a server that is running there does not notice the check. If a
+  // service manager listens there for us, takes its socket (service_manager.h).
   //   Throws     Error: `listen /run/a.sock: Address already in use`, `Permission denied`,
   //              `No such file or directory`, `File name too long`.
   //   Requires   a current loop.
   [[nodiscard]] static UnixListener listen(const std::string& path,
                                            const UnixListenOptions& options = {});
+
+  // Takes over a listening Unix socket that was opened elsewhere, and leaves its file alone. Makes
+  // it non-blocking, and closes it in the end.
+  //   Throws     Error, after closing it, if it is anything else; always in a simulation.
+  //   Requires   a current loop.
+  [[nodiscard]] static UnixListener from_descriptor(int descriptor);
 
   // Waits for a connection, as Listener::accept() does.
   [[nodiscard]] AcceptOperation<UnixStream> accept() { return AcceptOperation<UnixStream>(core()); }

@@ -26,8 +26,8 @@ struct ProxyOptions {
 // The proxy notices a reset when it reads from that side or writes to it. While the other side
 // accepts no data, that may take until the idle timeout.
 //   Throws     Error when the listener fails.
-//   Canceled   stops accepting, lets connections continue for `options.drain`, and throws. New
-//              connections wait in the kernel's queue for as long as the listener exists.
+//   Canceled   stops accepting, lets connections continue for `options.drain`, and throws: see
+//              net::ServeOptions.
 //   Borrows    `listener` until it has ended.
 [[nodiscard]] Task<> serve_proxy(net::TcpListener& listener, std::string target,
                                  ProxyOptions options);

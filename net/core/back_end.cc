@@ -1,9 +1,28 @@
 #include <coracle/net/core/back_end.h>
 
+#include <cerrno>
+
 #include <coracle/net/uv/uv_net.h>
 #include <coracle/runtime/check.h>
+#include <coracle/runtime/error.h>
 
 namespace coracle::net {
+namespace {
+
+[[noreturn]] void refuse_descriptor(int descriptor) {
+  throw Error(ENOTSUP, "use", "descriptor " + std::to_string(descriptor) + " in a simulation");
+}
+
+}  // namespace
+
+std::unique_ptr<ListenerCore> BackEnd::adopt_tcp_listener(int descriptor, Address& /*address*/) {
+  refuse_descriptor(descriptor);
+}
+std::unique_ptr<ListenerCore> BackEnd::adopt_unix_listener(int descriptor) {
+  refuse_descriptor(descriptor);
+}
+StreamCore& BackEnd::adopt_tcp(int descriptor) { refuse_descriptor(descriptor); }
+StreamCore& BackEnd::adopt_unix(int descriptor) { refuse_descriptor(descriptor); }
 
 BackEnd& BackEnd::current() {
   Loop& loop = Loop::current();

@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <coracle/net/address.h>
@@ -12,6 +13,7 @@
 #include <coracle/net/core/silent_clients.h>
 #include <coracle/net/core/tcp_core.h>
 #include <coracle/net/core/udp_core.h>
+#include <coracle/net/service_manager.h>
 #include <coracle/net/statistics.h>
 #include <coracle/runtime/core/loop.h>
 
@@ -51,6 +53,17 @@ class BackEnd : public LoopExtension {
   // Binds a Unix socket and listens. Throws Error.
   [[nodiscard]] virtual std::unique_ptr<ListenerCore> listen_unix(
       const std::string& path, const UnixListenOptions& options) = 0;
+
+  // Each takes over a descriptor. Throws Error, always so in a simulation.
+  [[nodiscard]] virtual std::unique_ptr<ListenerCore> adopt_tcp_listener(int descriptor,
+                                                                         Address& address);
+  [[nodiscard]] virtual std::unique_ptr<ListenerCore> adopt_unix_listener(int descriptor);
+  [[nodiscard]] virtual StreamCore& adopt_tcp(int descriptor);
+  [[nodiscard]] virtual StreamCore& adopt_unix(int descriptor);
+
+  // As in service_manager.h.
+  [[nodiscard]] virtual std::vector<PassedSocket> passed_sockets() const { return {}; }
+  virtual void notify_service_manager(std::string_view /*state*/) const {}
 
   // Begins to look up a name; the result goes to `operation.done()`.
   //   Returns    the lookup; nullptr if done() has been called already, with an error.

@@ -1,7 +1,8 @@
 // Who may compute next while connections are being encrypted. A step of a handshake keeps the loop
 // busy for about a millisecond, so a thousand clients that connect at once would keep everything
 // else waiting: heartbeats, for example. Here they take turns, and the loop looks for other input
-// in between.
+// in between. If the loop is so busy that a turn takes long to come round, more turns circulate, so
+// that handshakes get about a fifth of its time.
 #pragma once
 
 #include <array>
@@ -17,7 +18,10 @@ namespace coracle::net {
 
 class HandshakeTurns {
  public:
-  explicit HandshakeTurns(std::size_t at_once = 1) : free_(at_once) {}
+  // For steps that compute.
+  HandshakeTurns() = default;
+  // For a fixed number of turns, which may be kept while waiting.
+  explicit HandshakeTurns(std::size_t at_once) : at_once_(at_once), adapts_(false) {}
 
   // The right to go on, until it is destroyed.
   class Turn {
@@ -50,9 +54,15 @@ class HandshakeTurns {
   struct Place;
 
   void pass_on();
+  void call_next();
 
-  std::size_t free_;
-  std::uint32_t last_pass_ = 0;                // of the loop in which there was a step
+  std::size_t at_once_ = 1;
+  std::size_t taken_ = 0;
+  const bool adapts_ = true;
+  TimePoint step_began_ = kNever;
+  Duration computed_{};          // by all steps
+  std::uint32_t last_pass_ = 0;  // of the loop in which there was a step
+  std::size_t steps_in_pass_ = 0;
   std::array<std::vector<Place*>, 4> queues_;  // for each Step
 };
 

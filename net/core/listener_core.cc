@@ -12,7 +12,8 @@ namespace coracle::net {
 
 bool PendingAccept::try_complete() {
   listener_->home_.check("the listener", listener_->name());
-  if (std::exchange(listener_->holds_back_, false)) listener_->ignore_new_clients(false);
+  if (!listener_->is_listening_) listener_->listen_again();
+  listener_->is_listening_ = true;
   return listener_->first_ == nullptr && listener_->has_turn() && listener_->accept_into(*this);
 }
 
@@ -38,9 +39,10 @@ ListenerCore::~ListenerCore() {
                 "a listener must not be destroyed while an accept is in progress");
 }
 
-bool ListenerCore::leave_shared_port() {
+void ListenerCore::stop_listening() {
+  CORACLE_CHECK(first_ == nullptr, "a listener must not stop while an accept is in progress");
   if (std::exchange(watching_, false)) watch(false);
-  return stop_sharing();
+  if (std::exchange(is_listening_, false)) close_socket();
 }
 
 // Limits the accepts per pass. After that the fiber waits until the socket is reported again;

@@ -61,11 +61,13 @@ class ListenerCore {
 
   // As in Listener.
   [[nodiscard]] bool is_accepting() const { return first_ != nullptr; }
-  [[nodiscard]] bool leave_shared_port();
-  [[nodiscard]] bool hold_back() { return holds_back_ = holds_back_ || ignore_new_clients(true); }
+  void stop_listening();
   [[nodiscard]] bool accept_queued(PendingAccept& waiter) {
-    return accept_into(waiter) && waiter.core_ != nullptr;
+    return is_listening_ && accept_into(waiter) && waiter.core_ != nullptr;
   }
+  [[nodiscard]] virtual int descriptor() const { return -1; }
+  [[nodiscard]] virtual bool shares_port() const { return false; }
+  [[nodiscard]] int& servers() { return servers_; }
 
  protected:
   // Sets the address or path it listens on, for logs and errors. Must be called before any accept.
@@ -78,10 +80,10 @@ class ListenerCore {
   [[nodiscard]] virtual StreamCore* try_accept(int& error) = 0;
   // Starts, or stops, calling connection_ready().
   virtual void watch(bool on) = 0;
-  // Starts, or stops, dropping attempts to connect. Returns false if it cannot.
-  virtual bool ignore_new_clients(bool /*on*/) { return false; }
-  // Stops listening until ignore_new_clients(false), if others may listen at the same address.
-  virtual bool stop_sharing() { return false; }
+  // Closes the socket, which is not being watched.
+  virtual void close_socket() = 0;
+  // Opens another one at the same address. Throws Error.
+  virtual void listen_again() = 0;
 
  private:
   friend class PendingAccept;
@@ -97,7 +99,8 @@ class ListenerCore {
   PendingAccept* first_ = nullptr;
   PendingAccept* last_ = nullptr;
   bool watching_ = false;
-  bool holds_back_ = false;
+  bool is_listening_ = true;
+  int servers_ = 0;
   std::uint32_t pass_ = 0;
   int accepted_in_pass_ = 0;
 };

@@ -1,6 +1,5 @@
 #include <coracle/net/serve.h>
 
-#include <algorithm>
 #include <cstddef>
 #include <memory>
 #include <string>
@@ -8,6 +7,7 @@
 #include <utility>
 
 #include <coracle/net/core/back_end.h>
+#include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/event.h>
 #include <coracle/runtime/log.h>
@@ -22,8 +22,8 @@ namespace {
 
 // How long to wait when no connection can be accepted.
 constexpr Duration kPause = std::chrono::milliseconds(20);
-// How long most clients need to connect.
-constexpr Duration kRoundTrip = std::chrono::milliseconds(100);
+// More than a queue holds. A stop must end even if new clients keep coming.
+constexpr int kQueuedMax = 16384;
 
 class Server {
  public:
@@ -36,11 +36,6 @@ class Server {
   }
 
  private:
-  // However the accepting task ends, the connections must be notified.
-  struct EndOfAccepting {
-    Event& event;
-    ~EndOfAccepting() { event.set(); }
-  };
   struct EndOfConnection {
     void operator()(Server* server) const {
       if (--server->open_ == 0) server->none_open_.notify_all();
@@ -70,39 +65,37 @@ class Server {
     connections_ = &connections;
     co_await accepting_ended_.wait();
     const TimePoint deadline = deadline_after(now(), options_.drain);
-    if (options_.drains_queue) co_await drain_queue(deadline);
+    const bool is_used_by_others = listener_.servers() > 0 || listener_.is_accepting();
+    if (now() < deadline && !is_used_by_others) take_queued_and_close();
     while (open_ > 0 && now() < deadline) co_await none_open_.wait_until(deadline);
     connections.cancel();
   }
 
   Task<> accept() {
-    const EndOfAccepting end{accepting_ended_};
+    ++listener_.servers();
+    const ScopeGuard at_end([this] {
+      --listener_.servers();
+      accepting_ended_.set();
+    });
     for (;;) {
       Stream stream = co_await accept_one();
       begin(std::move(stream));
     }
   }
 
-  // If several clients have just connected, others may be in the middle of it.
-  Task<> drain_queue(TimePoint deadline) {
-    while (now() < deadline && !listener_.is_accepting()) {  // another server may use it, too
-      const bool holds_back = listener_.hold_back();
-      for (Stream next = listener_.accept_queued(); next.connected();
-           next = listener_.accept_queued()) {
-        begin(std::move(next));
-      }
-      if (!holds_back) co_return;
-      if (now() >= quiet_at_ && (listener_.leave_shared_port() || open_ == 0)) co_return;
-      co_await none_open_.wait_until(std::min(deadline, deadline_after(now(), kPause)));
+  // Clients in the queue may have sent a request. Nothing else runs in between, because closing
+  // resets those that arrive after the last accept.
+  void take_queued_and_close() {
+    for (int taken = 0; taken < kQueuedMax; ++taken) {
+      Stream next = listener_.accept_queued();
+      if (!next.connected()) break;
+      begin(std::move(next));
     }
+    listener_.stop_listening();
   }
 
   void begin(Stream stream) {
     ++open_;
-    if (options_.drains_queue) {
-      const TimePoint next = deadline_after(now(), kRoundTrip);
-      if (now() < std::exchange(busy_until_, next)) quiet_at_ = next;
-    }
     const std::string name = stream.peer_name();
     connections_->adopt(spawned::TaskChild<std::tuple<Connection>>::make(
         {*connections_, name}, Connection{{this, {}}, std::move(stream)}));
@@ -116,7 +109,8 @@ class Server {
         if (logged) log_info("accepts_again connections={}", open_);
         co_return stream;
       } catch (const Error& error) {
-        if (!is_shortage(error) && !is_forbidden(error)) throw;
+        const bool may_pass = is_forbidden(error) && error.operation() != "listen";
+        if (!is_shortage(error) && !may_pass) throw;
         if (is_shortage(error)) BackEnd::current().silent_clients().make_room();
         if (!std::exchange(paused, true)) logged = report_pause(error);
       }
@@ -142,7 +136,8 @@ class Server {
     return handler_.handle(std::move(stream), accepting_ended_);
   }
   Task<> encrypt_and_handle(Stream stream) {
-    stream = co_await options_.encryption->accept(std::move(stream));
+    stream =
+        co_await options_.encryption->accept_unless_silent(std::move(stream), accepting_ended_);
     co_await handler_.handle(std::move(stream), accepting_ended_);
   }
 
@@ -183,8 +178,6 @@ class Server {
   ServeOptions options_;
   TaskGroup* connections_ = nullptr;
   std::size_t open_ = 0;
-  TimePoint busy_until_{};  // if the next client connects before this, more will follow
-  TimePoint quiet_at_{};    // until then, some are expected
   Event accepting_ended_;
   Condition none_open_;
   LogThrottle pauses_;    // with too many clients, each one that leaves ends a pause

@@ -7,6 +7,7 @@
 
 #include <coracle/net/statistics.h>
 #include <coracle/net/stream.h>
+#include <coracle/runtime/backoff.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/core/back_end.h>
 #include <coracle/runtime/core/home.h>
@@ -30,7 +31,41 @@ constexpr std::size_t kSmallTurnBytes = std::size_t{17} << 10;
 StreamCore::StreamCore(std::string name)
     : loop_(Loop::current()), name_(std::move(name)), linger_max_(kLinger) {}
 
-[[gnu::hot]] void StreamCore::check_thread() const { Home(&loop_).check("the connection", name_); }
+[[gnu::hot]] void StreamCore::begin_operation() {
+  Home(&loop_).check("the connection", name_);
+  if (is_inherited()) [[unlikely]]
+    use_inherited();
+}
+
+void StreamCore::use_inherited() {
+  StreamCore& socket = transport();
+  if (!socket.stays_with_parent_) {
+    lineage_ = socket.lineage_ = lineage();
+  } else if (socket.read_error_ != ECANCELED && !socket.closed_) {
+    socket.ended(ECANCELED);
+    socket.fail_sending(ECANCELED);
+    if (socket.flushing_) socket.flushed(ECANCELED);
+  }
+}
+
+// A new process may take over a connection that the old one has only accepted.
+void StreamCore::leave_to_parent_after_fork() {
+  if (!transport().stays_with_parent_) use_inherited();
+  transport().stays_with_parent_ = true;
+}
+
+// Input that nobody here waits for is left to the other process.
+void StreamCore::go_on_after_fork() {
+  if (!is_inherited()) return;
+  if (stays_with_parent_) return use_inherited();
+  const bool is_awaited = reader_ != nullptr || layer_ != nullptr || end_ != nullptr;
+  if (!is_awaited && std::exchange(reading_, false)) stop_reading();
+}
+
+std::uint32_t StreamCore::traffic() {
+  const std::size_t unacknowledged = unacknowledged_bytes();
+  return traffic_ - static_cast<std::uint32_t>(unacknowledged - unsent_bytes());
+}
 
 StreamCore::~StreamCore() {
   if (statistics_ != nullptr) statistics_->connections.subtract();
@@ -42,7 +77,8 @@ void StreamCore::count_as_connection(Statistics& statistics) {
 }
 
 void StreamCore::throw_broken(int error, const char* operation) const {
-  throw Error(error, operation, name_);
+  const bool is_parents = error == ECANCELED && is_inherited();
+  throw Error(error, operation, is_parents ? name_ + " (connected before fork())" : name_);
 }
 
 // --- reading -----------------------------------------------------------------------------------
@@ -95,6 +131,7 @@ std::span<std::byte> StreamCore::waiting_buffer() const {
 }
 
 [[gnu::hot]] void StreamCore::received(std::size_t bytes) {
+  traffic_ += static_cast<std::uint32_t>(bytes);
   if (statistics_ != nullptr) statistics_->received_bytes.add(bytes);
   if (layer_ != nullptr) {
     count_input(bytes);
@@ -155,7 +192,7 @@ void StreamCore::stop_receiving() {
 }
 
 [[gnu::hot]] bool ReadOperation::try_complete() {
-  core_->check_thread();
+  core_->begin_operation();
   return core_->read_at_once(*this);
 }
 
@@ -168,6 +205,7 @@ void StreamCore::stop_receiving() {
 
 [[gnu::hot]] std::size_t ReadOperation::take() const {
   if (buffer_.empty() && core_->read_error_ != 0) core_->throw_broken(core_->read_error_, "read");
+  if (!buffer_.empty()) core_->loop_.took_input();
   return buffer_.size();
 }
 
@@ -225,6 +263,7 @@ std::size_t StreamCore::unacknowledged_bytes() {
 }
 
 [[gnu::hot]] void StreamCore::count_sent(std::size_t bytes) {
+  traffic_ += static_cast<std::uint32_t>(bytes);
   if (statistics_ != nullptr) statistics_->sent_bytes.add(bytes);
 }
 
@@ -232,6 +271,11 @@ void StreamCore::accept(std::span<const std::byte> bytes) {
   if (bytes.empty() || write_error_ != 0 || sending_ != Sending::open) return;
   bytes = offer(bytes);
   if (!bytes.empty()) keep(bytes);
+}
+
+void StreamCore::write_now(std::span<const std::byte> bytes) {
+  begin_operation();
+  accept(bytes);
 }
 
 void StreamCore::keep(std::span<const std::byte> bytes) {
@@ -355,7 +399,7 @@ void StreamCore::fail_sending(int error) {
 }
 
 [[gnu::hot]] bool WriteOperation::try_complete() {
-  core_->check_thread();
+  core_->begin_operation();
   return core_->write_at_once(*this);
 }
 
@@ -366,7 +410,7 @@ void WriteOperation::start() { core_->enqueue(*this); }
 }
 
 // The kernel may already have the beginning of a large message, so the rest must follow.
-void WriteOperation::canceled_at_once() { core_->accept(bytes_); }
+void WriteOperation::canceled_at_once() { core_->write_now(bytes_); }
 
 void WriteOperation::on_cancel() {
   core_->accept_canceled(*this);
@@ -404,7 +448,7 @@ void StreamCore::shut_down_done(int error) {
 }
 
 bool FinishOperation::try_complete() {
-  core_->check_thread();
+  core_->begin_operation();
   CORACLE_CHECK(core_->finisher_ == nullptr, "one finish at a time");
   if (core_->write_error_ != 0) core_->throw_broken(core_->write_error_, "finish");
   if (core_->sending_ == StreamCore::Sending::open) core_->begin_finish();
@@ -419,8 +463,7 @@ void FinishOperation::start() {
 // The kernel does not report when the peer has acknowledged everything, so this checks again after
 // 50 us, 100 us, ... at most 10 ms.
 void FinishOperation::look() {
-  constexpr Duration kFirstPause = std::chrono::microseconds(50);
-  constexpr Duration kLongestPause = std::chrono::milliseconds(10);
+  constexpr Backoff kPauses{std::chrono::microseconds(50), std::chrono::milliseconds(10)};
   const std::ptrdiff_t left = core_->unacknowledged();
   if (left < 0) core_->write_error_ = static_cast<int>(-left);
   // The kernel reports a reset only once: a read may have got it already.
@@ -429,7 +472,7 @@ void FinishOperation::look() {
     end();
     return;
   }
-  pause_ = pause_ == Duration::zero() ? kFirstPause : std::min(pause_ * 2, kLongestPause);
+  pause_ = kPauses.after(pause_);
   core_->loop_.timers().arm(*this, deadline_after(now(), pause_));
 }
 
@@ -448,6 +491,7 @@ void FinishOperation::stop() {
 }
 
 void FinishOperation::canceled_at_once() {
+  core_->begin_operation();
   const bool is_open = core_->sending_ == StreamCore::Sending::open;
   if (is_open && core_->write_error_ == 0) core_->begin_finish();
 }
@@ -472,7 +516,7 @@ void StreamCore::release() {
   const bool broken = write_error_ != 0 || read_error_ != 0;
   const bool has_more = has_unsent() || sending_ == Sending::shutting_down;
   const bool owes_end = sending_ == Sending::open && must_send_end();
-  if (loop_.tearing_down() || broken) {
+  if (loop_.tearing_down() || broken || is_inherited()) {
     close_now(/*with_reset=*/false);
   } else if (linger_max_ <= Duration::zero()) {
     close_now(/*with_reset=*/has_more);
@@ -519,7 +563,7 @@ void StreamCore::abort() { close_now(/*with_reset=*/true); }
 void StreamCore::close_now(bool with_reset) {
   if (std::exchange(closed_, true)) return;
   if (linger_ != nullptr) loop_.timers().disarm(*linger_);
-  close(with_reset);
+  close(with_reset && !is_inherited());
 }
 
 // --- a layer between this connection and its Stream --------------------------------------------

@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include <coracle/runtime/core/forks.h>
 #include <coracle/runtime/core/leaf.h>
 #include <coracle/runtime/core/timer_heap.h>
 #include <coracle/runtime/task.h>
@@ -128,6 +129,11 @@ class StreamCore {
     if (write_error_ == 0) fail_sending(error);
   }
   void stop_receiving();
+  void leave_to_parent_after_fork();
+  [[nodiscard]] bool is_inherited() const { return forks() > 0 && lineage_ != lineage(); }
+  void write_now(std::span<const std::byte> bytes);
+  [[nodiscard]] std::uint32_t traffic();
+  [[nodiscard]] virtual bool is_end_behind_input() const { return false; }
 
   // The Stream was destroyed: continues to send for at most the linger time, then closes.
   void release();
@@ -163,6 +169,8 @@ class StreamCore {
   // The kernel has room, and nothing is in flush().
   //   Returns    whether a file has waited for that.
   bool has_room_for_file();
+  // The loop goes on in a new process.
+  void go_on_after_fork();
 
   // --- implemented by the back end ----------------------------------------------------------
   virtual void start_reading() = 0;
@@ -272,8 +280,9 @@ class StreamCore {
   //   Returns    those that it did not take.
   [[nodiscard]] std::span<const std::byte> offer(std::span<const std::byte> bytes);
 
-  // Fails a check on any thread but that of the loop.
-  void check_thread() const;
+  // Called first by each operation. Fails a check on any thread but that of the loop.
+  void begin_operation();
+  void use_inherited();
 
   // The members that each read and write uses come first, close together.
   Loop& loop_;
@@ -286,11 +295,14 @@ class StreamCore {
   Statistics* statistics_ = nullptr;  // set if it counts as a connection
   int read_error_ = 0;
   int write_error_ = 0;
+  std::uint32_t traffic_ = 0;
+  unsigned lineage_ = lineage();
   bool read_ended_ = false;
   bool receiving_stopped_ = false;  // reads do not wait any more
   bool reading_ = false;
   bool flushing_ = false;
   bool closed_ = false;
+  bool stays_with_parent_ = false;
   Sending sending_ = Sending::open;
 
   std::string name_;

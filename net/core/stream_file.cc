@@ -4,6 +4,7 @@
 
 #include <coracle/net/core/stream_core.h>
 #include <coracle/runtime/check.h>
+#include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/event.h>
 #include <coracle/runtime/file.h>
 
@@ -24,14 +25,12 @@ bool StreamCore::has_room_for_file() {
 // Waits for room before each piece, so that other streams get their turns. If the kernel takes
 // nothing, the copy either works or finds the reason.
 Task<std::size_t> StreamCore::write_file(File& file, std::uint64_t offset, std::uint64_t bytes) {
-  check_thread();
+  begin_operation();
   CORACLE_CHECK(room_for_file_ == nullptr, "one file at a time");
   if (write_error_ == 0 && await_room_for_file()) {
     Event room;
-    struct Waiting {
-      Event*& event;
-      ~Waiting() { event = nullptr; }
-    } const waiting{room_for_file_ = &room};
+    room_for_file_ = &room;
+    const ScopeGuard at_end([this] { room_for_file_ = nullptr; });
     co_await room.wait();
     if (write_error_ == 0 && !has_unsent()) {
       const std::size_t taken =

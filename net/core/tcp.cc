@@ -100,6 +100,16 @@ TcpListener TcpListener::listen(const Address& address, const ListenOptions& opt
   return {std::move(core), bound};
 }
 
+TcpListener TcpListener::from_descriptor(int descriptor) {
+  Address bound;
+  std::unique_ptr<ListenerCore> core = BackEnd::current().adopt_tcp_listener(descriptor, bound);
+  return {std::move(core), bound};
+}
+
+TcpStream TcpStream::from_descriptor(int descriptor) {
+  return TcpStream(BackEnd::current().adopt_tcp(descriptor));
+}
+
 Address TcpListener::local_address() const {
   static_cast<void>(core());  // checks that it is listening
   return address_;

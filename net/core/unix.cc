@@ -28,4 +28,12 @@ UnixListener UnixListener::listen(const std::string& path, const UnixListenOptio
   return UnixListener(BackEnd::current().listen_unix(path, options));
 }
 
+UnixListener UnixListener::from_descriptor(int descriptor) {
+  return UnixListener(BackEnd::current().adopt_unix_listener(descriptor));
+}
+
+UnixStream UnixStream::from_descriptor(int descriptor) {
+  return UnixStream(BackEnd::current().adopt_unix(descriptor));
+}
+
 }  // namespace coracle::net

@@ -5,6 +5,7 @@
 
 #include <coracle/net/core/back_end.h>
 #include <coracle/net/unix.h>
+#include <coracle/runtime/backoff.h>
 #include <coracle/runtime/core/back_end.h>
 #include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/error.h>
@@ -28,9 +29,8 @@ bool UnixConnectOperation::try_complete() {
 // The kernel does not report when the listener's queue has room, so this tries again after 1 ms,
 // 2 ms, ... at most 20 ms.
 void UnixConnectOperation::start() {
-  constexpr Duration kFirstPause = std::chrono::milliseconds(1);
-  constexpr Duration kLongestPause = std::chrono::milliseconds(20);
-  pause_ = pause_ == Duration::zero() ? kFirstPause : std::min(pause_ * 2, kLongestPause);
+  constexpr Backoff kPauses{std::chrono::milliseconds(1), std::chrono::milliseconds(20)};
+  pause_ = kPauses.after(pause_);
   Loop& loop = Loop::current();
   loop.timers().arm(*this, deadline_after(loop.back_end().now(), pause_));
 }

@@ -128,10 +128,15 @@ Task<std::unique_ptr<HttpClientConnection>> HttpClient::connect(const HttpUrl& u
   }
   Stream stream;
   if (!url.socket.empty()) {
+    if (!options_.allows_unix_sockets) {
+      throw Error(EACCES, "connect",
+                  quote(url.socket) + " without HttpClientOptions::allows_unix_sockets");
+    }
     stream = co_await UnixStream::connect(url.socket);
   } else {
     stream = co_await TcpStream::connect(url.server.host(), url.server.port());
   }
+  stream.leave_to_parent_after_fork();
   if (url.is_secure) {
     stream = co_await options_.encryption->connect(std::move(stream), url.server.host());
     if (!options_.needs_end_mark) stream.accept_end_without_mark();

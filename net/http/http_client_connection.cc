@@ -51,6 +51,7 @@ HttpClientConnection::HttpClientConnection(HttpUrl url, Stream stream,
 HttpClientConnection::~HttpClientConnection() {
   stream_.report_end_to(nullptr);
   if (sending_ != Sending::done) stream_.set_linger(Duration::zero());  // nobody needs the rest
+  if (forks_ != forks()) stream_.reset();  // an end mark of TLS would end it for the parent, too
 }
 
 bool HttpClientConnection::can_continue() {

@@ -46,7 +46,7 @@ class HttpClientConnection {
   // It has no request any more; and whether it may get the next one.
   void set_idle(const HttpClientOptions& options);
   [[nodiscard]] bool is_usable(TimePoint time) const {
-    return time < usable_until_ && !server_finished_.is_set();
+    return time < usable_until_ && !server_finished_.is_set() && forks_ == forks();
   }
 
  private:
@@ -74,6 +74,7 @@ class HttpClientConnection {
   HttpReader reader_;
   HttpHead head_;
   const TimePoint connected_at_ = now();
+  const unsigned forks_ = forks();
   TimePoint received_at_{};  // the last bytes
   TimePoint usable_until_{};
 

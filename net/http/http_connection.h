@@ -89,6 +89,9 @@ class HttpConnection {
   [[nodiscard]] HttpResponse describe_missing_page(const std::string& allowed) const;
   [[nodiscard]] HttpResponse describe_failure(std::string_view why);
   void report_failure(std::string_view why);
+  void report_unanswered();
+  void show_to_hooks(HttpResponse& response);
+  void count_or_refuse(HttpResponse& response);
 
   // http_connection_end.cc:
   [[nodiscard]] Task<> watch_server();
@@ -120,6 +123,7 @@ class HttpConnection {
   Event client_finished_;  // sending; it may have left
   TaskGroup* group_ = nullptr;
   HeldBytes::Share held_;
+  std::size_t guessed_bytes_ = 0;  // of `held_`, for the response that is being made
   HttpReader reader_;
 
   HttpHead head_;  // of the current request

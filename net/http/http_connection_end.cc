@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <coracle/net/http/http_connection.h>
+#include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/timeout.h>
@@ -21,16 +22,14 @@ constexpr Duration kDropTimeMax = std::chrono::minutes(10);
 }  // namespace
 
 Task<> HttpConnection::run() {
-  struct AtEnd {  // however the connection ends; until then others may refer to the stream
-    HttpConnection& self;
-    ~AtEnd() {
-      self.stream_.report_end_to(nullptr);
-      const bool would_look_whole = self.step_ == Step::answers &&
-                                    self.progress_ == Sending::until_close &&
-                                    !self.may_end_anywhere();
-      if (self.next_ == Next::reset || would_look_whole) self.stream_.reset();
-    }
-  } const at_end{*this};
+  const ScopeGuard at_end([this] {  // not earlier: others may refer to the stream
+    stream_.report_end_to(nullptr);
+    held_.hold(0);
+    held_.end_guess(guessed_bytes_);
+    const bool would_look_whole =
+        step_ == Step::answers && progress_ == Sending::until_close && !may_end_anywhere();
+    if (next_ == Next::reset || would_look_whole) stream_.reset();
+  });
   stream_.report_end_to(&client_finished_);
   co_await task_group([this](TaskGroup& group) -> Task<> {
     group_ = &group;

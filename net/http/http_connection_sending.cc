@@ -77,12 +77,33 @@ class HttpConnection::SlowReader final : private TimerNode {
   bool was_too_slow_ = false;
 };
 
-Task<> HttpConnection::send(HttpResponse& response) {
+void HttpConnection::show_to_hooks(HttpResponse& response) {
   try {
     for (const HttpResponseHook& hook : server_.response_hooks_) hook(request_, response);
   } catch (...) {
     response = describe_failure(describe_exception(std::current_exception()));
   }
+}
+
+// The hooks must see a refusal, and may change the size.
+void HttpConnection::count_or_refuse(HttpResponse& response) {
+  const auto counted = [&]() -> std::size_t {
+    const bool is_large = response.body().size() > kPartBytes && head_.method != "HEAD";
+    return is_large ? response.body().size() : 0;
+  };
+  const std::size_t others = held_.bytes();
+  if (counted() > 0 && !held_.add(counted())) {
+    const bool may_repeat = head_.method == "GET";
+    response = HttpResponse(may_repeat ? 503 : 500, "the server has no memory for the response\n");
+    if (may_repeat) response.set_header("Retry-After", "1");
+  }
+  show_to_hooks(response);
+  held_.hold(others + counted());
+  if (guessed_bytes_ > 0) held_.end_guess(std::exchange(guessed_bytes_, 0));
+}
+
+Task<> HttpConnection::send(HttpResponse& response) {
+  count_or_refuse(response);
   if (!reader_.skip_body()) expect(Next::drop);
   const std::string& body = response.body();
   out_.clear();
@@ -96,7 +117,6 @@ Task<> HttpConnection::send(HttpResponse& response) {
     co_return;
   }
   const std::size_t first = std::min(body.size(), kPartBytes);
-  if (first < body.size()) held_.hold(held_.bytes() + body.size());
   out_.append(body, 0, first);
   co_await write(out_);
   if (first < body.size()) co_await write(std::string_view(body).substr(first));

@@ -36,6 +36,8 @@ std::string print_head(const HttpClientRequest& request, const HttpUrl& url,
     text.append(name).append(": ").append(value).append("\r\n");
   };
   if (!request.headers().find("Host")) add("Host", url.authority);
+  if (!request.headers().find("User-Agent")) add("User-Agent", "coracle");
+  if (!request.headers().find("Accept-Encoding")) add("Accept-Encoding", "identity");
   if (!url.authorization.empty() && !request.headers().find("Authorization")) {
     add("Authorization", url.authorization);
   }

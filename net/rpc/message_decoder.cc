@@ -71,7 +71,8 @@ std::optional<std::uint32_t> MessageDecoder::malformed_request() const {
 }
 
 void MessageDecoder::shrink() {
-  if (begin_ == end_ && buffer_.capacity() > kSmallestBuffer) move_to(kSmallestBuffer);
+  const std::size_t enough = std::max(kSmallestBuffer, arrived() + kReadBytesMin);
+  if (inside_message() ? memory() > 2 * enough : buffer_.capacity() > enough) move_to(enough);
 }
 
 void MessageDecoder::move_to(std::size_t capacity) {

@@ -48,12 +48,14 @@ class MessageDecoder {
 
   // Returns whether a message has begun but not ended: if the stream ends now, it was cut off.
   [[nodiscard]] bool inside_message() const { return begin_ != end_; }
+  // Returns how many bytes of that message have arrived, and how many it has at least.
+  [[nodiscard]] std::size_t arrived() const { return end_ - begin_; }
+  [[nodiscard]] std::size_t announced() const { return scanner_.size(); }
   // Returns what is wrong, and where: "byte 17 of the stream: 0xc1 cannot begin a value".
   [[nodiscard]] const std::string& malformed() const { return malformed_; }
   // Returns the id of a malformed request; nullopt if it is another message, or has no id.
   [[nodiscard]] std::optional<std::uint32_t> malformed_request() const;
-  // Replaces the buffer by the smallest one, unless a message has begun. Invalidates all messages
-  // returned so far.
+  // Frees the memory of the messages returned so far, which invalidates them.
   void shrink();
 
   // Changes the size limit, also for a message that has begun.

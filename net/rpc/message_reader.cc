@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/timeout.h>
 
@@ -16,11 +17,13 @@ Task<Received> MessageReader::next(RpcMessage& message) {
       case Decoded::incomplete: break;
     }
     if (bytes > 0 && on_progress_) on_progress_();
-    if (share_ != nullptr) count_buffer();
-    if (decoder_.inside_message() && silence_max_ != Duration::max()) {
-      bytes = co_await read_in_time();
+    if (share_ != nullptr && share_->is_room_scarce()) decoder_.shrink();
+    const std::span<std::byte> space = decoder_.space();
+    if (share_ != nullptr && !decoder_.inside_message()) share_->hold(decoder_.memory());
+    if (decoder_.inside_message() && (share_ != nullptr || silence_max_ != Duration::max())) {
+      bytes = co_await read_rest(space);
     } else {
-      bytes = co_await stream_->read(decoder_.space());
+      bytes = co_await stream_->read(space);
     }
     if (bytes == 0) {
       if (!decoder_.inside_message()) co_return Received::end;
@@ -31,14 +34,32 @@ Task<Received> MessageReader::next(RpcMessage& message) {
   }
 }
 
-void MessageReader::count_buffer() {
-  if (share_->is_room_scarce()) decoder_.shrink();
-  share_->hold(decoder_.memory() - std::min(decoder_.memory(), MessageDecoder::kSmallestBuffer));
+void MessageReader::free_memory() {
+  if (share_ == nullptr || !share_->is_room_scarce()) return;
+  decoder_.shrink();
+  share_->hold(std::min(share_->bytes(), decoder_.memory()));
 }
 
-Task<std::size_t> MessageReader::read_in_time() {
-  const std::optional<std::size_t> bytes =
-      co_await try_for(silence_max_, stream_->read(decoder_.space()));
+Task<std::size_t> MessageReader::read_rest(std::span<std::byte> space) {
+  constexpr std::size_t kStep = HeldBytes::kFreeBytes / 2;
+  if (share_ != nullptr) {
+    const std::size_t whole =
+        decoder_.arrived() < kStep || !share_->is_crowded() ? 0 : decoder_.announced();
+    const std::size_t wanted = std::max(decoder_.memory(), whole);
+    if (wanted <= share_->bytes()) {
+      share_->hold(wanted);
+    } else if (!share_->try_take(wanted - share_->bytes(), HeldBytes::Use::request)) {
+      co_await share_->take(wanted - share_->bytes());
+    }
+    if (share_->is_room_scarce()) {
+      space = space.first(std::min(space.size(), std::max(kStep, wanted - decoder_.arrived())));
+    }
+    share_->set_receiving(true);
+  }
+  const ScopeGuard at_end([this] {
+    if (share_ != nullptr) share_->set_receiving(false);
+  });
+  const std::optional<std::size_t> bytes = co_await try_for(silence_max_, stream_->read(space));
   if (bytes) co_return *bytes;
   throw TimedOut("read", stream_->peer_name() + " (silent in the middle of a message)");
 }

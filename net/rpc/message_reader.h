@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 
@@ -24,7 +25,14 @@ class MessageReader {
   MessageReader(Stream& stream, MessageLimits limits, Duration silence_max = Duration::max())
       : stream_(&stream), decoder_(limits), silence_max_(silence_max) {}
 
-  // From now on counts the part of the buffer beyond its smallest size in `share`.
+  // Returns whether bytes of a further message have been read.
+  [[nodiscard]] bool has_more() const { return decoder_.inside_message(); }
+
+  // Before a pause in reading: if others need the room, frees that of the messages returned so far,
+  // which invalidates them.
+  void free_memory();
+
+  // From now on counts its buffer in `share`, and waits for room there.
   //   Borrows    `share` as long as messages are read.
   void count_buffer_in(HeldBytes::Share& share) { share_ = &share; }
 
@@ -48,8 +56,7 @@ class MessageReader {
   }
 
  private:
-  void count_buffer();
-  Task<std::size_t> read_in_time();
+  Task<std::size_t> read_rest(std::span<std::byte> space);
 
   Stream* stream_;
   HeldBytes::Share* share_ = nullptr;

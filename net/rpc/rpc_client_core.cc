@@ -1,9 +1,11 @@
 #include <coracle/net/rpc/rpc_client_core.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
 #include <utility>
 
+#include <coracle/runtime/backoff.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/quote.h>
@@ -14,6 +16,7 @@ namespace coracle::net {
 namespace {
 
 constexpr Duration kRepeatAtLatest = std::chrono::seconds(10);
+constexpr const char* kInherited = "it was connected before fork()";
 constexpr Duration kNeverRepeated = std::chrono::years(1);  // so that twice as long is a duration
 
 }  // namespace
@@ -86,7 +89,12 @@ RpcClientCore::RpcClientCore(std::unique_ptr<RpcLink> link, const RpcClientOptio
   options_.repeat_after = std::min(repeat_after, kNeverRepeated);
 }
 
-RpcClientCore::~RpcClientCore() = default;
+// Only if there is a reason: servers of other makes do not know this message.
+RpcClientCore::~RpcClientCore() {
+  const Loop* loop = Loop::current_or_null();
+  if (unanswered_ > 0 && is_open() && loop != nullptr && !loop->tearing_down())
+    link_->say_goodbye();
+}
 
 Task<> RpcClientCore::exchange(RpcCall& call, PooledBuffer& request) {
   const bool in_time = co_await try_for(options_.call_timeout, send_and_wait(call, request));
@@ -102,6 +110,7 @@ Task<> RpcClientCore::send_and_wait(RpcCall& call, PooledBuffer& request) {
   check_open(request);
   const InFlight in_flight(*this, call);
   set_request_id(request.bytes(), call.id);
+  ++unanswered_;
   co_await send_request(call, request);
   if (call.idempotent && link_->loses_messages()) {
     co_await wait_and_repeat(call, request);
@@ -126,13 +135,13 @@ Task<> RpcClientCore::send_request(RpcCall& call, PooledBuffer& request) {
 // id. The waits double (RFC 8085, section 3.1.1) and vary a little, so that many clients do not all
 // send at the same time.
 Task<> RpcClientCore::wait_and_repeat(RpcCall& call, PooledBuffer& request) {
-  Duration wait = options_.repeat_after;
-  for (;;) {
+  const Backoff waits{options_.repeat_after,
+                      std::max<Duration>(kRepeatAtLatest, options_.repeat_after)};
+  for (Duration wait = waits.first;; wait = waits.after(wait)) {
     const Duration longest = wait + wait / 4;
     const bool is_over = co_await try_for(rng().between(wait, longest), wait_for(call));
     if (is_over) co_return;
     co_await send_request(call, request);
-    wait = std::min(2 * wait, std::max<Duration>(kRepeatAtLatest, options_.repeat_after));
   }
 }
 
@@ -145,7 +154,7 @@ Task<std::string> RpcClientCore::closed() {
   RpcWaiter waiter;
   waiter.done = !is_open();
   co_await wait_for(waiter);
-  co_return end_->why;
+  co_return end_ ? end_->why : kInherited;
 }
 
 void RpcClientCore::on_progress(std::function<void()> observer) {
@@ -202,6 +211,7 @@ void RpcClientCore::dispatch(const RpcMessage& message) {
     if (on_progress_) on_progress_();
     return;
   }
+  if (message.kind == MessageKind::response && unanswered_ > 0) --unanswered_;
   RpcCall* call = message.kind == MessageKind::response ? slot(message.id) : nullptr;
   if (call == nullptr || call->id != message.id) return stray(message);
   slot(message.id) = nullptr;
@@ -255,6 +265,7 @@ void RpcClientCore::end(std::error_code code, std::string why) {
 
 void RpcClientCore::check_open(const PooledBuffer& message) const {
   if (end_) throw Error(end_->code, "call", describe(message) + " (" + end_->why + ")");
+  if (!is_open()) throw Error(ECANCELED, "call", describe(message) + " (" + kInherited + ")");
   if (message.bytes().size() > link_->message_bytes_max()) {
     throw Error(std::make_error_code(std::errc::message_size), "call", describe(message));
   }

@@ -33,7 +33,7 @@ class RpcClientCore {
   void on_progress(std::function<void()> observer);
 
   [[nodiscard]] BufferPool& buffers() { return buffers_; }
-  [[nodiscard]] bool is_open() const { return !end_; }
+  [[nodiscard]] bool is_open() const { return !end_ && !link_->is_inherited(); }
   [[nodiscard]] const std::string& peer_name() const { return link_->peer_name(); }
 
  private:
@@ -70,6 +70,7 @@ class RpcClientCore {
   const std::uint32_t first_id_;
   WaitList<RpcWaiter> waiting_;  // fibers that wait while another one reads
   bool reading_ = false;
+  std::uint64_t unanswered_ = 0;  // requests, also those that were given up
   LogThrottle strays_;
   std::function<void()> on_progress_;
   std::optional<End> end_;

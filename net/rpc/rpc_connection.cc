@@ -5,12 +5,15 @@
 #include <cerrno>
 #include <chrono>
 #include <cstddef>
+#include <functional>
 #include <optional>
 #include <utility>
 
 #include <coracle/net/core/back_end.h>
 #include <coracle/net/core/stream_core.h>
 #include <coracle/net/rpc_fault.h>
+#include <coracle/runtime/combinators.h>
+#include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/quote.h>
@@ -31,17 +34,15 @@ RpcConnection::RpcConnection(RpcServer& server, Stream stream, const RpcServerOp
       server_(server),
       silence_max_(options.silence_max),
       stream_(std::move(stream)),
-      unread_(server.unread_, stream_),
-      partial_(server.partial_, stream_,
-               [this] {
-                 if (group_ != nullptr) group_->cancel();
-               }),
+      unread_(server.unread_, stream_, [this] { give_up(); }),
+      partial_(server.partial_, stream_, [this] { give_up(); }),
       reader_(stream_, options.limits, options.silence_max),
       writer_(stream_),
       permits_(options.calls_max),
       calls_max_(options.calls_max) {
   set_number(number);
   stream_.set_user_timeout(kRpcUserTimeout);
+  stream_.leave_to_parent_after_fork();
   reader_.count_buffer_in(partial_);
   reader_.on_progress([this] { call_progresses(); });
 }
@@ -96,9 +97,18 @@ void RpcConnection::remove_unread(std::size_t bytes) {
   has_read();
 }
 
+Task<std::size_t> RpcConnection::reserve(const HeldBytes::Estimate& estimate) {
+  awaits_room_ = true;
+  const ScopeGuard at_end([this] {
+    awaits_room_ = false;
+    has_read();
+  });
+  co_return co_await unread_.take_guess(estimate);
+}
+
 // If the connection is broken, the client will never read its replies.
 bool RpcConnection::is_behind() const {
-  return has_failed_ || unread_.bytes() > StreamCore::kHighWaterBytes;
+  return has_failed_ || awaits_room_ || unread_.bytes() > StreamCore::kHighWaterBytes;
 }
 
 // Each connection may go on with one call, so that no client can make the others wait.
@@ -113,18 +123,79 @@ void RpcConnection::call_ended(std::size_t bytes) {
   call_ended_.notify_all();
 }
 
-Task<> RpcConnection::read_calls(TaskGroup& group) {
-  struct End {
-    TaskGroup*& group;
-    ~End() { group = nullptr; }
-  } const end{group_ = &group};
+Task<> RpcConnection::run(Event& stopping) {
+  const ScopeGuard at_end([this] {
+    group_ = nullptr;
+    stream_.report_end_to(nullptr);
+  });
+  co_await task_group([&](TaskGroup& all) -> Task<> {
+    group_ = &all;
+    const ScopeGuard at_end_of_requests([this] {
+      requests_ = nullptr;
+      finish_watching();  // these end watch_client() without the cost of an exception
+      call_ended_.notify_all();
+    });
+    all.spawn("watch the client", &RpcConnection::watch_client, this);
+    co_await task_group([&](TaskGroup& requests) -> Task<> {
+      requests_ = &requests;
+      const ScopeGuard at_end_of_body([this] { takes_requests_ = false; });
+      all.spawn("read calls", &RpcConnection::read_until_stop, this, std::ref(stopping));
+      co_await reading_ended_.wait();
+    });
+  });
+  group_ = nullptr;
+  co_await answer_malformed();
+}
+
+Task<> RpcConnection::read_until_stop(Event& stopping) {
+  co_await when_any(read_calls(), await_stop(stopping));
+  reading_ended_.set();
+}
+
+// A client that has only just connected would not know whether its call was carried out.
+Task<> RpcConnection::await_stop(Event& stopping) {
+  co_await stopping.wait();
+  co_await has_called_.wait_until(deadline_after(now(), server_.options_.after_stopping_max));
+}
+
+void RpcConnection::watch_while_blocked() {
+  stream_.report_end_to(&client_finished_);
+  needs_watching_.set();
+}
+
+void RpcConnection::finish_watching() {
+  client_finished_.set();
+  needs_watching_.set();
+}
+
+Task<> RpcConnection::watch_client() {
+  const Duration patience = server_.options_.after_leaving_max;
+  for (bool has_finished = false; !has_finished;) {
+    co_await needs_watching_.wait();
+    has_finished = co_await client_finished_.wait_until(deadline_after(now(), patience));
+    has_finished = has_finished || stream_.is_end_behind_input();
+    if (permits_.available() > 0 && !runs_too_much()) needs_watching_.reset();
+  }
+  for (bool goes_on = true; requests_ != nullptr && goes_on;) {
+    goes_on = co_await call_ended_.wait_until(deadline_after(now(), patience));
+    goes_on = goes_on || stream_.unsent_bytes() > 0;
+  }
+  if (requests_ == nullptr) co_return;
+  if (const std::uint64_t count = server_.closed_.count()) {
+    log_info("rpc_closed peer={} reason=\"it seems to have left: see after_leaving_max\" count={}",
+             name(), count);
+  }
+  requests_->cancel();
+}
+
+Task<> RpcConnection::read_calls() {
   std::optional<SilentClients::Place> silent(std::in_place, BackEnd::current().silent_clients(),
                                              silence_max_, [this] { give_up_silent(); });
   RpcMessage message;
   for (;;) {
     const Received received = co_await reader_.next(message);
     silent.reset();
-    if (received == Received::end) co_return;
+    if (received == Received::end) co_return finish_watching();
     if (received == Received::malformed) {
       if (const std::uint64_t count = server_.closed_.count()) {
         log_warn("rpc_closed peer={} reason={} count={}", name(), quote(reader_.malformed()),
@@ -132,7 +203,12 @@ Task<> RpcConnection::read_calls(TaskGroup& group) {
       }
       // Canceled writes are still accepted in full, and would pile up if the client does not read.
       if (stream_.unsent_bytes() > StreamCore::kHighWaterBytes) stream_.stop_sending(ECONNABORTED);
-      group.cancel();
+      group_->cancel();
+      co_return;
+    }
+    const bool is_request = message.kind == MessageKind::request;
+    if (!is_request && message.method == kGoodbyeNotification) {
+      if (requests_ != nullptr) requests_->cancel();
       co_return;
     }
     if (message.kind == MessageKind::response) {
@@ -141,17 +217,28 @@ Task<> RpcConnection::read_calls(TaskGroup& group) {
     }
     // Stop reading from a client that does not read its replies. This shows only after its first
     // calls have been answered, so give them a chance to run.
-    if (++calls_ == kFirstCalls) co_await yield();
+    if (++calls_ == kFirstCalls) co_await YieldToEndOfQueue();
     if (is_behind()) co_await caught_up();
     // Also stop reading while too many of its calls are in progress.
-    Semaphore::Permit permit = co_await permits_.acquire();
+    std::optional<Semaphore::Permit> permit = permits_.try_acquire();
+    if (!permit) {
+      watch_while_blocked();
+      permit = co_await permits_.acquire();
+    }
+    if (is_request && !takes_requests_) continue;  // its client has left
     running_bytes_ += message.params.size();
     server_.running_bytes_ += message.params.size();
-    RpcReply reply(*this, message, std::move(permit));
-    std::optional<PooledBuffer> refusal = server_.start(group, reply, message);
+    RpcReply reply(*this, message, *std::move(permit));
+    std::optional<PooledBuffer> refusal =
+        server_.start(is_request ? *requests_ : *group_, reply, message);
+    if (!reader_.has_more()) has_called_.set();
     if (refusal) {
       co_await reply.send(*std::move(refusal));
       continue;
+    }
+    if (runs_too_much()) {
+      reader_.free_memory();
+      watch_while_blocked();
     }
     while (runs_too_much()) co_await call_ended_.wait();
   }

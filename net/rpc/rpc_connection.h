@@ -14,6 +14,7 @@
 #include <coracle/net/rpc_server.h>
 #include <coracle/net/stream.h>
 #include <coracle/runtime/condition.h>
+#include <coracle/runtime/event.h>
 #include <coracle/runtime/log_throttle.h>
 #include <coracle/runtime/semaphore.h>
 #include <coracle/runtime/task_group.h>
@@ -33,6 +34,11 @@ class RpcConnection final : public RpcPeer {
   [[nodiscard]] Task<> write(const PooledBuffer& message) override;
   [[nodiscard]] std::string add_unread(std::size_t bytes) override;
   void remove_unread(std::size_t bytes) override;
+  [[nodiscard]] bool try_reserve(std::size_t bytes) override {
+    return is_trusted_ || unread_.try_take(bytes, HeldBytes::Use::guess);
+  }
+  [[nodiscard]] Task<std::size_t> reserve(const HeldBytes::Estimate& estimate) override;
+  void end_reservation(std::size_t bytes) override { unread_.end_guess(bytes); }
   [[nodiscard]] bool is_behind() const override;
   void trust() override {
     partial_.exempt();
@@ -44,16 +50,26 @@ class RpcConnection final : public RpcPeer {
   void call_ended(std::size_t bytes) override;
   [[nodiscard]] std::uint64_t count_complaint() override { return complaints_.count(); }
 
-  // Reads calls and starts them in `group`, until the client has finished sending or a message is
-  // malformed.
-  [[nodiscard]] Task<> read_calls(TaskGroup& group);
-  // If read_calls() ended with a malformed request, replies with the reason.
-  [[nodiscard]] Task<> answer_malformed();
+  // See RpcServer::serve().
+  [[nodiscard]] Task<> run(Event& stopping);
 
  private:
+  // Reads calls and starts them, until the client has finished sending or a message is malformed.
+  [[nodiscard]] Task<> read_calls();
+  [[nodiscard]] Task<> read_until_stop(Event& stopping);
+  [[nodiscard]] Task<> await_stop(Event& stopping);
+  [[nodiscard]] Task<> watch_client();
+  // The reader is about to wait for calls to end, and so would not see the client leave.
+  void watch_while_blocked();
+  void finish_watching();
+  // If read_calls() ended with a malformed request, replies with the reason.
+  [[nodiscard]] Task<> answer_malformed();
   [[nodiscard]] Task<> refuse_and_finish(std::uint32_t request);
   void ignore(const RpcMessage& message);
   void give_up_silent();
+  void give_up() {
+    if (group_ != nullptr) group_->cancel();
+  }
   void call_progresses();
   [[nodiscard]] Task<> send_progress();
   [[nodiscard]] std::size_t counted(std::size_t reply_bytes) const;
@@ -62,13 +78,22 @@ class RpcConnection final : public RpcPeer {
   RpcServer& server_;
   const Duration silence_max_;
   Stream stream_;
-  TaskGroup* group_ = nullptr;  // set while read_calls() runs
+  // Set while the groups exist. Notifications are carried out even if their client has left, so
+  // requests have a group of their own, inside the other.
+  TaskGroup* group_ = nullptr;
+  TaskGroup* requests_ = nullptr;
+  Event client_finished_;  // sending; it may have left
+  Event needs_watching_;
+  Event has_called_;  // and all that it sent with its first call has begun
+  Event reading_ended_;
   HeldBytes::Share unread_;
   HeldBytes::Share partial_;
   MessageReader reader_;
   MessageWriter writer_;
+  bool takes_requests_ = true;
   bool has_failed_ = false;
   bool is_trusted_ = false;
+  bool awaits_room_ = false;  // one call does, and the others wait behind it
   Semaphore permits_;
   std::size_t calls_max_;
   std::function<void()> on_progress_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include <coracle/net/rpc/datagram_decoder.h>
 #include <coracle/net/rpc/message_reader.h>
@@ -18,12 +19,20 @@ class StreamLink final : public RpcLink {
   StreamLink(Stream stream, const MessageLimits& limits)
       : stream_(std::move(stream)), reader_(stream_, limits), writer_(stream_), limits_(limits) {
     stream_.set_user_timeout(kRpcUserTimeout);
+    stream_.leave_to_parent_after_fork();
   }
 
   [[nodiscard]] Task<> send(std::span<const std::byte> message) override {
     return writer_.write(message);
   }
   [[nodiscard]] Task<Received> next(RpcMessage& message) override { return reader_.next(message); }
+  void say_goodbye() override {
+    std::vector<std::byte> message;
+    Packer out(message);
+    pack_notification(out, kGoodbyeNotification);
+    stream_.write_now(message);
+  }
+  [[nodiscard]] bool is_inherited() const override { return stream_.is_inherited(); }
   void on_progress(const std::function<void()>& observer) override {
     reader_.on_progress(observer);
   }
@@ -56,6 +65,7 @@ class DatagramLink final : public RpcLink {
     co_await socket_.send(message);
   }
   [[nodiscard]] Task<Received> next(RpcMessage& message) override;
+  [[nodiscard]] bool is_inherited() const override { return lineage_ != lineage(); }
 
   [[nodiscard]] const std::string& malformed() const override { return decoder_.malformed(); }
   [[nodiscard]] std::error_code refusal() const override { return refusal_; }
@@ -72,6 +82,7 @@ class DatagramLink final : public RpcLink {
       std::make_unique_for_overwrite<std::byte[]>(kDatagramBytesMax);
   std::error_code refusal_;
   LogThrottle dropped_;
+  const unsigned lineage_ = lineage();
 };
 
 // Datagrams that are not valid messages are dropped, and do not fail any call: anyone can forge the

@@ -44,6 +44,11 @@ class RpcLink {
   //   Borrows    `message` until it returns.
   [[nodiscard]] virtual Task<Received> next(RpcMessage& message) = 0;
 
+  // Tells the server, without waiting, that nobody waits for its replies any more.
+  virtual void say_goodbye() {}
+  // Returns    whether it belongs to the process that has forked this one.
+  [[nodiscard]] virtual bool is_inherited() const = 0;
+
   // From now on calls `observer` whenever a part of a message arrives.
   virtual void on_progress(const std::function<void()>& /*observer*/) {}
 

@@ -41,6 +41,8 @@ struct RpcMessage {
 
 // See RpcPeer::report_progress().
 inline constexpr std::string_view kProgressNotification = "coracle.progress";
+// The last message of a client that closes its connection, and has given up calls. No parameters.
+inline constexpr std::string_view kGoodbyeNotification = "coracle.goodbye";
 
 // Begin a request or notification; the caller appends `params` values next.
 void begin_request(Packer& out, std::uint32_t id, std::string_view method, std::size_t params);

@@ -1,6 +1,7 @@
 #include <cstddef>
 #include <stdexcept>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <coracle/net/rpc/rpc_method.h>
@@ -39,7 +40,10 @@ RpcReply::RpcReply(RpcPeer& peer, const RpcMessage& call, Semaphore::Permit perm
   if (call.kind == MessageKind::request) id_ = call.id;
 }
 
-void RpcReply::EndCall::operator()(RpcPeer* peer) const { peer->call_ended(bytes); }
+void RpcReply::EndCall::operator()(RpcPeer* peer) const {
+  if (reserved > 0) peer->end_reservation(reserved);
+  peer->call_ended(bytes);
+}
 
 PooledBuffer RpcReply::begin() const { return peer_->take_buffer(); }
 
@@ -73,9 +77,26 @@ PooledBuffer RpcReply::with_failure(const std::exception_ptr& failure) const {
   }
 }
 
-bool RpcReply::client_is_behind() const { return peer_->is_behind(); }
+// A client that gets small results from a method does not wait because others get large ones.
+std::size_t RpcReply::expected_bytes() const {
+  const bool is_large = id_ && estimate_ != nullptr && estimate_->bytes() > HeldBytes::kFreeBytes;
+  return is_large && peer_->got_little_from_ != estimate_ ? estimate_->bytes() : 0;
+}
 
-Task<> RpcReply::client_caught_up() const { return peer_->caught_up(); }
+bool RpcReply::begin_now() {
+  const std::size_t expected = expected_bytes();
+  if (peer_->is_behind() || (expected > 0 && !peer_->try_reserve(expected))) return false;
+  peer_.get_deleter().reserved = expected;
+  return true;
+}
+
+Task<> RpcReply::begin_later() {
+  co_await peer_->caught_up();
+  if (begin_now()) co_return;
+  if (estimate_ == nullptr) co_return;
+  const std::size_t reserved = co_await peer_->reserve(*estimate_);
+  peer_.get_deleter().reserved = reserved;
+}
 
 Task<> RpcReply::send(PooledBuffer message) {
   if (!id_) co_return;
@@ -84,7 +105,12 @@ Task<> RpcReply::send(PooledBuffer message) {
     const std::string size = std::to_string(bytes);
     replace(message, kTooLarge, "a result of " + size + " bytes exceeds the limit for a message");
   }
+  if (estimate_ != nullptr) estimate_->learn(message.bytes().size());
+  peer_->got_little_from_ = bytes <= HeldBytes::kFreeBytes ? estimate_ : nullptr;
   const Unread unread(*peer_, message.bytes().size());
+  if (const std::size_t reserved = std::exchange(peer_.get_deleter().reserved, 0)) {
+    peer_->end_reservation(reserved);
+  }
   if (!unread.refusal().empty()) replace(message, kBusy, unread.refusal());
   co_await peer_->write(message);
 }

@@ -5,7 +5,6 @@
 #include <coracle/net/rpc/rpc_datagrams.h>
 
 #include <coracle/runtime/check.h>
-#include <coracle/runtime/combinators.h>
 #include <coracle/runtime/event.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/task_group.h>
@@ -53,10 +52,7 @@ void RpcServer::Method::find_statistics() {
 
 Task<> RpcServer::serve(Stream stream, Event& stopping) {
   RpcConnection connection(*this, std::move(stream), options_, ++connections_);
-  co_await task_group([&](TaskGroup& group) -> Task<> {
-    co_await when_any(connection.read_calls(group), stopping.wait());
-  });
-  co_await connection.answer_malformed();
+  co_await connection.run(stopping);
 }
 
 Task<> RpcServer::serve_datagrams(UdpSocket socket) {
@@ -73,6 +69,7 @@ std::optional<PooledBuffer> RpcServer::start(TaskGroup& group, RpcReply& reply,
   reply.set_method(found->first);
   Method& called = found->second.choose(message.params);
   if (called.statistics == nullptr) called.find_statistics();
+  reply.set_estimate(called.result_size);
   reply.set_counted(CountedRequest(*called.statistics, Loop::current().work_began()));
   try {
     if (called.guard) called.guard(reply.peer());

@@ -114,7 +114,6 @@ PortListener* Kernel::listener_at(const Address& address) {
   std::vector<PortListener*> named;
   std::vector<PortListener*> any;
   for (PortListener* listener : place->second) {
-    if (listener->has_left_shared_port()) continue;
     if (listener->address() == address) named.push_back(listener);
     const bool same_family = listener->address().family() == address.family();
     if (is_any(listener->address()) && same_family) any.push_back(listener);

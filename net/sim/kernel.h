@@ -46,11 +46,9 @@ class PortListener {
   // Takes the connection that has waited longest.
   //   Requires   acceptable().
   [[nodiscard]] Endpoint& accept();
-  void ignore_new(bool on) { ignores_new_ = on; }
-  [[nodiscard]] bool has_left_shared_port() const { return shares_port_ && ignores_new_; }
 
   // ---- Its kernel ----
-  [[nodiscard]] bool has_room() const { return !ignores_new_ && waiting() <= backlog_; }
+  [[nodiscard]] bool has_room() const { return waiting() <= backlog_; }
   void begin(Endpoint& answering) { answering_.push_back(&answering); }
   void established(Endpoint& endpoint);
   void forget(Endpoint& endpoint);
@@ -59,7 +57,6 @@ class PortListener {
 
  private:
   Kernel& kernel_;
-  bool ignores_new_ = false;
   SocketEvents& socket_;
   Address address_;
   const std::size_t backlog_;

@@ -1,4 +1,5 @@
 #include <memory>
+#include <optional>
 
 #include <coracle/net/sim/sim_listener.h>
 #include <coracle/net/sim/sim_tcp.h>
@@ -11,40 +12,40 @@ namespace {
 class SimTcpListener final : public SimListener {
  public:
   SimTcpListener(SimNet& net, const Address& address, const ListenOptions& options)
-      : SimListener(net),
-        port_(net.kernel(), *this, address, options.backlog, options.reuse_port) {}
-
-  // Returns    0 or an errno value.
-  [[nodiscard]] int listen() {
-    const int error = port_.listen();
-    if (error == 0) set_name(port_.address().to_string());
-    return error;
+      : SimListener(net), address_(address), options_(options) {
+    SimTcpListener::listen_again();
+    set_name(address_.to_string());
   }
-  [[nodiscard]] const Address& address() const { return port_.address(); }
+
+  [[nodiscard]] const Address& address() const { return address_; }
 
  private:
-  [[nodiscard]] bool acceptable() const override { return port_.acceptable(); }
+  [[nodiscard]] bool acceptable() const override { return port_ && port_->acceptable(); }
 
   [[nodiscard]] StreamCore* accept_one() override {
-    Endpoint& end = port_.accept();
+    Endpoint& end = port_->accept();
     end.trace_with_peer("accepted");
     return new SimTcp(net(), end);
   }
 
-  bool ignore_new_clients(bool on) override {
-    port_.ignore_new(on);
-    return true;
+  [[nodiscard]] bool shares_port() const override { return options_.reuse_port; }
+  void close_socket() override { port_.reset(); }
+  void listen_again() override {
+    SocketEvents& events = *this;
+    port_.emplace(net().kernel(), events, address_, options_.backlog, options_.reuse_port);
+    if (const int error = port_->listen()) throw Error(error, "listen", address_.to_string());
+    address_ = port_->address();
   }
 
-  PortListener port_;
+  Address address_;
+  const ListenOptions options_;
+  std::optional<PortListener> port_;
 };
 
 }  // namespace
 
 std::unique_ptr<ListenerCore> SimNet::listen(Address& address, const ListenOptions& options) {
   auto listener = std::make_unique<SimTcpListener>(*this, address, options);
-  const int error = listener->listen();
-  if (error != 0) throw Error(error, "listen", address.to_string());
   address = listener->address();
   return listener;
 }

@@ -1,5 +1,6 @@
 // Unix sockets of a simulated process.
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -30,26 +31,32 @@ class SimUnix final : public SimStream, public UnixSocket {
 class SimUnixListener final : public SimListener {
  public:
   SimUnixListener(SimNet& net, const std::string& path, const UnixListenOptions& options)
-      : SimListener(net),
-        listener_(net.kernel().local(), *this, path, options.backlog, net.below().process().pid()) {
+      : SimListener(net), backlog_(options.backlog) {
     set_name(path);
+    SimUnixListener::listen_again();
   }
   ~SimUnixListener() override {
-    if (net().loop().tearing_down()) listener_.leave_file();
+    if (listener_ && net().loop().tearing_down()) listener_->leave_file();
   }
 
-  // Returns    0 or an errno value.
-  [[nodiscard]] int listen() { return listener_.listen(); }
-
  private:
-  [[nodiscard]] bool acceptable() const override { return listener_.acceptable(); }
+  [[nodiscard]] bool acceptable() const override { return listener_ && listener_->acceptable(); }
 
   [[nodiscard]] StreamCore* accept_one() override {
-    LocalEnd& end = listener_.accept();
+    LocalEnd& end = listener_->accept();
     return new SimUnix(net(), name_of_accepted(name(), end.peer().pid()), end);
   }
 
-  LocalListener listener_;
+  void close_socket() override { listener_.reset(); }
+  void listen_again() override {
+    SocketEvents& events = *this;
+    listener_.emplace(net().kernel().local(), events, name(), backlog_,
+                      net().below().process().pid());
+    if (const int error = listener_->listen()) throw Error(error, "listen", name());
+  }
+
+  const int backlog_;
+  std::optional<LocalListener> listener_;
 };
 
 }  // namespace
@@ -61,10 +68,7 @@ StreamCore* SimNet::connect_unix(const std::string& path, int& error) {
 
 std::unique_ptr<ListenerCore> SimNet::listen_unix(const std::string& path,
                                                   const UnixListenOptions& options) {
-  auto listener = std::make_unique<SimUnixListener>(*this, path, options);
-  const int error = listener->listen();
-  if (error != 0) throw Error(error, "listen", path);
-  return listener;
+  return std::make_unique<SimUnixListener>(*this, path, options);
 }
 
 }  // namespace coracle::net::sim

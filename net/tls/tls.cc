@@ -67,6 +67,9 @@ class Tls::Urgent final : public Encryption {
   [[nodiscard]] Task<Stream> accept(Stream plain) const override {
     return tls_.accept(std::move(plain));
   }
+  [[nodiscard]] Task<Stream> accept_unless_silent(Stream plain, Event& stopping) const override {
+    return tls_.accept_unless_silent(std::move(plain), stopping);
+  }
   [[nodiscard]] Task<Stream> connect(Stream plain, std::string server) const override {
     return tls_.shake_hands(std::move(plain), std::move(server), /*is_urgent=*/true);
   }
@@ -92,12 +95,16 @@ WallTime Tls::expires() const { return files_->expires(); }
 
 Task<Stream> Tls::accept(Stream plain) const { return shake_hands(std::move(plain), std::nullopt); }
 
+Task<Stream> Tls::accept_unless_silent(Stream plain, Event& stopping) const {
+  return shake_hands(std::move(plain), std::nullopt, /*is_urgent=*/false, &stopping);
+}
+
 Task<Stream> Tls::connect(Stream plain, std::string server) const {
   return shake_hands(std::move(plain), std::move(server));
 }
 
-Task<Stream> Tls::shake_hands(Stream plain, std::optional<std::string> server,
-                              bool is_urgent) const {
+Task<Stream> Tls::shake_hands(Stream plain, std::optional<std::string> server, bool is_urgent,
+                              Event* stopping) const {
   UniqueSsl ssl(SSL_new(files_->current()));
   CORACLE_CHECK(ssl != nullptr, "OpenSSL must have memory");
   if (server) {
@@ -119,8 +126,9 @@ Task<Stream> Tls::shake_hands(Stream plain, std::optional<std::string> server,
   TlsStream stream(core);
   HandshakeTurns* const admissions =
       !server && options_.clients_need_certificates ? admissions_.get() : nullptr;
-  const bool is_done = co_await try_for(
-      options_.handshake_timeout, core.shake_hands(server.has_value(), is_urgent, admissions));
+  const bool is_done =
+      co_await try_for(options_.handshake_timeout,
+                       core.shake_hands(server.has_value(), is_urgent, admissions, stopping));
   if (!is_done) throw TimedOut("encrypt", peer);
   co_return std::move(stream);
 }

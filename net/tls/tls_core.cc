@@ -16,7 +16,10 @@
 #include <coracle/net/tls/certificate.h>
 #include <coracle/net/tls/tls_files.h>
 #include <coracle/runtime/check.h>
+#include <coracle/runtime/combinators.h>
+#include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/timeout.h>
 
 namespace coracle::net {
 namespace {
@@ -178,11 +181,12 @@ std::string TlsCore::peer_subject() const {
 // --- the handshake -----------------------------------------------------------------------------
 
 // The steps of all connections take turns, because each computes for long.
-Task<> TlsCore::shake_hands(bool is_client, bool is_urgent, HandshakeTurns* admissions) {
+Task<> TlsCore::shake_hands(bool is_client, bool is_urgent, HandshakeTurns* admissions,
+                            Event* stopping) {
   using Step = HandshakeTurns::Step;
   HandshakeTurns& turns = BackEnd::current().handshake_turns();
   while (const std::size_t bytes = read_ahead(buffer_for_below())) arrived(bytes);
-  if (!is_client && input_.empty()) co_await news();
+  if (!is_client && input_.empty()) co_await await_hello(stopping);
   if (!is_client) is_urgent = asks_to_be_first();
   std::optional<HandshakeTurns::Turn> admission;
   if (admissions != nullptr && !is_urgent)
@@ -205,6 +209,16 @@ Task<> TlsCore::shake_hands(bool is_client, bool is_urgent, HandshakeTurns* admi
   }
   if (reason_ != TlsError{}) throw_broken(EPROTO, "encrypt");
   if (!is_up_) throw_broken(error_below_ != 0 ? error_below_ : send_error_, "encrypt");
+}
+
+// A client that has just connected gets as long as HTTP gives it for its first request.
+Task<> TlsCore::await_hello(Event* stopping) {
+  constexpr Duration kAfterStopping = std::chrono::seconds(1);
+  if (stopping == nullptr) co_return co_await news();
+  start_reading_below();
+  co_await when_any(has_news_.wait(), stopping->wait());
+  const bool has_spoken = co_await try_for(kAfterStopping, news());
+  if (!has_spoken) throw TimedOut("encrypt", name() + " (silent, and the server stops)");
 }
 
 // A client that has left after its first message needs no answer.
@@ -337,10 +351,8 @@ void TlsCore::ended_below(int error) {
 // --- writing -----------------------------------------------------------------------------------
 
 std::ptrdiff_t TlsCore::try_write(std::span<const std::byte> bytes) {
-  struct Writing {
-    bool& flag;
-    ~Writing() { flag = false; }
-  } const writing{is_writing_ = true};
+  is_writing_ = true;
+  const ScopeGuard at_end([this] { is_writing_ = false; });
   std::size_t taken = 0;
   forget_errors();
   while (taken < bytes.size() && !is_full_below()) {
@@ -386,7 +398,7 @@ void TlsCore::shut_down() {
 }
 
 void TlsCore::close(bool with_reset) {
-  if (!with_reset && !Loop::current().tearing_down()) send_end_mark();
+  if (!with_reset && !Loop::current().tearing_down() && !is_inherited()) send_end_mark();
   close_below(with_reset);
 }
 

@@ -33,9 +33,11 @@ class TlsCore final : public StreamCore, private StreamLayer {
   ~TlsCore() override;
 
   // Agrees on keys, and checks certificates. `is_client`: this program has made the connection.
-  // With `admissions`, a client that is not urgent needs one of them first.
+  // With `admissions`, a client that is not urgent needs one of them first. `stopping` is
+  // that of a server, or nullptr.
   //   Throws     Error.
-  [[nodiscard]] Task<> shake_hands(bool is_client, bool is_urgent, HandshakeTurns* admissions);
+  [[nodiscard]] Task<> shake_hands(bool is_client, bool is_urgent, HandshakeTurns* admissions,
+                                   Event* stopping);
 
   [[nodiscard]] SSL* ssl() const { return ssl_.get(); }
   [[nodiscard]] bool proves_name(std::string_view name) const override;
@@ -68,6 +70,7 @@ class TlsCore final : public StreamCore, private StreamLayer {
   void finished_below(int error) override { shut_down_done(error); }
 
   [[nodiscard]] Task<> news();
+  [[nodiscard]] Task<> await_hello(Event* stopping);
   [[nodiscard]] bool begins_with_hello() const;
   [[nodiscard]] bool asks_to_be_first() const;
   // Returns    whether it has ended; see is_up_.

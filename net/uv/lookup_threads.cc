@@ -16,8 +16,9 @@
 namespace coracle::net::uv {
 namespace {
 
-// How many names can be looked up at the same time; further ones wait.
-constexpr std::size_t kThreadsMax = 64;
+// How many names can be looked up at the same time, as in Go; further ones wait. So many, because a
+// name that gets no answer keeps its thread even after its callers have given up.
+constexpr std::size_t kThreadsMax = 500;
 
 std::error_code to_error_code(int code, int system_error) {
   switch (code) {

@@ -1,32 +1,23 @@
 #include <coracle/net/uv/page_cache.h>
 
-#include <sys/mman.h>
+#include <fcntl.h>
 #include <sys/uio.h>
-#include <unistd.h>
 
 #include <cerrno>
 
 namespace coracle::net::uv {
 namespace {
 
-// For tmpfs and the overlays of containers. Linux always says yes if this user may not write the
-// file.
-bool is_resident(int file, std::uint64_t offset) {
-  const auto page = static_cast<std::size_t>(sysconf(_SC_PAGESIZE));
-  void* const mapped =
-      mmap(nullptr, page, PROT_READ, MAP_SHARED, file, static_cast<off_t>(offset / page * page));
-  if (mapped == MAP_FAILED) return false;
-  unsigned char state = 0;
-  const bool is_known = mincore(mapped, page, &state) == 0;
-  munmap(mapped, page);
-  return is_known && (state & 1U) != 0;
-}
+// Only files of tmpfs have seals. fstatfs() would ask the server of a remote file system.
+bool is_only_in_memory(int file) { return fcntl(file, F_GET_SEALS) >= 0; }
 
+// mincore() is no substitute where this is not supported: it says yes to every user who may not
+// write the file.
 bool is_byte_cached(int file, std::uint64_t offset) {
   char byte = 0;
   const iovec into{.iov_base = &byte, .iov_len = 1};
-  if (preadv2(file, &into, 1, static_cast<off_t>(offset), RWF_NOWAIT) >= 0) return true;
-  return errno == EOPNOTSUPP && is_resident(file, offset);
+  const ssize_t bytes = preadv2(file, &into, 1, static_cast<off_t>(offset), RWF_NOWAIT);
+  return bytes > 0 || (bytes < 0 && errno == EOPNOTSUPP && is_only_in_memory(file));
 }
 
 }  // namespace

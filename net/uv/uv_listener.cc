@@ -68,9 +68,13 @@ int lowest_free(int any_descriptor) {
 
 }  // namespace
 
-UvListener::UvListener(UvNet& net, std::string name, coracle::uv::Poll socket)
-    : net_(net), socket_(std::move(socket)) {
+UvListener::UvListener(UvNet& net, std::string name, coracle::uv::Poll socket) : net_(net) {
   set_name(std::move(name));
+  use(std::move(socket));
+}
+
+void UvListener::use(coracle::uv::Poll socket) {
+  socket_ = std::move(socket);
   socket_.set_sink(*this);
 }
 
@@ -122,9 +126,9 @@ void NewSocket::expect(int error) const {
   if (error != 0) throw Error(error, "listen", name_);
 }
 
-void NewSocket::set(int level, int option) {
-  const int on = 1;
-  expect(setsockopt(descriptor_, level, option, &on, sizeof(on)) == 0 ? 0 : errno);
+void NewSocket::set(int level, int option, bool on) {
+  const int value = on ? 1 : 0;
+  expect(setsockopt(descriptor_, level, option, &value, sizeof(value)) == 0 ? 0 : errno);
 }
 
 int NewSocket::try_bind(const SocketAddress& address) const {

@@ -18,9 +18,13 @@ class UvListener : public ListenerCore, private coracle::uv::PollSink {
   // Takes over a listening socket.
   UvListener(UvNet& net, std::string name, coracle::uv::Poll socket);
 
+  [[nodiscard]] int descriptor() const final { return socket_.descriptor(); }
+
  protected:
   [[nodiscard]] UvNet& net() const { return net_; }
-  [[nodiscard]] int descriptor() const { return socket_.descriptor(); }
+  void close_socket() override { socket_.close(); }
+  // Takes over another listening socket.
+  void use(coracle::uv::Poll socket);
 
  private:
   // Makes the stream for an accepted socket.
@@ -48,7 +52,7 @@ class NewSocket {
   ~NewSocket();
 
   [[nodiscard]] int descriptor() const { return descriptor_; }
-  void set(int level, int option);
+  void set(int level, int option, bool on = true);
   // Returns    0 or an errno value.
   [[nodiscard]] int try_bind(const SocketAddress& address) const;
   void bind(const SocketAddress& address) const { expect(try_bind(address)); }

@@ -6,6 +6,7 @@
 #include <array>
 #include <cstring>
 
+#include <coracle/net/uv/inherited_sockets.h>
 #include <coracle/net/uv/lookup_threads.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/uv/uv_back_end.h>
@@ -16,6 +17,10 @@ std::unique_ptr<BackEnd> make_back_end(Loop& loop) {
   auto* below = dynamic_cast<coracle::uv::UvBackEnd*>(&loop.back_end());
   CORACLE_CHECK(below != nullptr, "real sockets must be used on a loop that runs on libuv");
   return std::make_unique<UvNet>(loop, below->polls());
+}
+
+UvNet::UvNet(Loop& loop, coracle::uv::Polls& polls) : loop_(loop), polls_(polls) {
+  remember_passed_sockets();
 }
 
 UvNet::~UvNet() { CORACLE_CHECK(sockets_ == 0, "a socket must be destroyed before its loop ends"); }
@@ -58,6 +63,15 @@ Address from_system(const sockaddr_storage& storage) {
   std::array<std::byte, 4> bytes{};
   std::memcpy(bytes.data(), &v4.sin_addr, bytes.size());
   return {bytes, ntohs(v4.sin_port)};
+}
+
+Address unmapped(const Address& address) {
+  if (address.family() != Address::Family::ipv6) return address;
+  constexpr std::array<unsigned char, 12> kPrefix{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
+  if (std::memcmp(address.bytes().data(), kPrefix.data(), kPrefix.size()) != 0) return address;
+  std::array<std::byte, 4> bytes{};
+  std::memcpy(bytes.data(), address.bytes().data() + kPrefix.size(), bytes.size());
+  return {bytes, address.port()};
 }
 
 }  // namespace coracle::net::uv

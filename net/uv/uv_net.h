@@ -18,7 +18,7 @@ namespace coracle::net::uv {
 
 class UvNet final : public BackEnd {
  public:
-  UvNet(Loop& loop, coracle::uv::Polls& polls) : loop_(loop), polls_(polls) {}
+  UvNet(Loop& loop, coracle::uv::Polls& polls);
   ~UvNet() override;
 
   [[nodiscard]] ConnectAttempt* connect(const Address& address,
@@ -32,6 +32,13 @@ class UvNet final : public BackEnd {
   [[nodiscard]] StreamCore* connect_unix(const std::string& path, int& error) override;
   [[nodiscard]] std::unique_ptr<ListenerCore> listen_unix(
       const std::string& path, const UnixListenOptions& options) override;
+  [[nodiscard]] std::unique_ptr<ListenerCore> adopt_tcp_listener(int descriptor,
+                                                                 Address& address) override;
+  [[nodiscard]] std::unique_ptr<ListenerCore> adopt_unix_listener(int descriptor) override;
+  [[nodiscard]] StreamCore& adopt_tcp(int descriptor) override;
+  [[nodiscard]] StreamCore& adopt_unix(int descriptor) override;
+  [[nodiscard]] std::vector<PassedSocket> passed_sockets() const override;
+  void notify_service_manager(std::string_view state) const override;
   [[nodiscard]] Lookup* look_up(const std::string& host, ResolveOperation& operation) override;
   [[nodiscard]] bool busy() const override { return busy_ > 0; }
   [[nodiscard]] std::string busy_with() const override;
@@ -61,5 +68,8 @@ struct SocketAddress {
 };
 [[nodiscard]] SocketAddress to_system(const Address& address);
 [[nodiscard]] Address from_system(const sockaddr_storage& storage);
+// Returns    the IPv4 address that a socket for both families has given as `::ffff:10.0.0.7`; any
+//            other as it is.
+[[nodiscard]] Address unmapped(const Address& address);
 
 }  // namespace coracle::net::uv

@@ -1,5 +1,7 @@
 #include <coracle/net/uv/uv_stream.h>
 
+#include <fcntl.h>
+#include <poll.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 
@@ -26,8 +28,9 @@ int take_error_of(int descriptor) {
 
 // Reading comes first: a peer may have answered, and then reset the connection.
 [[gnu::hot]] void UvStream::ready(bool readable, bool writable) {
+  const unsigned forks_before = forks();
   if (readable && is_reading_) receive();
-  if (writable) flush_more();
+  if (writable && forks() == forks_before) flush_more();
 }
 
 // --- reading -----------------------------------------------------------------------------------
@@ -48,7 +51,8 @@ void UvStream::stop_reading() {
 [[gnu::hot]] void UvStream::receive() {
   has_answered_ = false;
   bool may_have_more = true;
-  while (may_have_more && is_reading_ && !has_answered_) {
+  const unsigned forks_before = forks();
+  while (may_have_more && is_reading_ && !has_answered_ && forks() == forks_before) {
     const std::span<std::byte> space = provide_buffer();
     if (space.empty()) return;
     const ssize_t bytes = recv(descriptor(), space.data(), space.size(), MSG_DONTWAIT);
@@ -62,6 +66,11 @@ void UvStream::stop_reading() {
     may_have_more = static_cast<std::size_t>(bytes) == space.size();
     loop().run_ready();
   }
+}
+
+bool UvStream::is_end_behind_input() const {
+  pollfd end{.fd = descriptor(), .events = POLLRDHUP, .revents = 0};
+  return ::poll(&end, 1, 0) > 0;
 }
 
 // --- writing -----------------------------------------------------------------------------------
@@ -107,7 +116,9 @@ bool UvStream::await_room_for_file() {
 }
 
 std::size_t UvStream::try_write_file(int file, std::uint64_t offset, std::size_t bytes) {
-  if (!is_in_page_cache(file, offset, bytes)) return 0;
+  // The kernel reads the pages only when the peer takes them, which may be after the next change.
+  const bool may_change = (fcntl(file, F_GETFL) & O_ACCMODE) != O_RDONLY;
+  if (may_change || !is_in_page_cache(file, offset, bytes)) return 0;
   auto from = static_cast<off_t>(offset);
   const ssize_t taken = sendfile(descriptor(), file, &from, bytes);
   const bool is_broken = taken < 0 && (errno == ECONNRESET || errno == ETIMEDOUT);

@@ -47,6 +47,8 @@ class UvStream : public StreamCore, private coracle::uv::PollSink {
 
   void ready(bool readable, bool writable) final;
   void closed() final;
+  [[nodiscard]] bool is_end_behind_input() const final;
+  void forked() final { go_on_after_fork(); }
   void receive();
   void flush_more();
   void mark_busy();

@@ -91,10 +91,17 @@ void UvTcp::set_user_timeout(Duration span) {
   setsockopt(descriptor(), IPPROTO_TCP, TCP_USER_TIMEOUT, &value, sizeof(value));
 }
 
+// A socket for both families gives the addresses of an IPv4 connection in the form of IPv6.
+Address UvTcp::in_own_family(const Address& address) const {
+  return name().starts_with('[') ? address : unmapped(address);
+}
+
+Address UvTcp::local_address() const { return in_own_family(local_address_of(descriptor())); }
+
 // The kernel forgets the address when the connection is reset.
 Address UvTcp::peer_address() const {
   const std::optional<Address> known = peer_address_of(descriptor());
-  return known ? *known : Address::from(name());
+  return known ? in_own_family(*known) : Address::from(name());
 }
 
 // Returns how many bytes the peer's kernel has not acknowledged; the end of the stream counts as

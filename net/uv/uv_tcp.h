@@ -22,7 +22,7 @@ class UvTcp final : public UvStream, public TcpSocket {
       : UvStream(net, peer.to_string(), std::move(socket)) {}
 
   void set_user_timeout(Duration span) override;
-  [[nodiscard]] Address local_address() const override { return local_address_of(descriptor()); }
+  [[nodiscard]] Address local_address() const override;
   [[nodiscard]] Address peer_address() const override;
   void set_no_delay(bool on) override;
   void set_keep_alive(const KeepAlive& probes) override;
@@ -33,6 +33,7 @@ class UvTcp final : public UvStream, public TcpSocket {
   ~UvTcp() override = default;
 
   void expect(int error) const;
+  [[nodiscard]] Address in_own_family(const Address& address) const;
 
   std::ptrdiff_t unacknowledged() override;
   void end_with_reset() override;

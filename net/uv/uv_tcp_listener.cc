@@ -3,71 +3,71 @@
 #include <utility>
 
 #include <coracle/net/tcp.h>
+#include <coracle/net/uv/inherited_sockets.h>
 #include <coracle/net/uv/uv_listener.h>
 #include <coracle/net/uv/uv_tcp.h>
 
 namespace coracle::net::uv {
 namespace {
 
+// What it takes to open a listening socket again.
+struct TcpPort {
+  Address address;
+  ListenOptions options;
+  bool is_ipv6_only = true;
+  bool is_inherited = false;  // the socket that is open now
+
+  [[nodiscard]] coracle::uv::Poll open(UvNet& net) {
+    coracle::uv::Poll passed = passed_socket_at(net, address, SocketKind::tcp_listener);
+    is_inherited = passed.is_open();
+    if (is_inherited) return passed;
+    const bool is_ipv4 = address.family() == Address::Family::ipv4;
+    NewSocket socket(is_ipv4 ? AF_INET : AF_INET6, address.to_string());
+    if (!is_ipv4) socket.set(IPPROTO_IPV6, IPV6_V6ONLY, is_ipv6_only);
+    socket.set(SOL_SOCKET, SO_REUSEADDR);
+    if (options.reuse_port) socket.set(SOL_SOCKET, SO_REUSEPORT);
+    set_tcp_options(socket.descriptor());
+    socket.bind(to_system(address));
+    socket.listen(options.backlog);
+    return socket.take(net);
+  }
+};
+
 class UvTcpListener final : public UvListener {
  public:
-  UvTcpListener(UvNet& net, const Address& address, coracle::uv::Poll socket,
-                const ListenOptions& options)
-      : UvListener(net, address.to_string(), std::move(socket)),
-        address_(address),
-        options_(options) {}
+  UvTcpListener(UvNet& net, const TcpPort& port, coracle::uv::Poll socket)
+      : UvListener(net, port.address.to_string(), std::move(socket)), port_(port) {}
 
  private:
   StreamCore* make_stream(coracle::uv::Poll socket, const sockaddr_storage& peer) override {
-    // It may have inherited the demand. Its client sends again what was dropped until now.
-    if (has_ignored_clients_) static_cast<void>(demand_ttl(socket.descriptor(), 0));
-    return new UvTcp(net(), from_system(peer), std::move(socket));
+    if (port_.is_inherited) set_tcp_options(socket.descriptor());  // the listener is not ours alone
+    return new UvTcp(net(), unmapped(from_system(peer)), std::move(socket));
   }
 
-  // The kernel drops packets with a lower time to live than the socket demands, and hardly any has
-  // the highest. Handshakes that have begun still end. A socket filter would need privileges.
-  bool ignore_new_clients(bool on) override {
-    constexpr int kHighestTtl = 255;
-    if (!on && options_.reuse_port) listen_again();
-    has_ignored_clients_ = true;
-    return demand_ttl(descriptor(), on ? kHighestTtl : 0);
-  }
+  [[nodiscard]] bool shares_port() const override { return port_.options.reuse_port; }
+  void listen_again() override { use(port_.open(net())); }
 
-  [[nodiscard]] bool demand_ttl(int socket, int least) const {
-    const bool is_ipv4 = address_.family() == Address::Family::ipv4;
-    return setsockopt(socket, is_ipv4 ? IPPROTO_IP : IPPROTO_IPV6,
-                      is_ipv4 ? IP_MINTTL : IPV6_MINHOPCOUNT, &least, sizeof(least)) == 0;
-  }
-
-  bool stop_sharing() override {
-    return options_.reuse_port && shutdown(descriptor(), SHUT_RD) == 0;
-  }
-
-  // bind() is needed only for a port that the kernel chose. The next accept reports a failure.
-  void listen_again() const {
-    const SocketAddress address = to_system(address_);
-    static_cast<void>(bind(descriptor(), address.get(), address.bytes));
-    static_cast<void>(listen(descriptor(), options_.backlog));
-  }
-
-  const Address address_;
-  const ListenOptions options_;
-  bool has_ignored_clients_ = false;
+  TcpPort port_;
 };
 
 }  // namespace
 
 std::unique_ptr<ListenerCore> UvNet::listen(Address& address, const ListenOptions& options) {
-  const bool is_ipv4 = address.family() == Address::Family::ipv4;
-  NewSocket socket(is_ipv4 ? AF_INET : AF_INET6, address.to_string());
-  if (!is_ipv4) socket.set(IPPROTO_IPV6, IPV6_V6ONLY);
-  socket.set(SOL_SOCKET, SO_REUSEADDR);
-  if (options.reuse_port) socket.set(SOL_SOCKET, SO_REUSEPORT);
-  set_tcp_options(socket.descriptor());
-  socket.bind(to_system(address));
-  socket.listen(options.backlog);
-  address = local_address_of(socket.descriptor());
-  return std::make_unique<UvTcpListener>(*this, address, socket.take(*this), options);
+  TcpPort port{.address = address, .options = options};
+  coracle::uv::Poll socket = port.open(*this);
+  address = port.address = local_address_of(socket.descriptor());
+  return std::make_unique<UvTcpListener>(*this, port, std::move(socket));
+}
+
+std::unique_ptr<ListenerCore> UvNet::adopt_tcp_listener(int descriptor, Address& address) {
+  coracle::uv::Poll socket = adopt_socket(*this, descriptor, SocketKind::tcp_listener);
+  address = local_address_of(descriptor);
+  const TcpPort port{
+      .address = address,
+      .options = {.reuse_port = option_of(descriptor, SOL_SOCKET, SO_REUSEPORT) == 1},
+      .is_ipv6_only = option_of(descriptor, IPPROTO_IPV6, IPV6_V6ONLY) != 0,
+      .is_inherited = true};
+  return std::make_unique<UvTcpListener>(*this, port, std::move(socket));
 }
 
 }  // namespace coracle::net::uv

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include <coracle/net/udp.h>
+#include <coracle/net/uv/inherited_sockets.h>
 #include <coracle/net/uv/uv_tcp.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/uv/poll.h>
@@ -317,6 +318,8 @@ class NewUdpSocket {
 }  // namespace
 
 std::unique_ptr<UdpCore> UvNet::bind_udp(const Address& address, const UdpOptions& options) {
+  coracle::uv::Poll passed = passed_socket_at(*this, address, SocketKind::udp);
+  if (passed.is_open()) return std::make_unique<UvUdp>(*this, std::move(passed), std::nullopt);
   NewUdpSocket socket(address, "bind", options);
   socket.bind();
   return std::make_unique<UvUdp>(*this, socket.take(*this), std::nullopt);

@@ -11,6 +11,7 @@
 #include <thread>
 #include <utility>
 
+#include <coracle/net/uv/inherited_sockets.h>
 #include <coracle/net/uv/uv_listener.h>
 #include <coracle/net/uv/uv_unix.h>
 
@@ -87,40 +88,13 @@ bool is_dead_socket(const std::string& path) {
   return refused;
 }
 
-class UvUnixListener final : public UvListener {
- public:
-  using UvListener::UvListener;
-  // Removes the file before the socket is closed: while it listens, no other server can mistake the
-  // file for a stale one.
-  ~UvUnixListener() override {
-    if (file_ && socket_file_at(file_path_) == file_) unlink(file_path_.c_str());
-  }
-
-  // Remembers which file is ours. (An open socket keeps its file's inode in use, so no other file
-  // can get the same number.)
-  void owns_file() {
-    file_path_ = absolute_path_of(name());
-    file_ = socket_file_at(file_path_);
-  }
-
- private:
-  StreamCore* make_stream(coracle::uv::Poll socket,
-                          const sockaddr_storage& /*peer: usually unnamed*/) override {
-    const int pid = peer_credentials_of(socket.descriptor()).pid;
-    return new UvUnix(net(), name_of_accepted(name(), pid), std::move(socket));
-  }
-
-  std::string file_path_;
-  std::optional<FileIdentity> file_;
-};
-
 void bind_file(NewSocket& socket, const std::string& path, const UnixListenOptions& options) {
   const SocketAddress system = to_system(path);
   int error = socket.try_bind(system);
   if (error == EADDRINUSE) {
     const DirectoryTurn turn(path);
-    if (turn.is_ours() && is_dead_socket(path) && unlink(path.c_str()) == 0)
-      error = socket.try_bind(system);
+    if (turn.is_ours() && is_dead_socket(path)) unlink(path.c_str());
+    error = socket.try_bind(system);  // its owner, too, may have removed it meanwhile
   }
   socket.expect(error);
   if (options.mode && chmod(path.c_str(), *options.mode) != 0) {
@@ -130,23 +104,82 @@ void bind_file(NewSocket& socket, const std::string& path, const UnixListenOptio
   }
 }
 
+// What it takes to open a listening socket again, and to remove its file.
+struct UnixPlace {
+  std::string path;
+  UnixListenOptions options;
+  std::string full_path = path.front() == '@' ? path : absolute_path_of(path);
+  std::optional<FileIdentity> own_file{};  // not that of an inherited socket
+
+  [[nodiscard]] coracle::uv::Poll open(UvNet& net) {
+    own_file.reset();
+    const bool has_moved = path.front() != '@' && absolute_path_of(path) != full_path;
+    const std::string& name = has_moved ? full_path : path;  // which may be too long
+    coracle::uv::Poll passed = passed_socket_at(net, name);
+    if (passed.is_open()) return passed;
+    NewSocket socket(AF_UNIX, name);
+    socket.expect(unix_path_error(name));
+    const bool is_file = name.front() != '@';
+    is_file ? bind_file(socket, name, options) : socket.bind(to_system(name));
+    try {
+      socket.listen(options.backlog);  // no client can connect before this
+      if (is_file) own_file = socket_file_at(name);
+      return socket.take(net);
+    } catch (...) {
+      if (is_file) unlink(name.c_str());
+      throw;
+    }
+  }
+
+  // Called after the descriptor is closed. Other processes may still have the socket: the last one
+  // removes the file.
+  void remove_file() {
+    const std::optional<FileIdentity> file = std::exchange(own_file, std::nullopt);
+    if (!file) return;
+    const DirectoryTurn turn(full_path);
+    if (socket_file_at(full_path) != file || !turn.is_ours()) return;
+    const bool fits = unix_path_error(full_path) == 0;
+    if (is_dead_socket(fits ? full_path : path)) unlink(full_path.c_str());
+  }
+};
+
+class UvUnixListener final : public UvListener {
+ public:
+  UvUnixListener(UvNet& net, UnixPlace place, coracle::uv::Poll socket)
+      : UvListener(net, place.path, std::move(socket)), place_(std::move(place)) {}
+  ~UvUnixListener() override { UvUnixListener::close_socket(); }
+
+ private:
+  StreamCore* make_stream(coracle::uv::Poll socket,
+                          const sockaddr_storage& /*peer: usually unnamed*/) override {
+    const int pid = peer_credentials_of(socket.descriptor()).pid;
+    return new UvUnix(net(), name_of_accepted(name(), pid), std::move(socket));
+  }
+
+  void close_socket() override {
+    UvListener::close_socket();
+    place_.remove_file();
+  }
+  void listen_again() override { use(place_.open(net())); }
+
+  UnixPlace place_;
+};
+
 }  // namespace
 
 std::unique_ptr<ListenerCore> UvNet::listen_unix(const std::string& path,
                                                  const UnixListenOptions& options) {
-  NewSocket socket(AF_UNIX, path);
-  const bool is_file = path.front() != '@';
-  is_file ? bind_file(socket, path, options) : socket.bind(to_system(path));
-  try {
-    // No client can connect before this.
-    socket.listen(options.backlog);
-    auto listener = std::make_unique<UvUnixListener>(*this, path, socket.take(*this));
-    if (is_file) listener->owns_file();
-    return listener;
-  } catch (...) {
-    if (is_file) unlink(path.c_str());
-    throw;
-  }
+  UnixPlace place{.path = path, .options = options};
+  coracle::uv::Poll socket = place.open(*this);
+  return std::make_unique<UvUnixListener>(*this, std::move(place), std::move(socket));
+}
+
+std::unique_ptr<ListenerCore> UvNet::adopt_unix_listener(int descriptor) {
+  coracle::uv::Poll socket = adopt_socket(*this, descriptor, SocketKind::unix_listener);
+  UnixPlace place{.path = path_of(descriptor), .options = {}};
+  struct stat file{};
+  if (stat(place.path.c_str(), &file) == 0) place.options.mode = file.st_mode & ALLPERMS;
+  return std::make_unique<UvUnixListener>(*this, std::move(place), std::move(socket));
 }
 
 }  // namespace coracle::net::uv

@@ -7,6 +7,7 @@
 
 #include <coracle/net/serve.h>
 #include <coracle/raft/transport/rpc_link.h>
+#include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/task_group.h>
 
 namespace coracle::raft {
@@ -27,7 +28,8 @@ net::MessageLimits limits_of(const Replication& sizes) {
 RpcTransport::RpcTransport(net::TcpListener listener, const RpcTransportOptions& options)
     : listener_(std::move(listener)),
       options_(options),
-      server_(net::RpcServerOptions{.limits = limits_of(options.sizes)}) {
+      server_(net::RpcServerOptions{.limits = limits_of(options.sizes),
+                                    .after_stopping_max = Duration::zero()}) {
   serve_peers();
 }
 
@@ -87,10 +89,7 @@ bool RpcTransport::introduce_again() {
 
 Task<> RpcTransport::run(MessageHandler& handler) {
   handler_ = &handler;
-  struct AtEnd {
-    RpcTransport& transport;
-    ~AtEnd() { transport.running_ = nullptr; }
-  } const at_end{*this};
+  const ScopeGuard at_end([this] { running_ = nullptr; });
   co_await task_group([this](TaskGroup& group) -> Task<> {
     group.spawn("dial_peers", &RpcTransport::dial_peers, this, std::ref(group));
     const net::ServeOptions encrypted{.encryption = options_.encryption};
@@ -100,14 +99,11 @@ Task<> RpcTransport::run(MessageHandler& handler) {
 }
 
 Task<> RpcTransport::serve_one(net::TcpStream client) {
-  struct AtEnd {
-    RpcTransport& transport;
-    const std::string name;
-    ~AtEnd() { transport.ended(name); }
-  } const at_end{*this, client.peer_name()};
+  const std::string name = client.peer_name();
+  const ScopeGuard at_end([&] { ended(name); });
   coracle::Event stopping;
   if (finishes_) stopping.set();
-  clients_[at_end.name] = &stopping;
+  clients_[name] = &stopping;
   co_await server_.serve(std::move(client), stopping);
 }
 

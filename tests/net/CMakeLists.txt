@@ -1,6 +1,7 @@
 coracle_test(net_tests
   SOURCES
     address_test.cc
+    after_fork_test.cc
     backlog_test.cc
     buffered_reader_test.cc
     buffered_writer_test.cc
@@ -36,18 +37,21 @@ coracle_test(net_tests
     sim/faults_test.cc
     sim/metrics_test.cc
     sim/network_test.cc
+    sim/rpc_leaving_test.cc
     sim/rpc_overload_test.cc
     sim/rpc_udp_test.cc
     sim/silent_clients_test.cc
     sim/sweep_test.cc
     sim/unix_test.cc
     sim/wire_test.cc
+    stop_test.cc
     stream_end_test.cc
     stream_test.cc
     tcp_test.cc
     udp_test.cc
     unix_peer_test.cc
     unix_test.cc
+    write_file_test.cc
   USES http metrics net_sim tls msgpack rapidcheck)
 target_compile_definitions(net_tests PRIVATE
   NET_TESTS_COMPILER="${CMAKE_CXX_COMPILER}" NET_TESTS_INCLUDE="${PROJECT_BINARY_DIR}/include")
@@ -68,6 +72,15 @@ coracle_test(net_readiness_test PART long:system SOURCES readiness_test.cc USES 
 # Replaces sendmmsg.
 coracle_test(net_udp_sendmmsg_test PART long:system SOURCES udp_sendmmsg_test.cc USES net)
 
+# Socket activation and the readiness message.
+coracle_app(managed_partner SOURCES managed_partner.cc USES net)
+find_package(Python3 COMPONENTS Interpreter REQUIRED)
+add_test(NAME net:service_manager
+  COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/service_manager_test.py
+    $<TARGET_FILE:managed_partner> $<TARGET_FILE:coracle>)
+set_tests_properties(net:service_manager PROPERTIES TIMEOUT 600)
+coracle_test_part(long:commands PROGRAMS managed_partner TESTS net:service_manager)
+
 coracle_test(tls_tests
   SOURCES
     http/https_test.cc
@@ -76,6 +89,7 @@ coracle_test(tls_tests
     tls/tls_names_test.cc
     tls/tls_openssl_test.cc
     tls/tls_renewal_test.cc
+    tls/tls_stop_test.cc
     tls/tls_test.cc
   USES http net_sim tls)
 
@@ -88,6 +102,7 @@ if(TARGET coracle_http)
       http/http_hooks_test.cc
       http/http_life_test.cc
       http/http_limits_test.cc
+      http/http_memory_test.cc
       http/http_reader_test.cc
       http/http_reuse_test.cc
       http/http_server_test.cc
@@ -96,7 +111,6 @@ if(TARGET coracle_http)
 
   # With other people's programs: nginx, curl and Node.js, and Chromium.
   coracle_app(http_partner SOURCES http/http_partner.cc USES http)
-  find_package(Python3 COMPONENTS Interpreter REQUIRED)
   add_test(NAME http:programs WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
     COMMAND Python3::Interpreter -B -m tests.net.http.programs_test $<TARGET_FILE:http_partner>)
   add_test(NAME http:chromium

@@ -41,7 +41,7 @@ TEST(ManyConnections, AreServedInThePassInWhichTheyAreRead) {
         group.spawn("read", note_pass, std::ref(stream), std::ref(passes));
       }
       co_await sleep_for(10ms);  // all of them wait; then all have something to read at once
-      for (TcpStream& client : clients) co_await client.write("x");
+      for (TcpStream& client : clients) client.write_now(std::array{std::byte{1}});
     });
   });
   EXPECT_EQ(passes.size(), 1U);
@@ -72,7 +72,7 @@ std::size_t passes_to_read(std::size_t count, std::size_t bytes) {
       }
       co_await sleep_for(10ms);
       const std::vector<std::byte> message(bytes);
-      for (StreamPair& pair : pairs) co_await pair.client.write(message);
+      for (StreamPair& pair : pairs) pair.client.write_now(message);
     });
   });
   return passes.size();

@@ -241,9 +241,22 @@ TEST(Resolve, OneNameTakesUpOneThread) {
   let_all_pass();
 }
 
+TEST(Resolve, DoesNotWaitForHundredsOfNamesThatGetNoAnswer) {
+  in_loop([]() -> Task<> {
+    gate.close();
+    co_await task_group([](TaskGroup& group) -> Task<> {
+      for (const std::string& name : slow_names(200)) group.spawn("look up", look_up_name, name);
+      while (gate.waiting() < 200) co_await sleep_for(1ms);
+      co_await look_up_name("two.test");
+      group.cancel();
+    });
+  });
+  let_all_pass();
+}
+
 // More names than threads: canceled lookups that have not started must never start.
 TEST(Resolve, CanceledLookupsThatHaveNotBegunNeverDo) {
-  constexpr int kThreads = 64;
+  constexpr int kThreads = 500;
   const int entered_before = gate.entered();
   in_loop([]() -> Task<> {
     gate.close();

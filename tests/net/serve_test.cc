@@ -265,9 +265,8 @@ TEST(Serve, AcceptsNothingWhileItDrains) {
         co_await when_any(serve(listener, handler, options), accepted.wait());
       });
       co_await draining.wait();
-      const TcpStream during = co_await TcpStream::connect(listener.local_address());
-      co_await sleep_for(10ms);
-      EXPECT_EQ(served, 1);
+      const std::string error = co_await error_of(TcpStream::connect(listener.local_address()));
+      EXPECT_TRUE(error.ends_with("Connection refused")) << error;
       release.set();
     });
   });

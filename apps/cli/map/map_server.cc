@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <coracle/net/resolve.h>
+#include <coracle/net/service_manager.h>
 #include <coracle/net/tcp.h>
 #include <coracle/raft/disk_storage.h>
 #include <coracle/raft/must_not_run.h>
@@ -91,7 +92,12 @@ Task<> run_map_server(MapServerSetup setup) {
   rpc.server().handle("status", [&node] { return status_of(node); });  // its earlier name
   rpc.server().handle("tasks", tasks_as_text);
 
-  if (!setup.http) co_return co_await node.run();
+  // It does not wait for a leader: the other servers may be started only after this one.
+  const auto run = [&node] {
+    net::notify_service_manager("READY=1");
+    return node.run();
+  };
+  if (!setup.http) co_return co_await run();
   net::TcpListener http = net::TcpListener::listen(*setup.http);
   log_info("node={} event=serves_pages address={}", setup.id, http.local_address().to_string());
   StatusPages pages(node, map,
@@ -102,7 +108,7 @@ Task<> run_map_server(MapServerSetup setup) {
                                   .encryption = setup.http_encryption};
   co_await task_group([&](TaskGroup& group) -> Task<> {
     group.spawn("http", &StatusPages::serve, &pages, std::ref(http), options);
-    co_await node.run();
+    co_await run();
   });
 }
 

@@ -141,6 +141,19 @@ TEST(HttpClient, HasATimeout) {
   });
 }
 
+TEST(HttpClient, CanBeKeptFromUnixSockets) {
+  for (const bool allows : {true, false}) {
+    HttpWorld world(add_client_pages);
+    HttpClientOptions options;
+    options.allows_unix_sockets = allows;
+    const auto program = [&](HttpClient& client) -> Task<> {
+      const std::error_code code = co_await code_of(client.get("http+unix://%2Fnone/"));
+      EXPECT_EQ(code, allows ? std::errc::no_such_file_or_directory : std::errc::permission_denied);
+    };
+    world.run_client(program, options);
+  }
+}
+
 TEST(HttpClient, RefusesUrlsThatItCannotUse) {
   HttpWorld world(add_client_pages);
   world.run_client([&](HttpClient& client) -> Task<> {
@@ -213,6 +226,7 @@ TEST(HttpClient, SendsOneWriteInOneForm) {
     EXPECT_EQ(response.body(), "until the end");
   });
   EXPECT_EQ(server.requests.at(0), "POST /x HTTP/1.1\r\nHost: " + server.at_b.to_string() +
+                                       "\r\nUser-Agent: coracle\r\nAccept-Encoding: identity"
                                        "\r\nContent-Type: a/b\r\nContent-Length: 4\r\n\r\nbody");
 }
 

@@ -206,7 +206,8 @@ TEST(HttpDrain, AnswersARequestThatWasOnItsWay) {
   EXPECT_EQ(count_of(answer.text, "Connection: close"), 1);
 }
 
-// Whoever could connect gets an answer. The others have sent nothing, and can go elsewhere.
+// Whoever has connected gets an answer, and later clients can go elsewhere at once. Closing resets
+// those in the middle of connecting: one round trip of 50 ms.
 TEST(HttpDrain, AnswersAllClientsThatHaveConnected) {
   StoppingServer server(add_slow_page);
   server.set_latency(25ms);
@@ -225,7 +226,8 @@ TEST(HttpDrain, AnswersAllClientsThatHaveConnected) {
     });
   });
   run_to_the_end(server.world);
-  EXPECT_EQ(outcomes[std::error_code()], 98);
+  EXPECT_EQ(outcomes[std::error_code()], 93);
+  EXPECT_EQ(outcomes[std::make_error_code(std::errc::connection_reset)], 5);
   EXPECT_EQ(outcomes[std::make_error_code(std::errc::connection_refused)], 102);
 }
 
@@ -235,10 +237,11 @@ TEST(HttpDrain, LeavesARealListenerFitForTheNextServer) {
     add_slow_page(server);
     TcpListener listener = TcpListener::listen(Address::loopback(0));
     static_cast<void>(co_await try_for(1ms, server.serve(listener, {.drain = 10s})));
-    const auto early = co_await try_for(50ms, TcpStream::connect(listener.local_address()));
-    EXPECT_FALSE(early) << "nobody would answer it";
+    const std::error_code early = co_await code_of(TcpStream::connect(listener.local_address()));
+    EXPECT_EQ(early, std::errc::connection_refused);
     co_await task_group([&](TaskGroup& group) -> Task<> {
       group.spawn("server", [&] { return server.serve(listener); });
+      while (!listener.is_accepting()) co_await yield();
       HttpClient client;
       const HttpResponse response = co_await client.get("http://" + listener.name());
       EXPECT_EQ(response.body(), "fast\n");
@@ -317,6 +320,37 @@ TEST(HttpLeaving, CancelsTheHandler) {
     EXPECT_LT(time_after_leaving("GET /part HTTP/1.0\r\n\r\n", resets), 3100ms);
   }
   EXPECT_GE(time_after_leaving(get("/poll"), false, {.after_leaving_max = Duration::max()}), 59s);
+}
+
+void note_statuses(HttpServer& server, std::string& seen) {
+  add_slow_page(server);
+  server.post(
+      "/", [](HttpRequest& request) -> Task<HttpResponse> { co_return co_await request.body(); });
+  server.on_response([&seen](const HttpRequest& request, HttpResponse& response) {
+    seen.append(request.target()).append(" ").append(std::to_string(response.status()));
+  });
+}
+
+TEST(HttpLeaving, IsShownToTheHooks) {
+  for (const std::string& request :
+       {get("/slow"), request_with("POST", "/", "Content-Length: 9\r\n") + "half"}) {
+    std::string seen;
+    HttpWorld world([&](HttpServer& server) { note_statuses(server, seen); });
+    world.run_client([&](HttpClient&) -> Task<> {
+      TcpStream stream = co_await TcpStream::connect(world.at_b);
+      co_await stream.write(request);
+      co_await sleep_for(100ms);
+    });
+    world.world.run_for(1min);
+    EXPECT_EQ(seen, request.starts_with("GET") ? "/slow 499" : "/ 499");
+  }
+}
+
+TEST(HttpDrain, ShowsTheHooksWhatItCancels) {
+  std::string seen;
+  StoppingServer server([&](HttpServer& pages) { note_statuses(pages, seen); }, 2s);
+  server.send(get("/slow"));
+  EXPECT_EQ(seen, "/slow 503");
 }
 
 TEST(HttpLeaving, IsNotTheSameAsHavingFinishedSending) {

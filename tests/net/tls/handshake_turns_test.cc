@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -10,9 +11,11 @@
 #include <coracle/net/core/back_end.h>
 #include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/run.h>
+#include <coracle/runtime/run/driver.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task_group.h>
 #include "tests/net/tls/tls_world.h"
+#include "tests/runtime/standing_clock.h"
 
 namespace coracle::net {
 namespace {
@@ -74,6 +77,43 @@ TEST(HandshakeTurns, ArePassedOnByThoseThatGiveUp) {
     EXPECT_EQ(names_of(steps), "a");
   }
 }
+
+// Returns    how long 60 steps of 1 ms take, beside 50 tasks whose steps take 5 ms.
+Duration time_of_steps_on_a_busy_loop() {
+  Duration time = 1h;
+  const auto compute = [&]() -> Task<> {
+    for (;;) {
+      time += 5ms;
+      co_await yield();
+    }
+  };
+  const auto main = [&]() -> Task<> {
+    HandshakeTurns turns;
+    const auto shake = [&]() -> Task<> {
+      const HandshakeTurns::Turn turn = co_await turns.take(Step::answer);
+      time += 1ms;
+    };
+    co_await task_group([&](TaskGroup& busy) -> Task<> {
+      for (int i = 0; i < 50; ++i) busy.spawn("compute", compute);
+      co_await task_group([&](TaskGroup& clients) -> Task<> {
+        for (int i = 0; i < 60; ++i) clients.spawn("client", shake);
+        co_return;
+      });
+      busy.cancel();
+    });
+  };
+  auto clock = std::make_unique<StandingClock>(time);
+  clock->on_poll = [](TimePoint, bool) {};
+  LoopDriver driver(std::move(clock), /*seed=*/1, {});
+  driver.start(main());
+  while (driver.step()) {
+  }
+  driver.finish();
+  return time - 1h;
+}
+
+// One step for each round of the other tasks would take 15 s.
+TEST(HandshakeTurns, GetTheirShareOfABusyLoop) { EXPECT_LT(time_of_steps_on_a_busy_loop(), 3s); }
 
 // The member's first message is in the middle of those of 20 clients.
 TEST(HandshakeTurns, GoToUrgentConnectionsFirst) {

@@ -1,0 +1,245 @@
+// The limit on memory slows clients down, and disconnects only those that make no progress.
+#include <algorithm>
+#include <tuple>
+
+#include "tests/net/http/http_world.h"
+
+namespace coracle::net {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::size_t kMemoryLimit = 1'000'000;
+
+// The sizes are a multiple of what the simulated kernels buffer.
+struct MemoryWorld : HttpWorld {
+  MemoryWorld()
+      : HttpWorld([this](HttpServer& server) { add_pages(server); },
+                  {.body_bytes_max = 10 * kMemoryLimit, .held_bytes_max = kMemoryLimit}) {}
+
+  void add_pages(HttpServer& server) {
+    server.get("/large/{bytes}", [this](HttpRequest& request) {
+      most_at_once = std::max(most_at_once, ++begun - ended);
+      return std::string(std::stoul(request.parameter("bytes")), 'x');
+    });
+    server.get("/late/{bytes}", [](HttpRequest& request) -> Task<HttpResponse> {
+      co_await sleep_for(1s);
+      co_return std::string(std::stoul(request.parameter("bytes")), 'x');
+    });
+    server.get("/poll/{seconds}", [](HttpRequest& request) -> Task<HttpResponse> {
+      co_await sleep_for(std::stoi(request.parameter("seconds")) * 1s);
+      co_return std::string(400'000, 'x');
+    });
+    server.get("/medium", [](HttpRequest&) { return std::string(70'000, 'x'); });
+    server.post("/", [](HttpRequest& request) -> Task<HttpResponse> {
+      const std::string body = co_await request.body();
+      co_await sleep_for(8s);  // not the client's fault
+      co_return std::to_string(body.size());
+    });
+  }
+
+  // Reads 50 KB after each `pause`.
+  Task<> download(std::string path, Duration pause) {
+    TcpStream stream = co_await TcpStream::connect(at_b);
+    co_await stream.write(get(path));
+    std::vector<std::byte> part(50'000);
+    try {
+      for (std::size_t bytes = 1; bytes > 0;) {
+        co_await sleep_for(pause);
+        bytes = co_await stream.read(part);
+      }
+      ++whole;
+    } catch (const Error&) {
+      ++broken;
+    }
+    ++ended;
+  }
+
+  Task<> download_at_once(int clients, std::string path, Duration pause) {
+    co_await task_group([&](TaskGroup& group) -> Task<> {
+      for (int i = 0; i < clients; ++i)
+        group.spawn("get", &MemoryWorld::download, this, path, pause);
+      co_return;
+    });
+  }
+
+  int begun = 0;
+  int ended = 0;
+  int most_at_once = 0;
+  int whole = 0;
+  int broken = 0;
+};
+
+TEST(HttpMemory, HasRoomForOneResponseOfAnySizeEvenIfItsClientPauses) {
+  MemoryWorld world;
+  world.run_client([&](HttpClient&) -> Task<> {
+    for (int i = 0; i < 2; ++i) {
+      TcpStream stream = co_await TcpStream::connect(world.at_b);
+      co_await stream.write(get("/large/5000000"));
+      co_await sleep_for(20s);
+      const std::string response = co_await read_to_end(stream);
+      EXPECT_EQ(body_of(response).size(), 5'000'000U);
+    }
+  });
+}
+
+TEST(HttpMemory, LetsSlowReadersTakeTurns) {
+  MemoryWorld world;
+  world.run_client(
+      [&](HttpClient&) { return world.download_at_once(10, "/large/4000000", 200ms); });
+  EXPECT_EQ(world.whole, 10);
+  EXPECT_LE(world.most_at_once, 6) << "three in the server, and the ends of three in kernels";
+  EXPECT_FALSE(world.has_logged("http_closed")) << world.logged;
+}
+
+TEST(HttpMemory, SendsResponsesThatWereMadeAtOnce) {
+  MemoryWorld world;
+  world.run_client([&](HttpClient&) { return world.download_at_once(10, "/late/800000", 200ms); });
+  EXPECT_EQ(world.whole, 10);
+}
+
+TEST(HttpMemory, DisconnectsClientsThatDoNotReadForTheSakeOfOthers) {
+  MemoryWorld world;
+  world.run_client([&](HttpClient& client) -> Task<> {
+    co_await task_group([&](TaskGroup& group) -> Task<> {
+      group.spawn("idle", &MemoryWorld::download_at_once, &world, 3, "/large/5000000", 25s);
+      co_await sleep_for(1s);
+      const TimePoint began = now();
+      for (int i = 0; i < 2; ++i) co_await client.get(world.url("/medium"));
+      EXPECT_LT(now() - began, 1s) << "large responses do not hold up smaller ones";
+      const HttpResponse large = co_await client.get(world.url("/large/4000000"));
+      EXPECT_EQ(large.body().size(), 4'000'000U);
+      EXPECT_GT(now() - began, 13s);
+      EXPECT_LT(now() - began, 17s);
+      group.cancel();
+    });
+  });
+  EXPECT_TRUE(world.has_logged("http_closed")) << world.logged;
+}
+
+TEST(HttpMemory, AnswersSmallRequestsToTheRouteOfLargeDownloads) {
+  MemoryWorld world;
+  world.run_client([&](HttpClient& client) -> Task<> {
+    co_await task_group([&](TaskGroup& group) -> Task<> {
+      group.spawn("slow", &MemoryWorld::download_at_once, &world, 2, "/large/3000000", 1s);
+      co_await sleep_for(3s);
+      const TimePoint began = now();
+      for (int i = 0; i < 20; ++i) co_await client.get(world.url("/large/10"));
+      EXPECT_LT(now() - began, 1500ms);
+    });
+  });
+  EXPECT_EQ(world.whole, 2);
+}
+
+TEST(HttpMemory, SoonForgetsOneLargeResponse) {
+  MemoryWorld world;
+  world.run_client([&](HttpClient& client) -> Task<> {
+    co_await client.get(world.url("/late/2000000"));
+    const TimePoint began = now();
+    co_await world.download_at_once(100, "/late/10", 0s);
+    EXPECT_LT(now() - began, 4s);
+  });
+  EXPECT_EQ(world.whole, 100);
+}
+
+// Many that have only begun, or one that is beyond the limit.
+TEST(HttpMemory, IsNotTakenBySlowUploads) {
+  for (const auto& [clients, size, sent] :
+       {std::tuple{3, 900'000, 70'000}, {1, 9'000'000, 2'000'000}}) {
+    MemoryWorld world;
+    const std::string head =
+        request_with("POST", "/", "Content-Length: " + std::to_string(size) + "\r\n");
+    const std::string begun = head + std::string(static_cast<std::size_t>(sent), 'x');
+    std::vector<TcpStream> slow(static_cast<std::size_t>(clients));
+    world.run_client([&](HttpClient& client) -> Task<> {
+      std::vector<TcpStream> streams = std::move(slow);
+      for (TcpStream& stream : streams) {
+        stream = co_await TcpStream::connect(world.at_b);
+        co_await stream.write(begun);
+      }
+      co_await sleep_for(1s);
+      const TimePoint began = now();
+      const std::string body(400'000, 'x');
+      co_await client.post(world.url("/"), body, "text/plain");
+      EXPECT_LT(now() - began, 8s + 500ms);
+    });
+    EXPECT_FALSE(world.has_logged("http_closed")) << world.logged;
+  }
+}
+
+TEST(HttpMemory, IsNotTakenByLongPolls) {
+  MemoryWorld world;
+  world.run_client([&](HttpClient& client) -> Task<> {
+    co_await client.get(world.url("/poll/0"));
+    co_await task_group([&](TaskGroup& group) -> Task<> {
+      group.spawn("polls", &MemoryWorld::download_at_once, &world, 20, "/poll/200", 0s);
+      co_await sleep_for(1min);
+      const TimePoint began = now();
+      co_await client.get(world.url("/poll/0"));
+      EXPECT_LT(now() - began, 500ms);
+    });
+  });
+  EXPECT_EQ(world.whole, 20);
+}
+
+// Each takes 8 s to be answered, and three fit.
+TEST(HttpMemory, ReadsAsManyUploadsAtOnceAsFit) {
+  MemoryWorld world;
+  const std::string body(300'000, 'x');
+  world.run_client(
+      [&](HttpClient& client) -> Task<> {
+        const TimePoint began = now();
+        co_await task_group([&](TaskGroup& group) -> Task<> {
+          for (int i = 0; i < 30; ++i) {
+            group.spawn("post", [&]() -> Task<> {
+              co_await client.post(world.url("/"), body, "text/plain");
+            });
+          }
+          co_return;
+        });
+        EXPECT_LT(now() - began, 11 * 8s);
+      },
+      {.timeout = 5min});
+}
+
+TEST(HttpMemory, ReadsLargeUploadsOneAfterTheOther) {
+  MemoryWorld world;
+  const std::string body(3'000'000, 'x');
+  world.run_client(
+      [&](HttpClient& client) -> Task<> {
+        const TimePoint began = now();
+        co_await task_group([&](TaskGroup& group) -> Task<> {
+          for (int i = 0; i < 6; ++i) {
+            group.spawn("post", [&]() -> Task<> {
+              const HttpResponse response =
+                  co_await client.post(world.url("/"), body, "text/plain");
+              EXPECT_EQ(response.body(), "3000000");
+            });
+          }
+          co_return;
+        });
+        EXPECT_GE(now() - began, 6 * 8s);
+      },
+      {.timeout = 5min});
+  EXPECT_FALSE(world.has_logged("http_closed")) << world.logged;
+}
+
+TEST(HttpMemory, DisconnectsAnUploadThatHasStopped) {
+  MemoryWorld world;
+  world.run_client([&](HttpClient& client) -> Task<> {
+    TcpStream stopped = co_await TcpStream::connect(world.at_b);
+    co_await stopped.write(request_with("POST", "/", "Content-Length: 3000000\r\n"));
+    co_await stopped.write(std::string(2'000'000, 'x'));
+    co_await sleep_for(20s);
+    EXPECT_FALSE(world.has_logged("http_closed")) << "nobody needs the memory";
+    const TimePoint began = now();
+    const std::string body(3'000'000, 'x');
+    const HttpResponse response = co_await client.post(world.url("/"), body, "text/plain");
+    EXPECT_EQ(response.body(), "3000000");
+    EXPECT_LT(now() - began, 8s + 2s);
+  });
+  EXPECT_TRUE(world.has_logged("http_closed")) << world.logged;
+}
+
+}  // namespace
+}  // namespace coracle::net
