@@ -9,6 +9,7 @@
 
 #include <coracle/net/rpc/reserved_method.h>
 #include <coracle/runtime/combinators.h>
+#include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/timeout.h>
@@ -121,10 +122,7 @@ TimePoint AttemptWatch::judge(const Attempt& attempt, bool has_led, GivingUp& ve
 // On the connection of the operation: another one could hide that this one is dead.
 Task<> AttemptWatch::keep_pinging(KnownServer& server) {
   const Mutex::Guard turn = co_await server.pinging.lock();
-  struct AtEnd {
-    KnownServer& server;
-    ~AtEnd() { server.pinged_at = kNever; }
-  } const at_end{server};
+  const ScopeGuard at_end([&server] { server.pinged_at = kNever; });
   const Duration pause = std::min(kPingEvery, options_.attempt_timeout / 4);
   for (;;) {
     const std::shared_ptr<net::RpcClient> client = server.client;
@@ -152,10 +150,7 @@ Task<> AttemptWatch::keep_pinging(KnownServer& server) {
 // Asks one server after the other, without giving up the earlier ones: some may hang, too.
 Task<> AttemptWatch::keep_informed(const KnownServer& except) {
   const Mutex::Guard turn = co_await asking_.lock();
-  struct AtEnd {
-    std::optional<LeaderInfo>& news;
-    ~AtEnd() { news.reset(); }
-  } const at_end{news_};
+  const ScopeGuard at_end([this] { news_.reset(); });
   for (;;) {
     std::vector<KnownServer*> others = servers_.in_order();
     std::erase(others, &except);

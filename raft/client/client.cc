@@ -12,6 +12,8 @@
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/condition.h>
+#include <coracle/runtime/core/forks.h>
+#include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/mutex.h>
 #include <coracle/runtime/random.h>
 #include <coracle/runtime/sleep.h>
@@ -44,6 +46,8 @@ struct Session {
   std::uint64_t last = 0;          // the last sequence number that was used
   std::set<std::uint64_t> open{};  // the numbers of writes that still wait for a result
   Condition closed{};              // one of them no longer waits
+  // After a fork(), both processes would use the same numbers, and lose each other's writes.
+  const unsigned owner = lineage();
 
   [[nodiscard]] bool is_full() const {
     return !open.empty() && last + 1 - *open.begin() >= Sessions::kWindow;
@@ -193,7 +197,7 @@ class Client::Core {
 
   Task<> close() {
     const std::shared_ptr<Session> session = std::exchange(session_, nullptr);
-    if (!session) co_return;
+    if (!session || session->owner != lineage()) co_return;
     CORACLE_CHECK(session->open.empty(), "all writes must end before close() is called");
     Operation closing("close a session", false, deadline_after(now(), options_.attempt_timeout));
     ServiceCall<void, std::uint64_t> call("close_session", session->id);
@@ -225,6 +229,7 @@ class Client::Core {
   // Opening a session twice does no harm: the first one expires. If it fails, the write has not
   // begun yet.
   Task<std::shared_ptr<Session>> session_for(Operation& write) {
+    if (session_ && session_->owner != lineage()) session_.reset();
     if (session_) co_return session_;
     std::optional<Mutex::Guard> turn;
     try {
@@ -303,10 +308,7 @@ class Client::Core {
     co_await server.connect(options_, watch_.dial_until(attempt), client);
     if (!admits(operation, server)) co_return false;
     attempt.is_sent = true;
-    struct InProgress {
-      KnownServer& server;
-      ~InProgress() { --server.in_flight; }
-    } const in_progress{server};
+    const ScopeGuard at_end([&server] { --server.in_flight; });
     ++server.in_flight;
     has_sent_write_ = has_sent_write_ || operation.writes();
     if (is_due_to_learn(server)) {

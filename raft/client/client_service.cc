@@ -10,6 +10,7 @@
 #include <coracle/raft/proposal_errors.h>
 #include <coracle/raft/server_status.h>
 #include <coracle/runtime/combinators.h>
+#include <coracle/runtime/core/scope_guard.h>
 
 namespace coracle::raft {
 
@@ -51,22 +52,18 @@ void ClientService::add_to(net::RpcServer& server) {
                          });
 }
 
-// A client does not say when it loses interest, and its calls must not use up its connection.
+// A client does not say when it gives up one call, and its calls must not use up its connection.
 Task<LeaderInfo> ClientService::await_leader(net::RpcPeer& caller, std::optional<Term> after) {
   constexpr Duration kLongestWait = std::chrono::seconds(10);
   if (after) {
-    struct Waiting {
-      std::map<const net::RpcPeer*, coracle::Event*>& all;
-      const net::RpcPeer* caller;
-      coracle::Event replaced{};
-      ~Waiting() {
-        if (!replaced.is_set()) all.erase(caller);
-      }
-    } waiting{awaiting_, &caller};
-    coracle::Event* const earlier = std::exchange(awaiting_[&caller], &waiting.replaced);
+    coracle::Event replaced;
+    const ScopeGuard at_end([&] {
+      if (!replaced.is_set()) awaiting_.erase(&caller);
+    });
+    coracle::Event* const earlier = std::exchange(awaiting_[&caller], &replaced);
     if (earlier != nullptr) earlier->set();
     co_await when_any(node_.await_leader_after(*after, deadline_after(now(), kLongestWait)),
-                      waiting.replaced.wait());
+                      replaced.wait());
   }
   const State& state = node_.state();
   co_return LeaderInfo{.server = state.identity().self,

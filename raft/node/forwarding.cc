@@ -5,6 +5,7 @@
 
 #include <coracle/raft/node/forwarding.h>
 #include <coracle/runtime/combinators.h>
+#include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/timeout.h>
 
@@ -29,16 +30,12 @@ Task<CommandResult> Forwarding::forward(EntryKind kind, SharedBytes data) {
   forwarded->bytes = bytes_of(Entry{.data = data});
   forwarded->command = {.kind = kind, .data = std::move(data)};
   bytes_ += forwarded->bytes;
-  struct AtEnd {
-    Forwarding& forwarding;
-    const Command& command;
-    const decltype(commands_)::iterator place;
-    ~AtEnd() {
-      if (!command.is_queued) return;
-      forwarding.commands_.erase(place);
-      forwarding.release(command);
-    }
-  } const at_end{*this, *forwarded, commands_.insert(commands_.end(), forwarded)};
+  const auto place = commands_.insert(commands_.end(), forwarded);
+  const ScopeGuard at_end([&] {
+    if (!forwarded->is_queued) return;
+    commands_.erase(place);
+    release(*forwarded);
+  });
   command_forwarded_.notify_one();
   co_return co_await forwarded->result.wait();
 }
@@ -76,19 +73,15 @@ Forwarding::Batch Forwarding::take_batch() {
 }
 
 Task<> Forwarding::forward_batch(Batch batch) {
-  struct AtEnd {
-    Forwarding& forwarding;
-    Batch& batch;
-    Outcome outcome = Outcome::not_appended;  // of the commands without a result
-    ~AtEnd() {
-      --forwarding.batches_;
-      forwarding.command_forwarded_.notify_one();
-      for (const auto& each : batch) {
-        forwarding.release(*each);
-        if (!each->result.decided()) each->result.complete(CommandResult{.outcome = outcome});
-      }
+  Outcome outcome = Outcome::not_appended;  // of the commands without a result
+  const ScopeGuard at_end([&] {
+    --batches_;
+    command_forwarded_.notify_one();
+    for (const auto& each : batch) {
+      release(*each);
+      if (!each->result.decided()) each->result.complete(CommandResult{.outcome = outcome});
     }
-  } at_end{*this, batch};
+  });
   const ServerId leader = state_.leader();
   if (leader == kNobody || leader == state_.identity().self) co_return;
   std::vector<ForwardedCommand> commands;
@@ -98,7 +91,7 @@ Task<> Forwarding::forward_batch(Batch batch) {
   const bool connected = co_await node_.transport.connected(leader, now());
   if (!connected) co_return;
 
-  at_end.outcome = Outcome::unknown;
+  outcome = Outcome::unknown;
   const Watchdog::Wait wait(node_.watchdog, "the leader to apply commands", kResultTimeout / 2);
   const TimePoint deadline = deadline_after(now(), kResultTimeout);
   const auto answered =
@@ -160,16 +153,14 @@ Task<std::optional<LogIndex>> Forwarding::read_index() {
 Task<> Forwarding::forward_reads() {
   for (;;) {
     while (reads_.empty()) co_await read_forwarded_.wait();
-    struct Reads {
-      ~Reads() {
-        for (const Read& read : waiting) {
-          if (!read->decided()) read->complete(std::nullopt);
-        }
+    const std::vector<Read> reads = std::exchange(reads_, {});
+    const ScopeGuard at_end([&reads] {
+      for (const Read& read : reads) {
+        if (!read->decided()) read->complete(std::nullopt);
       }
-      std::vector<Read> waiting;
-    } const reads{std::exchange(reads_, {})};
+    });
     const std::optional<LogIndex> index = co_await ask_for_read_index();
-    for (const Read& read : reads.waiting) read->complete(index);
+    for (const Read& read : reads) read->complete(index);
   }
 }
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <coracle/raft/must_not_run.h>
+#include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/random.h>
 #include <coracle/runtime/shielded.h>
@@ -28,10 +29,7 @@ Node::Node(Storage& storage, const Addresses& members, Transport& transport, Sta
 }
 
 Task<> Node::run() {
-  struct AtEnd {
-    Node& node;
-    ~AtEnd() { node.end(); }
-  } const at_end{*this};
+  const ScopeGuard at_end([this] { end(); });
   for (const std::string& damage : core_.storage.repairs()) {
     log_warn("node={} event=cured_damage what=\"{}\"", state_.identity().self, damage);
   }
@@ -45,10 +43,7 @@ Task<> Node::run() {
 }
 
 Task<> Node::await_cancellation() {
-  struct AtEnd {
-    coracle::Event& canceled;
-    ~AtEnd() { canceled.set(); }
-  } const at_end{canceled_};
+  const ScopeGuard at_end([this] { canceled_.set(); });
   coracle::Event never;
   co_await never.wait();
 }
@@ -118,10 +113,7 @@ Task<> Node::run_roles() {
 }
 
 Task<bool> Node::while_it_lasts(Task<> task) {
-  struct AtEnd {
-    Node& node;
-    ~AtEnd() { node.role_ = nullptr; }
-  } const at_end{*this};
+  const ScopeGuard at_end([this] { role_ = nullptr; });
   role_epoch_ = state_.epoch();
   const Epoch epoch = role_epoch_;
   co_await task_group([&](TaskGroup& role) -> Task<> {
@@ -171,7 +163,7 @@ Task<> Node::write_changes() {
     core_.watchdog.wrote();
     state_.durable_up_to(changes.back().number, ended);
     core_.became_durable.notify_all();
-    has_written_ = true;
+    has_written_.set();
     state_changed();
   }
 }
@@ -181,7 +173,7 @@ Task<> Node::write_changes() {
 // meanwhile could be deposed.
 Task<> Node::keep_space() {
   for (;;) {
-    has_written_ = false;
+    has_written_.reset();
     {
       const Watchdog::Wait wait(core_.watchdog, "the disk to reserve space");
       co_await core_.storage.reserve();
@@ -199,10 +191,9 @@ Task<> Node::keep_space() {
       state_.set_space(space);
       state_changed();
     }
-    if (has_written_) continue;
     const Duration pause =
         space == Space::enough ? std::chrono::minutes(1) : state_.options().timing.timeout_max;
-    co_await core_.became_durable.wait_until(deadline_after(now(), pause));
+    co_await has_written_.wait_until(deadline_after(now(), pause));
   }
 }
 

@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include <coracle/runtime/backoff.h>
+#include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
 #include <coracle/runtime/log.h>
@@ -59,11 +61,7 @@ Task<> SnapshotSender::run() {
 }
 
 Task<> SnapshotSender::serve(ServerId follower) {
-  struct AtEnd {
-    SnapshotSender& sender;
-    ServerId follower;
-    ~AtEnd() { sender.served_.erase(follower); }
-  } const at_end{*this, follower};
+  const ScopeGuard at_end([this, follower] { served_.erase(follower); });
   const SnapshotFolder& folder = *node_.storage.snapshots();
   LogThrottle failures;
   for (Duration rest = state_.quorum_timeout(); state_.needs_snapshot(follower);) {
@@ -89,7 +87,7 @@ Task<> SnapshotSender::serve(ServerId follower) {
                state_.identity().self, follower, quote(trouble));
     }
     co_await sleep_for(end == End::needless ? state_.options().timing.heartbeat : rest);
-    if (end == End::rejected) rest = std::min(2 * rest, kLongestRest);
+    if (end == End::rejected) rest = Backoff{.longest = kLongestRest}.after(rest);
   }
 }
 

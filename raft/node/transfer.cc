@@ -7,6 +7,7 @@
 
 #include <coracle/raft/node/transfer.h>
 #include <coracle/raft/proposal_errors.h>
+#include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/timeout.h>
 
@@ -123,15 +124,11 @@ Task<> HandOver::hand_over_to(ServerId successor, Attempt attempt) {
   const TimePoint deadline = attempt.deadline;
   if (state_.role() != Role::leader) co_return;
   const Epoch epoch = state_.epoch();
-  struct AtEnd {
-    HandOver& hand_over;
-    Epoch epoch;
-    ~AtEnd() {
-      if (!hand_over.state_.still(epoch)) return;
-      hand_over.state_.end_transfer();
-      hand_over.node_.state_changed();
-    }
-  } const at_end{*this, epoch};
+  const ScopeGuard at_end([this, epoch] {
+    if (!state_.still(epoch)) return;
+    state_.end_transfer();
+    node_.state_changed();
+  });
   state_.begin_transfer(successor, attempt.cause);
   while (state_.still(epoch) && !state_.successor_is_ready()) {
     if (now() >= deadline) co_return;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <coracle/raft/node.h>
+#include <coracle/runtime/backoff.h>
 #include <coracle/runtime/sleep.h>
 
 namespace coracle::raft {
@@ -47,13 +48,13 @@ Task<> Node::gather(Compose<Request> compose, bool (State::*won)() const) {
 template <class Request>
 Task<> Node::ask_voter(Compose<Request> compose, ServerId voter) {
   const Options& options = state_.options();
-  for (Duration pause = kFirstPause; state_.still(role_epoch_); pause *= 2) {
+  for (Duration pause{}; state_.still(role_epoch_);) {
     const auto question = std::make_shared<Question<Request>>((state_.*compose)(voter));
     co_await ask(question);
     const bool may_agree_soon = std::is_same_v<Request, PreVote> && options.adaptive_timeouts &&
                                 question->refusal == Refusal::leader_alive;
     if (!may_agree_soon) co_return;
-    pause = std::min(pause, options.timing.heartbeat);
+    pause = Backoff{kFirstPause, options.timing.heartbeat}.after(pause);
     co_await sleep_for(pause);
   }
 }

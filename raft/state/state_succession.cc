@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include <coracle/raft/state/state.h>
+#include <coracle/runtime/backoff.h>
 
 namespace coracle::raft {
 namespace {
@@ -165,7 +166,7 @@ std::optional<BetterLeader> State::find_better_leader(TimePoint now) {
   if (is_slow && applied_index_ >= leading_.first_index) {
     modest_until_ = deadline_after(now, kLongestPause);
   }
-  leading_.pause = std::min(std::max(2 * leading_.pause, quorum_timeout()), kLongestPause);
+  leading_.pause = Backoff{quorum_timeout(), kLongestPause}.after(leading_.pause);
   leading_.next_attempt = deadline_after(now, transfer_timeout(best->id) + leading_.pause);
   return best;
 }

@@ -10,7 +10,9 @@
 #include <coracle/raft/transport/large_packets.h>
 #include <coracle/raft/transport/rpc_link.h>
 #include <coracle/raft/transport/wire.h>
+#include <coracle/runtime/backoff.h>
 #include <coracle/runtime/combinators.h>
+#include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/random.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task_group.h>
@@ -21,8 +23,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr Duration kShortestPause = 1ms;  // between two attempts to connect
-constexpr Duration kLongestPause = 1s;
+constexpr Backoff kDialPauses{.first = 1ms, .longest = 1s};
 // For a connection, and again for its hello. With TLS a connection takes two round trips.
 constexpr Duration kDialTimeout = 3s;
 constexpr Duration kSeekTimeout = 1s;  // the same for the original, which delays each start
@@ -117,7 +118,7 @@ Task<> RpcTransport::serve_link(std::shared_ptr<Link> link) {
 
 // The pause grows while attempts fail. It is random, so that peers do not dial in lockstep.
 Task<> RpcTransport::keep_connected(Link& link) {
-  Duration pause = kShortestPause;
+  Duration pause = kDialPauses.first;
   for (int hang_ups = 0;;) {
     const TimePoint began = now();
     bool was_connected = false;
@@ -138,13 +139,13 @@ Task<> RpcTransport::keep_connected(Link& link) {
       link.client.reset();  // canceled: the connection ends with the transport
       throw;
     }
-    if (was_connected) pause = kShortestPause;
+    if (was_connected) pause = kDialPauses.first;
     // The first attempt follows at once: if the process has ended, this shows it.
-    const bool lasted = was_connected && now() - link.connected_at > kShortestPause;
+    const bool lasted = was_connected && now() - link.connected_at > kDialPauses.first;
     if (lasted || (!was_connected && now() - began >= kDialTimeout)) continue;
     const Duration drawn = rng().between(pause / 2, pause);
     const bool heard = co_await link.redial.wait_until(deadline_after(now(), drawn));
-    pause = heard ? kShortestPause : std::min(pause * 2, kLongestPause);
+    pause = heard ? kDialPauses.first : kDialPauses.after(pause);
   }
 }
 
@@ -324,15 +325,11 @@ Task<std::optional<AnyReply>> RpcTransport::exchange(const Request& request, Tim
   const std::shared_ptr<Link> kept = found->second;
   Link& link = *kept;
   const std::shared_ptr<net::RpcClient> client = link.client;
-  struct InProgress {
-    Link& link;
-    const net::RpcClient* client;
-    bool is_answered = false;
-    ~InProgress() {
-      --link.calls;
-      if (is_answered && client == link.client.get()) link.hear();
-    }
-  } call{link, client.get()};
+  bool is_answered = false;
+  const ScopeGuard at_end([&] {
+    --link.calls;
+    if (is_answered && client == link.client) link.hear();
+  });
   ++link.calls;
   if (!link.unanswered_since) {
     link.unanswered_since = now();
@@ -350,7 +347,7 @@ Task<std::optional<AnyReply>> RpcTransport::exchange(const Request& request, Tim
       reply = co_await try_for(deadline - now(), std::move(asking));
     }
   } catch (const net::RpcError& refusal) {  // an answer, too
-    call.is_answered = true;
+    is_answered = true;
     link.report(refusal);
     if (refusal.fault().code == kNotIntroduced && client == link.client) link.dead.set();
     if (has_entries(request) && refusal.fault().code == net::kBadParams) {
@@ -364,7 +361,7 @@ Task<std::optional<AnyReply>> RpcTransport::exchange(const Request& request, Tim
     co_return std::nullopt;  // keep_connected() notices the end of the connection, and logs why
   }
   if (!reply) co_return std::nullopt;
-  call.is_answered = true;
+  is_answered = true;
   co_return std::move(reply->message);
 }
 

@@ -20,6 +20,7 @@ coracle_test(commands_tests PART long:commands
   SOURCES
     demo_test.cc
     earlier_command_line_test.cc
+    forked_client_test.cc
     full_disk_test.cc
     interrupted_test.cc
     kill_test.cc
