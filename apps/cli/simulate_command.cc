@@ -9,13 +9,13 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <utility>
 #include <vector>
 
 #include <coracle/raft/sim/random_script.h>
 #include <coracle/runtime/duration_text.h>
 #include <coracle/runtime/file.h>
+#include <coracle/runtime/run_on_threads.h>
 #include <coracle/runtime/task_group.h>
 #include "apps/cli/commands.h"
 #include "apps/cli/demo/script_process.h"
@@ -215,8 +215,7 @@ Task<> run_seeds(const SimulateFlags& flags, Tally& tally, std::uint64_t& next) 
 }
 
 Task<> run_jobs(const SimulateFlags& flags, Tally& tally) {
-  const std::uint64_t processors = std::max(1U, std::thread::hardware_concurrency());
-  const std::uint64_t jobs = flags.jobs == 0 ? processors : flags.jobs;
+  const std::uint64_t jobs = flags.jobs == 0 ? available_processors() : flags.jobs;
   std::uint64_t next = flags.seed;
   co_await task_group([&](TaskGroup& group) -> Task<> {
     for (std::uint64_t job = 0; job < jobs; ++job) {

@@ -10,7 +10,9 @@
 // does.
 #pragma once
 
+#include <fcntl.h>
 #include <libpq-fe.h>
+#include <unistd.h>
 
 #include <array>
 #include <charconv>
@@ -147,7 +149,16 @@ class PostgresConnection {
   friend class PostgresPool;
 
   struct Finish {
-    void operator()(PGconn* connection) const { PQfinish(connection); }
+    // After a fork(), libpq would end the connection of the process that has opened it.
+    void operator()(PGconn* connection) const {
+      if (getpid() != opener) {
+        const int nowhere = ::open("/dev/null", O_RDWR | O_CLOEXEC);
+        dup2(nowhere, PQsocket(connection));
+        close(nowhere);
+      }
+      PQfinish(connection);
+    }
+    pid_t opener;
   };
 
   template <class Work>
@@ -203,6 +214,7 @@ class PostgresConnection {
   // Notices that the server has closed the connection meanwhile: first come its last words, then
   // the end. A connection that is still active has results that nobody has read.
   [[nodiscard]] bool is_usable() {
+    if (connection_.get_deleter().opener != getpid()) return false;
     return PQstatus(connection()) == CONNECTION_OK && PQconsumeInput(connection()) != 0 &&
            PQconsumeInput(connection()) != 0 && PQstatus(connection()) == CONNECTION_OK &&
            PQtransactionStatus(connection()) != PQTRANS_ACTIVE;
@@ -231,6 +243,7 @@ class PostgresConnection {
     }
     names.push_back(nullptr);
     values.push_back(nullptr);
+    connection_.get_deleter().opener = getpid();
     connection_.reset(PQconnectStartParams(names.data(), values.data(), /*expand_dbname=*/0));
     if (connection_ == nullptr) throw std::bad_alloc();
     if (PQstatus(connection()) == CONNECTION_BAD) throw last_error();

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <hiredis/hiredis.h>
+#include <unistd.h>
 
 #include <array>
 #include <charconv>
@@ -109,8 +110,9 @@ class Redis {
       socket_ = Descriptor::borrow(context_->fd);
     }
 
-    // Returns    false if the server has closed it meanwhile.
+    // Returns    false if the server has closed it meanwhile, or it was opened before a fork().
     [[nodiscard]] bool is_usable() {
+      if (getpid() != opener_) return false;
       if (failure_.empty() && waiting_.empty()) expect(redisBufferRead(context_.get()));
       return failure_.empty();
     }
@@ -174,6 +176,7 @@ class Redis {
     const std::unique_ptr<redisContext, void (*)(redisContext*)> context_;
     const Duration patience_;
     Descriptor socket_;  // after context_, because it borrows its socket
+    const pid_t opener_ = getpid();
     std::deque<std::shared_ptr<RedisReply>> waiting_;
     Mutex turn_;
     bool is_sent_ = true;

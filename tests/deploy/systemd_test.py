@@ -153,7 +153,7 @@ class SystemdTest(unittest.TestCase):
         """A server without its data is not started again and again. Then it is replaced."""
         run("systemctl", "stop", "coracle@2")
         shutil.rmtree("/var/lib/coracle/2")
-        run("systemctl", "start", "coracle@2")
+        run("systemctl", "start", "--no-block", "coracle@2")
         await_true(lambda: property_of(2, "ActiveState") == "failed", "server 2 refuses to run")
         self.assertEqual(property_of(2, "ExecMainStatus"), "78")
         set_options("--join")
@@ -167,7 +167,8 @@ class SystemdTest(unittest.TestCase):
     def test_wrong_option(self):
         """A typing mistake does not cause endless restarts."""
         set_options("--nonsense")
-        run("systemctl", "restart", "coracle@1")
+        with self.assertRaises(AssertionError):
+            run("systemctl", "restart", "coracle@1")
         await_true(lambda: property_of(1, "ActiveState") == "failed", "server 1 refuses to run")
         set_options("")
         run("systemctl", "start", "coracle@1")

@@ -19,6 +19,7 @@
 #include <coracle/runtime/task_group.h>
 #include "tests/apps/program.h"
 #include "tests/runtime/failures.h"
+#include "tests/runtime/forked.h"
 #include "tests/runtime/sweep.h"
 
 namespace coracle {
@@ -67,6 +68,20 @@ Task<std::string> ask_postgres(PostgresConnection& database, std::string sql,
 
 Task<std::string> pid_of(PostgresConnection& database) {
   return ask_postgres(database, "select pg_backend_pid()");
+}
+
+TEST_F(PostgresTest, ConnectsAgainAfterAFork) {
+  run([]() -> Task<> {
+    PostgresConnection database(options());
+    const std::string before = co_await pid_of(database);
+    const bool is_good = co_await passes_after_fork([&]() -> Task<bool> {
+      const std::string own = co_await pid_of(database);
+      co_return own != before;
+    });
+    EXPECT_TRUE(is_good);
+    const std::string after = co_await pid_of(database);
+    EXPECT_EQ(after, before);
+  }());
 }
 
 TEST_F(PostgresTest, KeepsTextAsText) {

@@ -17,6 +17,7 @@
 #include <coracle/runtime/task_group.h>
 #include "tests/apps/program.h"
 #include "tests/runtime/failures.h"
+#include "tests/runtime/forked.h"
 #include "tests/runtime/sweep.h"
 
 namespace coracle {
@@ -50,6 +51,20 @@ class RedisTest : public testing::Test {
  protected:
   static void SetUpTestSuite() { run(wait_for_redis()); }
 };
+
+TEST_F(RedisTest, ConnectsAgainAfterAFork) {
+  run([]() -> Task<> {
+    TestRedis redis;
+    const RedisReply before = co_await redis.command("CLIENT", "ID");
+    const bool is_good = co_await passes_after_fork([&]() -> Task<bool> {
+      const RedisReply own = co_await redis.command("CLIENT", "ID");
+      co_return own.number() != before.number();
+    });
+    EXPECT_TRUE(is_good);
+    const RedisReply after = co_await redis.command("CLIENT", "ID");
+    EXPECT_EQ(after.number(), before.number());
+  }());
+}
 
 TEST_F(RedisTest, KeepsBytesAsTheyAre) {
   run([]() -> Task<> {
