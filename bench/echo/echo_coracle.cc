@@ -1,5 +1,5 @@
 // The echo server, as a user of Coracle would write it. `echo_coracle --tls DIR` encrypts the
-// connections.
+// connections. With `--busy`, another task computes all the time.
 #include <array>
 #include <cstdio>
 #include <optional>
@@ -10,6 +10,8 @@
 #include <coracle/net/tcp.h>
 #include <coracle/net/tls.h>
 #include <coracle/runtime/run.h>
+#include <coracle/runtime/sleep.h>
+#include "bench/echo/busy_task.h"
 
 namespace {
 
@@ -21,6 +23,13 @@ Task<> echo(net::TcpStream client) {
     const std::size_t count = co_await client.read(buffer);
     if (count == 0) co_return;
     co_await client.write(std::span(buffer).first(count));
+  }
+}
+
+Task<> compute() {
+  for (;;) {
+    compute_one_step();
+    co_await yield();
   }
 }
 
@@ -44,4 +53,12 @@ Task<> serve_echo(const char* certificates) {
 
 }  // namespace
 
-int main(int argc, char** argv) { coracle::run(serve_echo(argc == 3 ? argv[2] : nullptr)); }
+int main(int argc, char** argv) {
+  const auto main = [](const char* certificates, bool is_busy) -> Task<> {
+    co_await task_group([&](TaskGroup& group) -> Task<> {
+      if (is_busy) group.spawn("compute", compute);
+      co_await serve_echo(certificates);
+    });
+  };
+  run(main(argc == 3 ? argv[2] : nullptr, /*is_busy=*/argc == 2));
+}

@@ -4,6 +4,7 @@ Each round measures every server once, one after the other, and yields one ratio
 tables show the median of all rounds, because the speed of a shared machine changes by more than
 the servers differ.
 """
+import argparse
 import contextlib
 import os
 import shutil
@@ -122,6 +123,24 @@ def count(chosen, servers, tls, name):
     table.save(os.path.join(chosen.out, f"{name}_counts.csv"), headings, rows)
 
 
+def beside_busy_task(chosen: argparse.Namespace, servers: dict[str, str]) -> None:
+    """The table of what one client waits while another task of the server computes."""
+    generator = os.path.join(chosen.binaries, "echo_load")
+
+    def measure(who: str) -> dict[str, float]:
+        with Server(servers[who], arguments=["--busy"]) as server:
+            figures: dict[str, float] = load(generator, server.port, connections=1, bytes=64,
+                                             seconds=2 * chosen.seconds, warmup=0.15)
+            return figures
+
+    rounds = take_turns([who for who in servers if who != YARDSTICK], chosen.rounds, measure)
+    headings = ["server", "p50 ms", "p99 ms"]
+    rows = [[who] + [statistics.median(figure[key] for figure in figures) / 1000
+                     for key in ("p50_us", "p99_us")] for who, figures in rounds.items()]
+    table.show("One client beside a task that computes in steps of 5 ms", headings, rows)
+    table.save(os.path.join(chosen.out, "echo_busy.csv"), headings, rows)
+
+
 def measure_all(chosen, tls):
     """`tls` is the list of arguments that makes servers and clients encrypt; empty: they do not."""
     name = "echo_tls" if tls else "echo"
@@ -149,6 +168,8 @@ def measure_all(chosen, tls):
     chart.bars(os.path.join(chosen.out, f"{name}.svg"),
                f"Echo{' with TLS' if tls else ''}: server's CPU per request",
                f"ratio to raw {YARDSTICK}", list(groups.items()))
+    if not tls and len(servers) > 1:
+        beside_busy_task(chosen, servers)
     if not chosen.no_counts:
         count(chosen, servers, tls, name)
 

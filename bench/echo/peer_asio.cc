@@ -1,11 +1,13 @@
 // The echo server, as a user of Asio's coroutines would write it, on one thread.
-// `peer_asio --tls DIR` encrypts the connections.
+// `peer_asio --tls DIR` encrypts the connections. With `--busy`, another task computes all the
+// time.
 #include <array>
 #include <asio.hpp>
 #include <asio/ssl.hpp>
 #include <cstdio>
 #include <optional>
 
+#include "bench/echo/busy_task.h"
 #include "bench/echo/tls_context.h"
 
 namespace {
@@ -43,6 +45,13 @@ asio::awaitable<void> accept_clients(tcp::acceptor& acceptor, asio::ssl::context
   }
 }
 
+asio::awaitable<void> compute(asio::io_context& context) {
+  for (;;) {
+    compute_one_step();
+    co_await asio::post(context, asio::use_awaitable);
+  }
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -55,5 +64,6 @@ int main(int argc, char** argv) {
   asio::signal_set stop(context, SIGTERM);
   stop.async_wait([&](std::error_code, int) { context.stop(); });
   asio::co_spawn(context, accept_clients(acceptor, tls ? &*tls : nullptr), asio::detached);
+  if (argc == 2) asio::co_spawn(context, compute(context), asio::detached);
   context.run();
 }
