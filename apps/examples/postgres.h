@@ -10,7 +10,6 @@
 // does.
 #pragma once
 
-#include <fcntl.h>
 #include <libpq-fe.h>
 #include <unistd.h>
 
@@ -149,14 +148,11 @@ class PostgresConnection {
   friend class PostgresPool;
 
   struct Finish {
-    // After a fork(), libpq would end the connection of the process that has opened it.
+    // After a fork(), PQfinish() would end the connection for the process that has opened it, too.
+    // So the new process gives up the little memory that it takes.
     void operator()(PGconn* connection) const {
-      if (getpid() != opener) {
-        const int nowhere = ::open("/dev/null", O_RDWR | O_CLOEXEC);
-        dup2(nowhere, PQsocket(connection));
-        close(nowhere);
-      }
-      PQfinish(connection);
+      if (getpid() == opener) return PQfinish(connection);
+      close(PQsocket(connection));
     }
     pid_t opener;
   };
