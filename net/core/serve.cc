@@ -56,6 +56,7 @@ class Server {
   // Two groups: cancellation reaches the accepting task at once. The connections are shielded from
   // it; hold() cancels them when their time to drain is over.
   Task<> accept_and_serve(TaskGroup& group) {
+    accepting_ = &group;
     group.spawn("accept " + listener_.name(), &Server::accept, this);
     co_await shielded(Duration::max(),
                       task_group([this](TaskGroup& connections) { return hold(connections); }));
@@ -162,7 +163,9 @@ class Server {
     log_warn("cannot_accept connections={} error={} count={}", open_, quote(error.what()), count);
     return true;
   }
+  // A connection that is about to be canceled may still see its client leave.
   void report(const Error& error) {
+    if (accepting_->canceled() && Duration(options_.drain) <= Duration::zero()) return;
     const std::uint64_t count = failures_.count();
     if (count > 0) log_info("connection_failed error={} count={}", quote(error.what()), count);
   }
@@ -176,6 +179,7 @@ class Server {
   Listener& listener_;
   Handler& handler_;
   ServeOptions options_;
+  TaskGroup* accepting_ = nullptr;
   TaskGroup* connections_ = nullptr;
   std::size_t open_ = 0;
   Event accepting_ended_;

@@ -139,7 +139,7 @@ Task<> RpcConnection::run(Event& stopping) {
     co_await task_group([&](TaskGroup& requests) -> Task<> {
       requests_ = &requests;
       const ScopeGuard at_end_of_body([this] { takes_requests_ = false; });
-      all.spawn("read calls", &RpcConnection::read_until_stop, this, std::ref(stopping));
+      all.spawn(name(), &RpcConnection::read_until_stop, this, std::ref(stopping));
       co_await reading_ended_.wait();
     });
   });

@@ -30,7 +30,7 @@ namespace coracle::net::uv {
 namespace {
 
 // The sockets are also for the workers that this process forks.
-const pid_t first_pid = getpid();
+const pid_t kFirstPid = getpid();
 
 std::string_view variable(const char* name) {
   const char* value = std::getenv(name);
@@ -77,7 +77,7 @@ struct Passed {
 Passed read_passed() {
   constexpr int kFirst = 3;
   Passed passed;
-  if (number_in(variable("LISTEN_PID")) != first_pid) return passed;
+  if (number_in(variable("LISTEN_PID")) != kFirstPid) return passed;
   std::istringstream names{std::string(variable("LISTEN_FDNAMES"))};
   const int count = number_in(variable("LISTEN_FDS"));
   for (int i = 0; i < count && fcntl(kFirst + i, F_GETFD) >= 0; ++i) {

@@ -208,10 +208,10 @@ void become_program(const Plan& plan) {
 // As in Go and Python. fork() would copy the page tables, for 100 ms per gigabyte, and
 // posix_spawn() can neither tie the child's life to ours nor give it another limit.
 [[gnu::noinline]] pid_t start_child(const Plan& plan, int failure) {
-  // NOLINTBEGIN(*vfork,*Vfork)
+  // NOLINTBEGIN(*vfork,*Vfork,bugprone-unsafe-functions)
   const pid_t pid = ::vfork();
   if (pid == 0) run_child(plan, failure);
-  // NOLINTEND(*vfork,*Vfork)
+  // NOLINTEND(*vfork,*Vfork,bugprone-unsafe-functions)
   return pid;
 }
 
