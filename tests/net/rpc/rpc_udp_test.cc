@@ -295,10 +295,10 @@ TEST(RpcOverUdp, EachClientBeginsWithAnotherId) {
     UdpSocket server = UdpSocket::bind(Address::loopback(0));
     std::vector<std::uint32_t> ids;
     for (int i = 0; i < 3; ++i) {
-      RpcClient client = datagram_client(server.local_address(), {.call_timeout = 1us});
-      static_cast<void>(co_await error_of(client.call("sum")));
+      RpcClient client = datagram_client(server.local_address(), {.call_timeout = 1min});
       std::array<std::byte, 100> question;
-      const ReceivedDatagram received = co_await server.receive(question);
+      const auto first = co_await when_any(client.call("sum"), server.receive(question));
+      const ReceivedDatagram received = *std::get<1>(first.results);
       Unpacker in(std::span<const std::byte>(question).first(received.bytes));
       RpcMessage call;
       EXPECT_TRUE(unpack_message(in, call));

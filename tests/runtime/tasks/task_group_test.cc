@@ -66,6 +66,26 @@ Task<> spawn_another(int more, TaskGroup& group, int& ran) {
   co_return;
 }
 
+TEST(TaskGroup, WaitsForAChildThatIsSpawnedAfterTheLastOneHasEnded) {
+  Notes notes;
+  TaskGroup* open = nullptr;
+  const auto own = [&]() -> Task<> {
+    co_await task_group([&](TaskGroup& group) -> Task<> {
+      open = &group;
+      group.spawn("first", note_after_turns, 0, "first", std::ref(notes));
+      co_return;
+    });
+    notes.push_back("ended");
+  };
+  const auto spawn_late = [&]() -> Task<> {
+    while (notes.empty()) co_await yield();
+    open->spawn("late", note_after_turns, 3, "late", std::ref(notes));
+  };
+  const auto main = [&]() -> Task<> { co_await when_all(own(), spawn_late()); };
+  run(main());
+  EXPECT_EQ(notes, (Notes{"first", "late", "ended"}));
+}
+
 TEST(TaskGroup, AChildMaySpawnIntoIt) {
   int ran = 0;
   const auto main = [](int& count) -> Task<> {
