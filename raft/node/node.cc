@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <coracle/raft/must_not_run.h>
+#include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/random.h>
@@ -129,7 +130,13 @@ Task<bool> Node::changed_before(Deadline deadline) {
   if (changed) co_return true;
   constexpr Duration kOnePass = std::chrono::milliseconds(1);
   const bool stalled = now() - due > state_.options().timing.heartbeat;
-  if (stalled) co_await sleep_for(kOnePass);
+  // Tasks that handle what has arrived may have to give way to this one.
+  const TimePoint latest = deadline_after(now(), state_.options().timing.heartbeat);
+  for (bool waits = stalled; waits;) {
+    co_await sleep_for(kOnePass);
+    if ((state_.*deadline)() != due) co_return true;  // another stall may have passed the new one
+    waits = Loop::current().has_ready() && now() < latest;
+  }
   co_return (state_.*deadline)() > now();
 }
 
