@@ -90,8 +90,10 @@ Duration time_of_steps_on_a_busy_loop() {
   const auto main = [&]() -> Task<> {
     HandshakeTurns turns;
     const auto shake = [&]() -> Task<> {
-      const HandshakeTurns::Turn turn = co_await turns.take(Step::answer);
-      time += 1ms;
+      for (const Step step : {Step::answer, Step::go_on}) {
+        const HandshakeTurns::Turn turn = co_await turns.take(step);
+        time += 1ms;
+      }
     };
     co_await task_group([&](TaskGroup& busy) -> Task<> {
       for (int i = 0; i < 50; ++i) busy.spawn("compute", compute);
@@ -112,7 +114,7 @@ Duration time_of_steps_on_a_busy_loop() {
   return time - 1h;
 }
 
-// One step for each round of the other tasks would take 15 s.
+// One step for each round of the other tasks would take 30 s.
 TEST(HandshakeTurns, GetTheirShareOfABusyLoop) { EXPECT_LT(time_of_steps_on_a_busy_loop(), 3s); }
 
 // The member's first message is in the middle of those of 20 clients.
