@@ -110,7 +110,7 @@ inline void Loop::load_ahead() {
 
 [[gnu::hot]] bool Loop::has_run_long(Fiber& fiber) {
   const bool is_last = running_ == nullptr && !has_ready();
-  if (!slice_.count_step(is_last) || exact_budget_ || !slice_.is_over()) [[likely]]
+  if (!slice_.count_step(is_last) || ignores_time_ || !slice_.is_over()) [[likely]]
     return false;
   budget_ = 0;
   if (slice_.time() - resumed_at_ < TimeSlice::kLength) return false;
@@ -157,7 +157,7 @@ inline void Loop::resume(Fiber& fiber) {
   if (ready_.size() > left_ready_) news_until_ = resumptions_ + ready_.size();
   const bool is_late = slice_.is_over() ||
                        (backlog_since_ != kNever && began - backlog_since_ >= TimeSlice::kLength);
-  if (!is_late || exact_budget_) return false;
+  if (!is_late || ignores_time_) return false;
   if (has_news()) input_comes_first_ = true;
   return !has_news();
 }

@@ -124,7 +124,10 @@ class Loop {
   void set_resumptions_per_pass(int count) {
     resumptions_per_pass_ = count;
     exact_budget_ = true;
+    ignore_time();
   }
+  // For tests that count passes: no pass ends because it has taken long.
+  void ignore_time() { ignores_time_ = true; }
   // True once the pass has used up its resumptions, or its time.
   [[nodiscard]] bool pass_is_spent() const { return budget_ <= 0; }
   // The number of resumptions since the loop was created.
@@ -211,6 +214,7 @@ class Loop {
   int budget_ = 0;
   std::uint64_t resumptions_ = 0;
   bool exact_budget_ = false;
+  bool ignores_time_ = false;
   bool is_resumed_at_exact_ = false;
   bool input_comes_first_ = false;
   bool slow_is_next_ = true;

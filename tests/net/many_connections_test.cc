@@ -29,6 +29,7 @@ Task<> note_pass(TcpStream& stream, std::set<std::uint64_t>& passes) {
 TEST(ManyConnections, AreServedInThePassInWhichTheyAreRead) {
   std::set<std::uint64_t> passes;
   in_loop([&]() -> Task<> {
+    Loop::current().ignore_time();
     TcpListener listener = TcpListener::listen(Address::loopback(0));
     std::vector<TcpStream> clients;
     std::vector<TcpStream> served;
@@ -62,6 +63,7 @@ Task<> note_passes_until(Stream& stream, std::size_t bytes, std::set<std::uint64
 std::size_t passes_to_read(std::size_t count, std::size_t bytes) {
   std::set<std::uint64_t> passes;
   in_loop([&]() -> Task<> {
+    Loop::current().ignore_time();
     std::vector<StreamPair> pairs;
     for (std::size_t i = 0; i < count; ++i) {
       pairs.push_back(co_await connected_pair(Transport::tls));
