@@ -12,6 +12,7 @@
 #include <coracle/net/serve.h>
 #include <coracle/net/udp.h>
 #include <coracle/runtime/core/frame_pool.h>
+#include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/task_group.h>
 #include <coracle/runtime/timeout.h>
 #include "tests/net/transport.h"
@@ -89,11 +90,21 @@ Task<> ask(Stream& stream, long& count) {
   count += allocations;
 }
 
+// A loop that falls behind, as on a busy machine, makes its queues for the tasks that give way.
+// That happens once, but at any time.
+template <class Body>
+void in_steady_loop(Body body) {
+  in_loop([&]() -> Task<> {
+    Loop::current().ignore_time();
+    co_await body();
+  });
+}
+
 class SteadyState : public testing::TestWithParam<Transport> {};
 
 long allocations_of(Task<> (*handler)(Stream)) {
   long count = 0;
-  in_loop([&]() -> Task<> {
+  in_steady_loop([&]() -> Task<> {
     Listener listener = listen_over(SteadyState::GetParam());
     co_await task_group([&](TaskGroup& group) -> Task<> {
       group.spawn("serve", [&] { return serve(listener, handler); });
@@ -154,7 +165,7 @@ Task<> ask_by_datagrams(const Address& server, long& count) {
 TEST(SteadyState, DatagramsAllocateNothing) {
   if (FramePool::kPlain) GTEST_SKIP() << "this build does not pool frames";
   long count = 0;
-  in_loop([&]() -> Task<> {
+  in_steady_loop([&]() -> Task<> {
     UdpSocket server = UdpSocket::bind(Address::loopback(0));
     co_await task_group([&](TaskGroup& group) -> Task<> {
       group.spawn("echo", echo_datagrams, std::ref(server));
@@ -177,7 +188,7 @@ Task<> call_often(RpcClient& client, long& count) {
 TEST_P(SteadyState, ARpcCallAllocatesNothing) {
   if (FramePool::kPlain) GTEST_SKIP() << "this build does not pool frames";
   long count = 0;
-  in_loop([&]() -> Task<> {
+  in_steady_loop([&]() -> Task<> {
     RpcServer server;
     server.handle("add", [](int a, int b) -> Task<int> { co_return a + b; });
     StreamPair pair = co_await connected_pair(GetParam());
@@ -196,7 +207,7 @@ TEST_P(SteadyState, ARpcCallAllocatesNothing) {
 TEST(SteadyState, ARpcCallByDatagramAllocatesNothing) {
   if (FramePool::kPlain) GTEST_SKIP() << "this build does not pool frames";
   long count = 0;
-  in_loop([&]() -> Task<> {
+  in_steady_loop([&]() -> Task<> {
     RpcServer server;
     server.handle("add", [](int a, int b) -> Task<int> { co_return a + b; });
     UdpSocket socket = UdpSocket::bind(Address::loopback(0));
