@@ -124,6 +124,7 @@ Task<> say_bye(Meeting& meeting) {
   Stream stream = co_await accept_one(meeting);
   co_await stream.write("bye");
   destroy(std::move(stream));
+  meeting.step = 1;
 }
 
 Task<> see_a_sticky_end(Meeting& meeting) {
@@ -138,6 +139,7 @@ Task<> see_a_sticky_end(Meeting& meeting) {
 
 Task<> write_after_the_peers_end(Meeting& meeting) {
   Stream stream = co_await connect_to(meeting);
+  co_await meeting.reached(1);
   co_await sleep_for(5ms);
   // TCP accepts the write, and gets a reset in return.
   std::error_code code = co_await code_of(stream.write("anybody?"));

@@ -1,6 +1,7 @@
 // What happens to accepted bytes when their stream is destroyed or reset.
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <chrono>
 #include <latch>
 #include <thread>
@@ -219,8 +220,10 @@ TEST_P(Linger, AllArrivesAlsoWhenThePeerSentWhatNobodyReads) {
 
 TEST_P(Linger, AShortAnswerArrivesAlsoWhenThePeerSentWhatNobodyReads) {
   std::string received;
+  std::atomic<bool> has_sent = false;
   const auto talk_and_read = [&](const RawPeer& raw) {
     raw.send(pattern(50'000));
+    has_sent = true;
     std::this_thread::sleep_for(20ms);
     received = raw.receive(300'000);
   };
@@ -228,7 +231,7 @@ TEST_P(Linger, AShortAnswerArrivesAlsoWhenThePeerSentWhatNobodyReads) {
   against_thread(
       talk_and_read,
       [&](Stream& stream) -> Task<> {
-        co_await sleep_for(5ms);
+        while (!has_sent) co_await sleep_for(1ms);
         static_cast<void>(co_await try_for(5ms, stream.write(answer)));
         const Stream destroyed = std::move(stream);
       },

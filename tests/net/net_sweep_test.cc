@@ -136,7 +136,20 @@ Task<> look_up() {
   EXPECT_EQ(literal.front(), Address::loopback(80));
 }
 
-TEST(NetSweep, Resolve) { sweep_everywhere(look_up); }
+// No task waits for a canceled lookup, but its thread may still be reading /etc/hosts.
+void sweep_with_lookups(const sweep::Scenario& scenario) {
+  const auto threads = [] {
+    const std::filesystem::directory_iterator all("/proc/self/task");
+    return std::distance(begin(all), end(all));
+  };
+  sweep::wait_for_other_threads = [threads, before = threads()] {
+    while (threads() > before) std::this_thread::yield();
+  };
+  sweep_everywhere(scenario);
+  sweep::wait_for_other_threads = [] {};
+}
+
+TEST(NetSweep, Resolve) { sweep_with_lookups(look_up); }
 
 Task<> connect_by_name() {
   TcpListener listener = TcpListener::listen(Address::loopback(0));
@@ -145,18 +158,7 @@ Task<> connect_by_name() {
   EXPECT_TRUE(server.connected());
 }
 
-// No task waits for a canceled lookup, but its thread may still be reading /etc/hosts.
-TEST(NetSweep, ConnectByName) {
-  const auto threads = [] {
-    const std::filesystem::directory_iterator all("/proc/self/task");
-    return std::distance(begin(all), end(all));
-  };
-  sweep::wait_for_other_threads = [threads, before = threads()] {
-    while (threads() > before) std::this_thread::yield();
-  };
-  sweep_everywhere(connect_by_name);
-  sweep::wait_for_other_threads = [] {};
-}
+TEST(NetSweep, ConnectByName) { sweep_with_lookups(connect_by_name); }
 
 Task<> echo_one_batch(UdpSocket& socket) {
   DatagramBatch batch(4);
