@@ -3,6 +3,7 @@
 #include <spdlog/logger.h>
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include <coracle/runtime/core/back_end.h>
@@ -165,6 +166,11 @@ inline void Loop::resume(Fiber& fiber) {
 [[gnu::hot]] void Loop::run_ready(bool has_polled) {
   if (resuming_ || stopped_ || ready_.empty()) return;
   const bool can_wait = look_at_backlog();
+  if (has_polled && input_comes_first_) [[unlikely]] {
+    // Reading may have taken all the time. Then each step of a request would wait for a whole pass.
+    slice_.begin(back_end_.now());
+    budget_ = resumptions_per_pass_;
+  }
   if (can_wait && (!has_polled || budget_ == 0)) return;
   resuming_ = true;
   if (budget_ == 0 && !exact_budget_) budget_ = 1;
@@ -187,13 +193,13 @@ inline void Loop::resume(Fiber& fiber) {
 }
 
 void Loop::run_deferred() {
+  is_behind_ = !ready_.empty();
   if (!input_comes_first_ || stopped_) return;
-  const bool has_caught_up = ready_.empty();
   if (has_deferred()) {
     const TimePoint began = work_began();
     const TimePoint time = back_end_.now();
     slice_.begin(time, std::max(TimeSlice::kLength, time - began));  // as long as the others had
-    budget_ = resumptions_per_pass_;
+    budget_ = std::numeric_limits<int>::max();  // time alone counts; the queues only shrink
     resuming_ = true;
     if (stalls_.on()) stalls_.batch_begins();
     while (has_deferred() && budget_ > 0) {
@@ -208,7 +214,7 @@ void Loop::run_deferred() {
     left_ready_ = ready_.size();
     if (!has_ready()) backlog_since_ = kNever;
   }
-  if (has_caught_up && !has_deferred()) {
+  if (!is_behind_ && !has_deferred()) {
     input_comes_first_ = false;
     news_until_ = 0;
   }

@@ -130,6 +130,8 @@ class Loop {
   void ignore_time() { ignores_time_ = true; }
   // True once the pass has used up its resumptions, or its time.
   [[nodiscard]] bool pass_is_spent() const { return budget_ <= 0; }
+  // True if the last pass has left fibers ready, other than those that give way to input.
+  [[nodiscard]] bool is_behind() const { return is_behind_; }
   // The number of resumptions since the loop was created.
   [[nodiscard]] std::uint64_t resumptions() const { return resumptions_; }
   // Resumes ready fibers until there is none, or the pass's budget is spent. Every back-end
@@ -216,6 +218,7 @@ class Loop {
   bool exact_budget_ = false;
   bool ignores_time_ = false;
   bool is_resumed_at_exact_ = false;
+  bool is_behind_ = false;
   bool input_comes_first_ = false;
   bool slow_is_next_ = true;
   bool stopped_ = false;

@@ -33,6 +33,8 @@ struct ComputingLoop {
       for (int i = 0; i < idle_callbacks; ++i) Loop::current().run_ready();
       if (TimePoint(time) < input_at) return;
       input_at = kNever;
+      if (work_of_reading > 0ms) static_cast<void>(Loop::current().work_began());
+      time += work_of_reading;
       input.set();
       Loop::current().run_ready();
     };
@@ -96,6 +98,7 @@ struct ComputingLoop {
   Event input;
   bool is_measured = false;
   Duration work_of_request{};
+  Duration work_of_reading{};
   int idle_callbacks = 0;  // in each poll; they wake nobody
 };
 
@@ -212,6 +215,53 @@ TEST(TimeSlice, BoundsTheWaitBesideManyNewTasks) {
     });
   });
   EXPECT_LE(longest, 10ms) << "the first eight do not give way";
+}
+
+Task<> hand_on(int times) {
+  for (int i = 0; i < times; ++i) {
+    co_await task_group([](TaskGroup& group) -> Task<> {
+      group.spawn("step", []() -> Task<> { co_return; });
+      co_return;
+    });
+  }
+}
+
+// Returns how many passes `act` takes, if its input arrives together with megabytes of others.
+std::uint32_t passes_while_reading_takes_long(const std::function<Task<>()>& act) {
+  ComputingLoop loop;
+  std::uint32_t passes = 0;
+  const auto main = [&]() -> Task<> {
+    co_await task_group([&](TaskGroup& group) -> Task<> {
+      group.spawn("work", [&]() -> Task<> {
+        for (;; loop.time += 1ms) co_await yield();
+      });
+      group.spawn("upload", [&]() -> Task<> { co_await loop.input.wait(); });
+      co_await sleep_for(10ms);
+      loop.work_of_reading = 2ms;
+      loop.input_at = now() + 10ms;
+      co_await loop.input.wait();
+      const std::uint32_t first = Loop::current().pass();
+      co_await act();
+      passes = Loop::current().pass() - first + 1;
+      group.cancel();
+    });
+  };
+  loop.run(main());
+  return passes;
+}
+
+TEST(TimeSlice, LeavesTimeForRequestsAfterLongReads) {
+  EXPECT_EQ(passes_while_reading_takes_long([] { return hand_on(5); }), 1U);
+}
+
+TEST(TimeSlice, LimitsTheTimeOfTasksThatGiveWayAndNotTheirNumber) {
+  const auto many_short_ones = []() -> Task<> {
+    co_await task_group([](TaskGroup& group) -> Task<> {
+      for (int i = 0; i < 3000; ++i) group.spawn("short", []() -> Task<> { co_return; });
+      co_return;
+    });
+  };
+  EXPECT_LE(passes_while_reading_takes_long(many_short_ones), 4U);
 }
 
 // As the reader of an RPC connection does.
