@@ -1,6 +1,8 @@
 #include <coracle/net/core/listener_core.h>
 
+#include <algorithm>
 #include <cerrno>
+#include <cstdint>
 #include <utility>
 
 #include <coracle/net/core/back_end.h>
@@ -46,11 +48,21 @@ void ListenerCore::stop_listening() {
 }
 
 // Limits the accepts per pass. After that the fiber waits until the socket is reported again;
-// otherwise a burst of new connections would delay the existing ones.
+// otherwise a burst of new connections would delay the existing ones. A loop that is behind takes
+// them in proportion to its other work: they then wait in the kernel's queue, and not in front of
+// every step of every other client.
 bool ListenerCore::has_turn() {
-  constexpr int kAcceptedPerPass = 8;
-  if (std::exchange(pass_, Loop::current().pass()) != Loop::current().pass()) accepted_in_pass_ = 0;
-  return ++accepted_in_pass_ <= kAcceptedPerPass;
+  constexpr std::uint64_t kAcceptedPerPass = 8;
+  constexpr std::uint64_t kResumptionsPerAccept = 64;
+  const Loop& loop = Loop::current();
+  if (std::exchange(pass_, loop.pass()) != loop.pass()) {
+    const std::uint64_t work = loop.resumptions() - std::exchange(resumptions_, loop.resumptions());
+    turns_ = kAcceptedPerPass;
+    if (loop.is_behind()) turns_ = std::min(turns_, work / kResumptionsPerAccept);
+  }
+  if (turns_ == 0) return false;
+  --turns_;
+  return true;
 }
 
 // Returns whether the waiter has its result: a connection, or an error that is not EAGAIN.

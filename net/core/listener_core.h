@@ -102,7 +102,8 @@ class ListenerCore {
   bool is_listening_ = true;
   int servers_ = 0;
   std::uint32_t pass_ = 0;
-  int accepted_in_pass_ = 0;
+  std::uint64_t turns_ = 0;        // left in that pass
+  std::uint64_t resumptions_ = 0;  // of the loop, at the first accept of that pass
 };
 
 }  // namespace coracle::net

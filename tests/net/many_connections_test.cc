@@ -1,8 +1,10 @@
 // A loop serves each connection right after reading from it, however many connections there are.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
+#include <map>
 #include <set>
 #include <vector>
 
@@ -28,8 +30,7 @@ Task<> note_pass(TcpStream& stream, std::set<std::uint64_t>& passes) {
 
 TEST(ManyConnections, AreServedInThePassInWhichTheyAreRead) {
   std::set<std::uint64_t> passes;
-  in_loop([&]() -> Task<> {
-    Loop::current().ignore_time();
+  in_steady_loop([&]() -> Task<> {
     TcpListener listener = TcpListener::listen(Address::loopback(0));
     std::vector<TcpStream> clients;
     std::vector<TcpStream> served;
@@ -62,8 +63,7 @@ Task<> note_passes_until(Stream& stream, std::size_t bytes, std::set<std::uint64
 // the same time.
 std::size_t passes_to_read(std::size_t count, std::size_t bytes) {
   std::set<std::uint64_t> passes;
-  in_loop([&]() -> Task<> {
-    Loop::current().ignore_time();
+  in_steady_loop([&]() -> Task<> {
     std::vector<StreamPair> pairs;
     for (std::size_t i = 0; i < count; ++i) {
       pairs.push_back(co_await connected_pair(Transport::tls));
@@ -88,6 +88,50 @@ TEST(ManyConnections, GetWholeRecordsEvenIfThePassHasReadALot) {
 // 800 KB, which is less than one pass may read.
 TEST(ManyConnections, AreLimitedByWhatTheyReceiveAndNotAlsoByWhatIsDecrypted) {
   EXPECT_EQ(passes_to_read(24, 2 * kRecordBytes), 1U);
+}
+
+// Each step takes so long that the loop polls in every pass.
+Task<> yield_for_ever() {
+  for (;;) {
+    for (const TimePoint end = now() + 5us; now() < end;) continue;
+    co_await yield();
+  }
+}
+
+// The most connections that one pass accepts, of 40 that wait, beside tasks that are always ready.
+int most_accepted_beside(int tasks) {
+  constexpr int kClients = 40;
+  std::map<std::uint32_t, int> accepted;
+  in_steady_loop([&]() -> Task<> {
+    TcpListener listener = TcpListener::listen(Address::loopback(0));
+    std::vector<TcpStream> streams;
+    for (int i = 0; i < kClients; ++i) {
+      streams.push_back(co_await TcpStream::connect(listener.local_address()));
+    }
+    Loop::current().set_resumptions_per_pass(16);
+    co_await task_group([&](TaskGroup& group) -> Task<> {
+      for (int i = 0; i < tasks; ++i) group.spawn("busy", yield_for_ever);
+      co_await yield();
+      for (int i = 0; i < kClients; ++i) {
+        streams.push_back(co_await listener.accept());
+        if (i >= kClients / 2) ++accepted[Loop::current().pass()];
+      }
+      group.cancel();
+    });
+  });
+  int most = 0;
+  for (const auto& [pass, count] : accepted) most = std::max(most, count);
+  return most;
+}
+
+TEST(ManyConnections, AreAcceptedInBatches) { EXPECT_EQ(most_accepted_beside(0), 9); }
+
+TEST(ManyConnections, WaitInTheKernelWhileTheLoopIsBehind) {
+  EXPECT_EQ(most_accepted_beside(20), 1);
+}
+
+TEST(ManyConnections, GetTheirShareOfALoopThatIsFarBehind) {
+  EXPECT_EQ(most_accepted_beside(1000), 9);
 }
 
 }  // namespace

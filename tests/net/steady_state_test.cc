@@ -12,9 +12,9 @@
 #include <coracle/net/serve.h>
 #include <coracle/net/udp.h>
 #include <coracle/runtime/core/frame_pool.h>
-#include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/task_group.h>
 #include <coracle/runtime/timeout.h>
+#include "tests/net/tcp_pair.h"
 #include "tests/net/transport.h"
 
 namespace {
@@ -88,16 +88,6 @@ Task<> ask(Stream& stream, long& count) {
     static_cast<void>(co_await stream.read(buffer));
   }
   count += allocations;
-}
-
-// A loop that falls behind, as on a busy machine, makes its queues for the tasks that give way.
-// That happens once, but at any time.
-template <class Body>
-void in_steady_loop(Body body) {
-  in_loop([&]() -> Task<> {
-    Loop::current().ignore_time();
-    co_await body();
-  });
 }
 
 class SteadyState : public testing::TestWithParam<Transport> {};

@@ -21,6 +21,7 @@
 #include <vector>
 
 #include <coracle/net/tcp.h>
+#include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/run.h>
 #include "tests/runtime/failures.h"
@@ -39,6 +40,16 @@ std::vector<std::string> in_loop(Body body) {
   options.log_sink = [&](std::string_view line) { lines.emplace_back(line); };
   run(body(), options);
   return lines;
+}
+
+// The same for tests that count passes or allocations: a busy machine does not end a pass early,
+// nor make tasks give way.
+template <class Body>
+void in_steady_loop(Body body) {
+  in_loop([&]() -> Task<> {
+    Loop::current().ignore_time();
+    co_await body();
+  });
 }
 
 // The two ends of a connection over loopback.
