@@ -8,6 +8,15 @@
 #include <coracle/runtime/timeout.h>
 
 namespace coracle::net {
+namespace {
+
+// If room for the whole message is counted already, a smaller buffer frees none, and costs a copy.
+void shrink_unless_counted(MessageDecoder& decoder, const HeldBytes::Share& share) {
+  const std::size_t whole = decoder.inside_message() ? decoder.announced() : 0;
+  if (share.bytes() < whole || decoder.memory() > whole) decoder.shrink();
+}
+
+}  // namespace
 
 Task<Received> MessageReader::next(RpcMessage& message) {
   for (std::size_t bytes = 0;;) {
@@ -17,7 +26,7 @@ Task<Received> MessageReader::next(RpcMessage& message) {
       case Decoded::incomplete: break;
     }
     if (bytes > 0 && on_progress_) on_progress_();
-    if (share_ != nullptr && share_->is_room_scarce()) decoder_.shrink();
+    if (share_ != nullptr && share_->is_room_scarce()) shrink_unless_counted(decoder_, *share_);
     const std::span<std::byte> space = decoder_.space();
     if (share_ != nullptr && !decoder_.inside_message()) share_->hold(decoder_.memory());
     if (decoder_.inside_message() && (share_ != nullptr || silence_max_ != Duration::max())) {
