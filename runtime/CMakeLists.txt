@@ -4,6 +4,7 @@ coracle_library(runtime
     basics/duration_text.cc
     basics/error.cc
     basics/histogram.cc
+    basics/plain_text.cc
     basics/quote.cc
     basics/random.cc
     basics/version.cc
@@ -30,6 +31,7 @@ coracle_library(runtime
     files/pipe_reader.cc
     files/pipe_writer.cc
     files/process.cc
+    files/replace.cc
     run/driver.cc
     run/log.cc
     run/log_output.cc

@@ -1,6 +1,7 @@
 // Files and directories. The loop never waits for a disk: each operation runs on one of the four
 // threads that each loop has for files. For every operation here:
 //   Throws     Error with the operation and the path: `write node.state: No space left on device`.
+//              `Invalid argument` if a path contains a zero byte.
 //   Canceled   throws if the operation had not started, which then never does. If it had started,
 //              waits for it and returns its result.
 //   Borrows    the file and the given buffers until it returns, even when it is canceled.
@@ -46,11 +47,20 @@ class File {
 
   // Writes all of `bytes` at `offset`; the file grows as needed. After an Error, any part of them
   // may have been written.
+  //   Requires   a mode other than OpenMode::append.
   [[nodiscard]] Task<> write_at(std::span<const std::byte> bytes, std::uint64_t offset);
 
   // The same, followed by a datasync(), in one trip to another thread instead of two. An Error
   // names the operation that failed.
   [[nodiscard]] Task<> write_durably_at(std::span<const std::byte> bytes, std::uint64_t offset);
+
+  // Writes all of `bytes` at the end, wherever that is by then: other tasks and processes may
+  // append to the same file. After an Error, any part of them may have been written.
+  //   Requires   OpenMode::append.
+  [[nodiscard]] Task<> append(std::span<const std::byte> bytes);
+  [[nodiscard]] Task<> append(std::string_view text) {
+    return append(std::as_bytes(std::span(text)));
+  }
 
   // Returns    its size in bytes.
   [[nodiscard]] Task<std::uint64_t> size();
@@ -58,6 +68,10 @@ class File {
   // Returns    when its content was last changed. In a simulation, only a number that changes with
   //            the content.
   [[nodiscard]] Task<WallTime> modified();
+
+  // The same, but also counts a new name, owner or permission (ctime). Unlike modified(), no
+  // program can set this time.
+  [[nodiscard]] Task<WallTime> changed();
 
   // Cuts it to `bytes` bytes, or extends it with zeros to that size.
   [[nodiscard]] Task<> truncate(std::uint64_t bytes);
@@ -82,19 +96,24 @@ class File {
  private:
   class Use;
 
-  File(int descriptor, std::string_view path) : descriptor_(descriptor), path_(path) {}
+  File(int descriptor, std::string_view path, bool appends = false)
+      : descriptor_(descriptor), appends_(appends), path_(path) {}
+  Task<> write(std::span<const std::byte> bytes, std::uint64_t offset, bool then_datasync);
+  Task<WallTime> time_of(bool any_change);
   static Task<File> open_path(std::string path, OpenMode mode);
   static Task<File> open_path_below(std::string directory, std::string path);
   void close() noexcept;
 
   int descriptor_;
   int operations_ = 0;  // in progress
+  bool appends_;
   std::string path_;
 };
 
 inline constexpr std::size_t kAnySize = std::numeric_limits<std::size_t>::max();
 
-// Reads a whole file.
+// Reads a whole file; or a pipe, such as `/dev/stdin` or `<(command)`, until its writers have
+// closed it. Waiting for a pipe can be canceled, and loses what was read.
 //   Returns    its content.
 //   Throws     also Error (`File too large`) if it has more than `bytes_max` bytes; kAnySize sets
 //              no limit.
@@ -103,10 +122,24 @@ inline constexpr std::size_t kAnySize = std::numeric_limits<std::size_t>::max();
 
 // Replaces the content of a file, or creates the file. After a crash or an Error, it has either the
 // old content or the new one. Writes a new file `PATH.new-XXXXXX` first, which only a crash leaves
-// behind, and renames it; so only this user can access the file (0600), whoever could before.
+// behind, and renames it; so only this user can access the file (0600), whoever could before. If
+// `path` is a link, it stays one, and the file that it leads to is replaced.
 //   Returns    when the new content is on the disk.
+//   Throws     also Error if it is no regular file (EINVAL); or if it is mounted by itself, as into
+//              a container (EBUSY), because then nothing can take its place.
 //   Requires   no other replacement of this file in progress.
 [[nodiscard]] Task<> replace_file(std::string_view path, std::string_view content);
+
+// Writes the content in place, or creates the file. It keeps its owner and permissions, and a full
+// disk is noticed before the old content is lost. But a crash may leave a mixture of old and new,
+// and readers may see one meanwhile.
+//   Returns    when the new content is on the disk.
+//   Canceled   is ignored, for up to a minute.
+[[nodiscard]] Task<> overwrite_file(std::string_view path, std::string_view content);
+
+// replace_file() wherever that is possible; overwrite_file() for a file that is mounted by itself,
+// or whose directory may not be written.
+[[nodiscard]] Task<> replace_or_overwrite_file(std::string_view path, std::string_view content);
 
 // Renames the file `from` to `to`, replacing any file of that name. Atomic: at any time, `to` is
 // either the old file or the new one. Durable after sync_directory().
@@ -140,11 +173,15 @@ inline constexpr std::size_t kAnySize = std::numeric_limits<std::size_t>::max();
 // Returns    whether a file, directory or anything else of that name exists.
 [[nodiscard]] Task<bool> file_exists(std::string_view path);
 
-// Returns    the path whose file a new one should replace: that to which links lead. If there is no
-//            file, `path` itself.
+// Returns    the path whose file a new one should replace: that to which links lead, even if
+//            nothing is there yet.
 //   Throws     Error (EINVAL) if it is a directory, a device, a pipe or the like, because
 //              rename_file() would destroy that.
 [[nodiscard]] Task<std::string> file_to_replace(std::string_view path);
+
+// Returns    the absolute path of a file or directory, without links, `.` and `..`. If there is no
+//            such file, and in a simulation, a path that may still have them.
+[[nodiscard]] Task<std::string> real_path(std::string_view path);
 
 // Returns    the directory that contains the file or directory of this name: "data" for "data/log"
 //            and for "data/log/", "." for "log", and "/" for "/". Looks only at the text.

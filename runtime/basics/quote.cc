@@ -1,5 +1,7 @@
 #include <coracle/runtime/quote.h>
 
+#include <algorithm>
+
 namespace coracle {
 namespace {
 
@@ -32,7 +34,8 @@ std::size_t printable_bytes(std::string_view text) {
   return size;
 }
 
-void append(std::string& out, std::string_view text, std::size_t bytes_max, bool in_quotes) {
+// Returns whether all of the text was appended.
+bool append(std::string& out, std::string_view text, std::size_t bytes_max, bool in_quotes) {
   constexpr char kDigits[] = "0123456789abcdef";
   while (!text.empty() && out.size() <= bytes_max) {
     const std::size_t size = printable_bytes(text);
@@ -46,6 +49,7 @@ void append(std::string& out, std::string_view text, std::size_t bytes_max, bool
     out += text.substr(0, size);
     text.remove_prefix(size);
   }
+  return text.empty();
 }
 
 }  // namespace
@@ -56,7 +60,7 @@ void append_printable(std::string& out, std::string_view text, std::size_t bytes
 
 void append_quoted(std::string& out, std::string_view text, std::size_t bytes_max) {
   out += '"';
-  append(out, text, bytes_max, /*in_quotes=*/true);
+  if (!append(out, text, bytes_max, /*in_quotes=*/true)) out += "...";
   out += '"';
 }
 
@@ -69,8 +73,7 @@ void shorten(std::string& text, std::size_t bytes_max) {
 
 std::string quote(std::string_view text, std::size_t bytes_max) {
   std::string out;
-  append_quoted(out, text, bytes_max);
-  shorten(out, bytes_max);
+  append_quoted(out, text, std::max<std::size_t>(bytes_max, 2) - 1);
   return out;
 }
 

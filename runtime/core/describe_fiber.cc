@@ -8,6 +8,7 @@
 #include <coracle/runtime/core/back_end.h>
 #include <coracle/runtime/core/leaf.h>
 #include <coracle/runtime/core/loop.h>
+#include <coracle/runtime/quote.h>
 
 namespace coracle {
 namespace {
@@ -27,6 +28,14 @@ std::string state_of(const Fiber& fiber, Duration waited_min) {
 
 }  // namespace
 
+std::string task_label(std::string_view name) {
+  constexpr std::size_t kBytesMax = 200;
+  std::string quoted = quote(name, kBytesMax);
+  const bool is_plain =
+      quoted.size() == name.size() + 2 && quoted.compare(1, name.size(), name) == 0;
+  return is_plain && name.find('=') == name.npos ? std::string(name) : quoted;
+}
+
 std::string await_chain(const Fiber& fiber) {
   std::string text;
   std::size_t shown = 0;
@@ -40,7 +49,8 @@ std::string await_chain(const Fiber& fiber) {
 }
 
 std::string describe_fiber(const Fiber& fiber, Duration waited_min) {
-  std::string text = fmt::format("{} ({})\n", fiber.name(), state_of(fiber, waited_min));
+  std::string text =
+      fmt::format("{} ({})\n", task_label(fiber.name()), state_of(fiber, waited_min));
   std::vector<const FrameLink*> chain;
   for (const FrameLink* frame = fiber.innermost(); frame != nullptr; frame = frame->parent) {
     // The root frame belongs to the runtime, not to the user: leave it out.

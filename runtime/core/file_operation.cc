@@ -31,6 +31,15 @@ std::string_view to_string(FileAction action) {
   return "unknown";
 }
 
+bool FileOperation::try_complete() {
+  const auto has_zero = [](const std::string* path) {
+    return path != nullptr && path->find('\0') != path->npos;
+  };
+  if (call.descriptor >= 0 || (!has_zero(call.path) && !has_zero(call.to))) return false;
+  result = FileResult::failed(EINVAL);
+  return true;
+}
+
 void FileOperation::start() {
   BackEnd& back_end = fiber()->loop().back_end();
   if (back_end.file_observer()) back_end.file_observer()(call);

@@ -17,7 +17,8 @@ class [[nodiscard]] FileOperation final : public Leaf, private FileRequest {
  public:
   explicit FileOperation(const FileCall& asked) : FileRequest(asked), first_(asked.action) {}
 
-  static bool try_complete() { return false; }
+  // Refuses a path with a zero byte: the system would see only what is in front of it.
+  bool try_complete();
   void start();
   [[nodiscard]] FileOutcome take() const { return {.result = result, .action = call.action}; }
   void on_cancel() override;

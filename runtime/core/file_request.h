@@ -5,6 +5,7 @@
 #include <cerrno>
 #include <cstddef>
 #include <cstdint>
+#include <limits>
 #include <span>
 #include <string>
 #include <string_view>
@@ -15,14 +16,19 @@
 
 namespace coracle {
 
-// How File::open() opens a file. With all modes except `read`, it can be read and written.
+// How File::open() opens a file. Except with `read` and `append`, it can be read and written.
 enum class OpenMode : std::uint8_t {
   read,        // must exist; for reading only
   update,      // must exist
   create,      // is created, empty, if it does not exist
   create_new,  // must not exist
   replace,     // is created, or emptied if it exists
+  append,      // like `create`, but only for File::append(); may be a pipe
 };
+
+// As the offset of a write: at the end of a file that was opened for appending. Of a read: whatever
+// a pipe has now; EAGAIN if that is nothing.
+inline constexpr std::uint64_t kNoOffset = std::numeric_limits<std::uint64_t>::max();
 
 // The operations of a disk, with their arguments, and FileResult::value in brackets.
 enum class FileAction : std::uint8_t {
@@ -43,7 +49,7 @@ enum class FileAction : std::uint8_t {
   list_directory,            // path; fills `names`
   sync_directory,            // path
   exists,                    // path                      [1; 0 if there is none]
-  follow_links,              // path; fills `text`        [1; 0 if it is no regular file]
+  follow_links,              // path, mode; fills `text`  [1; 0 if it is no regular file]
   disk_use,                  // path                      [percent]
   lock,                      // path                      [descriptor; with an error: who holds it]
 };
@@ -73,6 +79,9 @@ struct FileCall {
   std::vector<std::string>* names = nullptr;
   std::string* text = nullptr;
   bool then_datasync = false;  // a write that is followed by a datasync if it succeeds
+  bool allows_pipe = false;    // open
+  bool any_change = false;     // modified: also by a rename, or by setting its times
+  bool is_absolute = false;    // follow_links: those of the directories, too
 };
 
 // The result of one operation.

@@ -16,7 +16,11 @@ namespace {
 constexpr Duration kRemovalTimeout = std::chrono::minutes(1);  // a slow disk may need so long
 
 std::string draw_draft_name(const std::string& path) {
-  return fmt::format("{}.new-{:06x}", path, rng().below(1U << 24U));
+  constexpr std::size_t kKeptBytes = 240;  // of the name, which may have 255
+  std::string kept = path;
+  const std::size_t name = path.rfind('/') + 1;
+  shorten(kept, name + kKeptBytes);
+  return fmt::format("{}.new-{:06x}", kept, rng().below(1U << 24U));
 }
 
 }  // namespace

@@ -9,6 +9,10 @@
 
 namespace coracle {
 
+// Like file_to_replace(), but also refuses a link that stands for an open descriptor, such as
+// /dev/stdout: its owner would go on writing to the old file.
+[[nodiscard]] Task<std::string> named_file_to_replace(std::string path);
+
 // Create an empty draft beside `path`: PATH.new-XXXXXX.
 //   Return     the open file, and the path of the directory.
 //   Throw      Error, which names `path`, when the disk fails; then there is no draft.

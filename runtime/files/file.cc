@@ -8,6 +8,8 @@
 #include <coracle/runtime/core/back_end.h>
 #include <coracle/runtime/core/file_operation.h>
 #include <coracle/runtime/core/loop.h>
+#include <coracle/runtime/core/scope_guard.h>
+#include <coracle/runtime/descriptor.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/files/draft.h>
 #include <coracle/runtime/log.h>
@@ -17,7 +19,8 @@ namespace coracle {
 namespace {
 
 std::string subject_of(const FileCall& call) {
-  return call.to == nullptr ? *call.path : *call.path + " to " + *call.to;
+  const std::string paths = call.to == nullptr ? *call.path : *call.path + " to " + *call.to;
+  return paths.find('\0') == paths.npos ? paths : quote(paths) + " (it contains a zero byte)";
 }
 
 // Does what `call` asks.
@@ -30,10 +33,37 @@ Task<std::int64_t> perform(FileCall call) {
   co_return result.value;
 }
 
+constexpr std::uint64_t kLeastStep = std::uint64_t{64} << 10;
+
+// Waits before the first read, because a named pipe whose writer has not come yet looks empty.
+Task<std::string> read_pipe(int descriptor, const std::string& path, std::size_t bytes_max) {
+  Descriptor pipe = Descriptor::borrow(descriptor);
+  std::string text;
+  std::vector<char> part(kLeastStep);
+  for (;;) {
+    co_await pipe.readable();
+    const FileOutcome read =
+        co_await FileOperation({.action = FileAction::read,
+                                .path = &path,
+                                .descriptor = descriptor,
+                                .into = std::as_writable_bytes(std::span(part)),
+                                .offset = kNoOffset});
+    if (read.result.error == EAGAIN) continue;
+    if (read.result.error != 0) throw Error(read.result.error, "read", path);
+    if (read.result.value == 0) co_return text;
+    text.append(part.data(), static_cast<std::size_t>(read.result.value));
+    if (text.size() > bytes_max) throw Error(EFBIG, "read", path);
+  }
+}
+
 Task<std::string> read_path(std::string path, std::size_t bytes_max) {
-  constexpr std::uint64_t kLeastStep = std::uint64_t{64} << 10;
-  File file = co_await File::open(path, OpenMode::read);
-  const std::uint64_t size = co_await file.size();  // 0 for many files that are not on a disk
+  const std::int64_t opened =
+      co_await perform({.action = FileAction::open, .path = &path, .allows_pipe = true});
+  const int descriptor = static_cast<int>(opened);
+  const ScopeGuard at_end([descriptor] { close_file(descriptor); });
+  const std::int64_t found =  // 0 for many files that are not on a disk
+      co_await perform({.action = FileAction::size, .path = &path, .descriptor = descriptor});
+  const auto size = static_cast<std::uint64_t>(found);
   if (size > bytes_max) throw Error(EFBIG, "read", path);
   std::string text;
   for (;;) {
@@ -41,27 +71,18 @@ Task<std::string> read_path(std::string path, std::size_t bytes_max) {
     const std::size_t step = std::max({kLeastStep, size + 1, std::uint64_t{begin}});
     text.resize(begin + step);
     const std::span<char> rest = std::span(text).subspan(begin);
-    const std::size_t count = co_await file.read_at(std::as_writable_bytes(rest), begin);
+    const FileOutcome read = co_await FileOperation({.action = FileAction::read,
+                                                     .path = &path,
+                                                     .descriptor = descriptor,
+                                                     .into = std::as_writable_bytes(rest),
+                                                     .offset = begin});
+    if (read.result.error == ESPIPE) co_return co_await read_pipe(descriptor, path, bytes_max);
+    if (read.result.error != 0) throw Error(read.result.error, "read", path);
+    const auto count = static_cast<std::size_t>(read.result.value);
     text.resize(begin + count);
     if (text.size() > bytes_max) throw Error(EFBIG, "read", path);
     if (count < step) co_return text;
   }
-}
-
-Task<> write_and_rename(File draft, std::string path, std::string_view content) {
-  const std::string name = draft.path();
-  {
-    File file = std::move(draft);
-    co_await file.write_durably_at(std::as_bytes(std::span(content)), 0);
-  }
-  co_await rename_file(name, path);
-  co_await sync_directory(parent_directory(path));
-}
-
-Task<> replace_path(std::string path, std::string_view content) {
-  File draft = co_await make_draft_file(path);
-  const std::string name = draft.path();
-  co_await finish_draft(name, write_and_rename(std::move(draft), path, content));
 }
 
 Task<> rename_path(std::string from, std::string to) {
@@ -100,11 +121,18 @@ Task<std::string> make_temporary(std::string prefix) {
   co_return made;
 }
 
-Task<std::string> follow_links(std::string path) {
+Task<std::string> follow_links(std::string path, OpenMode mode) {
   std::string target;
-  const std::int64_t is_file =
-      co_await perform({.action = FileAction::follow_links, .path = &path, .text = &target});
+  const std::int64_t is_file = co_await perform(
+      {.action = FileAction::follow_links, .path = &path, .mode = mode, .text = &target});
   if (is_file == 0) throw Error(EINVAL, "replace", path + " (it is not a regular file)");
+  co_return target;
+}
+
+Task<std::string> follow_all_links(std::string path) {
+  std::string target;
+  co_await perform(
+      {.action = FileAction::follow_links, .path = &path, .text = &target, .is_absolute = true});
   co_return target;
 }
 
@@ -131,7 +159,7 @@ class File::Use {
 Task<File> File::open_path(std::string path, OpenMode mode) {
   const std::int64_t descriptor =
       co_await perform({.action = FileAction::open, .path = &path, .mode = mode});
-  co_return File(static_cast<int>(descriptor), path);
+  co_return File(static_cast<int>(descriptor), path, mode == OpenMode::append);
 }
 
 Task<File> File::open(std::string_view path, OpenMode mode) {
@@ -151,7 +179,9 @@ Task<File> File::open_below(std::string_view directory, std::string_view path) {
 }
 
 File::File(File&& other) noexcept
-    : descriptor_(std::exchange(other.descriptor_, -1)), path_(std::move(other.path_)) {
+    : descriptor_(std::exchange(other.descriptor_, -1)),
+      appends_(other.appends_),
+      path_(std::move(other.path_)) {
   CORACLE_CHECK(other.operations_ == 0,
                 "a file must not be moved while an operation is in progress");
 }
@@ -162,6 +192,7 @@ File& File::operator=(File&& other) noexcept {
                 "a file must not be moved while an operation is in progress");
   close();
   descriptor_ = std::exchange(other.descriptor_, -1);
+  appends_ = other.appends_;
   path_ = std::move(other.path_);
   return *this;
 }
@@ -175,6 +206,7 @@ void File::close() noexcept {
 
 Task<std::size_t> File::read_at(std::span<std::byte> buffer, std::uint64_t offset) {
   const Use use(*this);
+  offset = std::min(offset, kNoOffset - 1);  // as invalid
   co_return static_cast<std::size_t>(co_await perform({.action = FileAction::read,
                                                        .path = &path_,
                                                        .descriptor = descriptor_,
@@ -182,23 +214,28 @@ Task<std::size_t> File::read_at(std::span<std::byte> buffer, std::uint64_t offse
                                                        .offset = offset}));
 }
 
-Task<> File::write_at(std::span<const std::byte> bytes, std::uint64_t offset) {
-  const Use use(*this);
-  co_await perform({.action = FileAction::write,
-                    .path = &path_,
-                    .descriptor = descriptor_,
-                    .from = bytes,
-                    .offset = offset});
-}
-
-Task<> File::write_durably_at(std::span<const std::byte> bytes, std::uint64_t offset) {
+Task<> File::write(std::span<const std::byte> bytes, std::uint64_t offset, bool then_datasync) {
+  CORACLE_CHECK(appends_ == (offset == kNoOffset),
+                "a file must be written with append() if and only if its mode is OpenMode::append");
   const Use use(*this);
   co_await perform({.action = FileAction::write,
                     .path = &path_,
                     .descriptor = descriptor_,
                     .from = bytes,
                     .offset = offset,
-                    .then_datasync = true});
+                    .then_datasync = then_datasync});
+}
+
+Task<> File::write_at(std::span<const std::byte> bytes, std::uint64_t offset) {
+  return write(bytes, std::min(offset, kNoOffset - 1), /*then_datasync=*/false);
+}
+
+Task<> File::write_durably_at(std::span<const std::byte> bytes, std::uint64_t offset) {
+  return write(bytes, std::min(offset, kNoOffset - 1), /*then_datasync=*/true);
+}
+
+Task<> File::append(std::span<const std::byte> bytes) {
+  return write(bytes, kNoOffset, /*then_datasync=*/false);
 }
 
 Task<std::uint64_t> File::size() {
@@ -207,10 +244,16 @@ Task<std::uint64_t> File::size() {
       co_await perform({.action = FileAction::size, .path = &path_, .descriptor = descriptor_}));
 }
 
-Task<WallTime> File::modified() {
+Task<WallTime> File::modified() { return time_of(/*any_change=*/false); }
+
+Task<WallTime> File::changed() { return time_of(/*any_change=*/true); }
+
+Task<WallTime> File::time_of(bool any_change) {
   const Use use(*this);
-  const std::int64_t time =
-      co_await perform({.action = FileAction::modified, .path = &path_, .descriptor = descriptor_});
+  const std::int64_t time = co_await perform({.action = FileAction::modified,
+                                              .path = &path_,
+                                              .descriptor = descriptor_,
+                                              .any_change = any_change});
   co_return WallTime(std::chrono::nanoseconds(time));
 }
 
@@ -247,10 +290,6 @@ Task<std::string> read_file(std::string_view path, std::size_t bytes_max) {
   return read_path(std::string(path), bytes_max);
 }
 
-Task<> replace_file(std::string_view path, std::string_view content) {
-  return replace_path(std::string(path), content);
-}
-
 Task<> rename_file(std::string_view from, std::string_view to) {
   return rename_path(std::string(from), std::string(to));
 }
@@ -281,7 +320,15 @@ Task<bool> file_exists(std::string_view path) {
   return ask_about_path(FileAction::exists, std::string(path));
 }
 
-Task<std::string> file_to_replace(std::string_view path) { return follow_links(std::string(path)); }
+Task<std::string> file_to_replace(std::string_view path) {
+  return follow_links(std::string(path), OpenMode::read);
+}
+
+Task<std::string> named_file_to_replace(std::string path) {
+  return follow_links(std::move(path), OpenMode::replace);
+}
+
+Task<std::string> real_path(std::string_view path) { return follow_all_links(std::string(path)); }
 
 Task<std::uint64_t> disk_use(std::string_view path) {
   return perform_on_path(FileAction::disk_use, std::string(path));

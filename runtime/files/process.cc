@@ -1,11 +1,13 @@
 #include <coracle/runtime/process.h>
 
+#include <cerrno>
 #include <utility>
 
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/core/back_end.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/quote.h>
 
 namespace coracle {
 
@@ -53,7 +55,23 @@ Process::Process(Process&& other) noexcept = default;
 Process& Process::operator=(Process&& other) noexcept = default;
 Process::~Process() = default;
 
+namespace {
+
+// The system would see only what is in front of it.
+void refuse_zero_bytes(const ProcessOptions& options) {
+  const auto refuse = [&](const std::string& text, const char* where) {
+    if (text.find('\0') == text.npos) return;
+    throw Error(EINVAL, "start", quote(options.program) + " (a zero byte in " + where + ")");
+  };
+  refuse(options.program, "its name");
+  for (const std::string& argument : options.arguments) refuse(argument, "an argument");
+  for (const auto& [name, value] : options.environment) refuse(name + value, "the environment");
+}
+
+}  // namespace
+
 Process Process::spawn(const ProcessOptions& options) {
+  refuse_zero_bytes(options);
   Process process(std::make_unique<State>());
   ChildPipes pipes;
   process.state_->child = Loop::current().back_end().spawn_child(options, *process.state_, pipes);

@@ -11,6 +11,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include <coracle/runtime/core/describe_fiber.h>
 #include <coracle/runtime/core/frame_pool.h>
 #include <coracle/runtime/dump_tasks.h>
 #include <coracle/runtime/log.h>
@@ -94,7 +95,7 @@ void log_stall(const Fiber& fiber, Duration ran, const std::source_location& pla
   const std::string since =
       place.line() == 0 ? "its_start" : fmt::format("{}:{}", place.file_name(), place.line());
   const std::string at = fiber.ended() ? "its_end" : await_chain(fiber);
-  log_warn("stalled task={} ran={}ms since={} at={}", fiber.name(),
+  log_warn("stalled task={} ran={}ms since={} at={}", task_label(fiber.name()),
            std::chrono::duration_cast<std::chrono::milliseconds>(ran).count(), since, at);
 }
 

@@ -4,6 +4,7 @@
 
 #include <coracle/runtime/canceled.h>
 #include <coracle/runtime/core/back_end.h>
+#include <coracle/runtime/core/describe_fiber.h>
 #include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/quote.h>
 
@@ -41,7 +42,7 @@ void write_log(LogLevel level, std::string_view line) {
   std::string text = loop->back_end().time_for_log();
   text.append(" ").append(name.data(), name.size()).append(" ");
   const Fiber* fiber = loop->running_fiber();
-  if (fiber != nullptr) text.append("task=").append(fiber->name()).append(" ");
+  if (fiber != nullptr) text.append("task=").append(task_label(fiber->name())).append(" ");
   append_printable(text, line, kLineBytesMax);
   shorten(text, kLineBytesMax);
   loop->logger().log(spdlog_level, spdlog::string_view_t(text));

@@ -37,8 +37,14 @@ FileResult DiskFiles::read(const FileCall& call, int pid) {
   return FileResult::succeeded(static_cast<std::int64_t>(count));
 }
 
+FileCall DiskFiles::at_end(FileCall call, int pid) {
+  call.offset = static_cast<std::uint64_t>(size(call.descriptor, pid).value);
+  return call;
+}
+
 FileResult DiskFiles::write(const FileCall& call, int pid) {
   if (call.from.empty()) return FileResult::succeeded(0);
+  if (call.offset == kNoOffset) return write(at_end(call, pid), pid);
   if (call.offset > kOffsetMax) return FileResult::failed(EINVAL);
   const Descriptor* open = find(call.descriptor, pid);
   if (open == nullptr || !open->writable) return FileResult::failed(EBADF);
@@ -55,6 +61,7 @@ FileResult DiskFiles::write(const FileCall& call, int pid) {
 }
 
 void DiskFiles::write_part(const FileCall& call, int pid) {
+  if (call.offset == kNoOffset) return write_part(at_end(call, pid), pid);
   const Descriptor* open = find(call.descriptor, pid);
   if (open == nullptr || !open->writable || call.from.empty()) return;
   if (!fits_in_a_file(call.offset, call.from.size())) return;

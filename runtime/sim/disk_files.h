@@ -67,6 +67,8 @@ class DiskFiles {
   // Returns    the open descriptor of that process; nullptr if it has no such descriptor.
   Descriptor* find(int descriptor, int pid);
   FileResult read(const FileCall& call, int pid);
+  // Returns    the same write, with the offset of the end of its file.
+  FileCall at_end(FileCall call, int pid);
   FileResult write(const FileCall& call, int pid);
   // Writes a random number of the first sectors, as far as there is space.
   void write_part(const FileCall& call, int pid);

@@ -4,6 +4,7 @@
 #include <string>
 
 #include <coracle/runtime/check.h>
+#include <coracle/runtime/core/describe_fiber.h>
 #include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/quote.h>
@@ -31,7 +32,8 @@ void TaskGroup::fail(std::exception_ptr failure, std::string_view who) {
     failure_ = std::move(failure);
     scope().cancel();
   } else {
-    log_warn("further_failure task={} error={}", who, quote(describe_exception(failure)));
+    log_warn("further_failure task={} error={}", task_label(who),
+             quote(describe_exception(failure)));
   }
 }
 

@@ -45,6 +45,7 @@ int open_flags(OpenMode mode) {
     case OpenMode::create: return O_RDWR | O_CREAT;
     case OpenMode::create_new: return O_RDWR | O_CREAT | O_EXCL;
     case OpenMode::replace: return O_RDWR | O_CREAT | O_TRUNC;
+    case OpenMode::append: return O_WRONLY | O_CREAT | O_APPEND;
   }
   return O_RDONLY;
 }
@@ -54,18 +55,18 @@ int open_descriptor(const std::string& path, int flags) {
 }
 
 // Opening a named pipe would wait until somebody opens its other end, without O_NONBLOCK. Such a
-// pipe is refused, because it cannot be read at an offset.
-FileResult open(const std::string& path, OpenMode mode) {
+// pipe is usually refused, because it cannot be read at an offset.
+FileResult open(const std::string& path, OpenMode mode, bool allows_pipe) {
   int descriptor = open_descriptor(path, open_flags(mode) | O_NONBLOCK);
   // Another process has a lease on the file, and is giving it up now. (fcntl(2), F_SETLEASE)
   if (descriptor < 0 && errno == EWOULDBLOCK) descriptor = open_descriptor(path, open_flags(mode));
-  if (descriptor < 0) return judge(-1);
+  if (descriptor < 0 || allows_pipe) return judge(descriptor);
   struct stat status{};
-  if (::fstat(descriptor, &status) == 0 && S_ISFIFO(status.st_mode)) {
+  if (mode != OpenMode::append && ::fstat(descriptor, &status) == 0 && S_ISFIFO(status.st_mode)) {
     ::close(descriptor);
     return FileResult::failed(EOPNOTSUPP);
   }
-  ::fcntl(descriptor, F_SETFL, 0);  // no longer O_NONBLOCK
+  ::fcntl(descriptor, F_SETFL, open_flags(mode) & O_APPEND);  // no longer O_NONBLOCK
   return judge(descriptor);
 }
 
@@ -100,6 +101,9 @@ FileResult open_below(const std::string& directory, const std::string& path) {
 }
 
 FileResult read(int descriptor, std::span<std::byte> into, std::uint64_t offset) {
+  if (offset == kNoOffset) {
+    return judge(retried([&] { return ::read(descriptor, into.data(), into.size()); }));
+  }
   std::size_t done = 0;
   while (done < into.size()) {
     const ssize_t count = retried([&] {
@@ -117,6 +121,7 @@ FileResult write(int descriptor, std::span<const std::byte> from, std::uint64_t 
   std::size_t done = 0;
   while (done < from.size()) {
     const ssize_t count = retried([&] {
+      if (offset == kNoOffset) return ::write(descriptor, from.data() + done, from.size() - done);
       return ::pwrite(descriptor, from.data() + done, from.size() - done,
                       static_cast<off_t>(offset + done));
     });
@@ -132,11 +137,12 @@ FileResult size(int descriptor) {
   return judge(status.st_size);
 }
 
-FileResult modified(int descriptor) {
+FileResult modified(int descriptor, bool any_change) {
   struct stat status{};
   if (::fstat(descriptor, &status) != 0) return judge(-1);
   constexpr std::int64_t kPerSecond = 1'000'000'000;
-  return judge(status.st_mtim.tv_sec * kPerSecond + status.st_mtim.tv_nsec);
+  const timespec& time = any_change ? status.st_ctim : status.st_mtim;
+  return judge(time.tv_sec * kPerSecond + time.tv_nsec);
 }
 
 // If the file system cannot reserve space, at least sets the size of the file.
@@ -228,16 +234,27 @@ FileResult exists(const std::string& path) {
   return errno == ENOENT || errno == ENOTDIR ? judge(0) : judge(-1);
 }
 
-FileResult follow_links(const std::string& path, std::string& target) {
-  target = path;
+// A link may lead to a file that is yet to be made. With OpenMode::replace, one that stands for an
+// open descriptor, such as /dev/stdout, counts as no regular file.
+FileResult follow_links(const FileCall& call) {
+  const std::string& path = *call.path;
+  constexpr int kLinksMax = 40;
   struct stat status{};
-  if (::stat(path.c_str(), &status) != 0) {
-    return errno == ENOENT || errno == ENOTDIR ? judge(1) : judge(-1);
-  }
-  if (!S_ISREG(status.st_mode)) return judge(0);
+  const bool is_there = ::stat(path.c_str(), &status) == 0;
+  if (!is_there && errno != ENOENT && errno != ENOTDIR) return judge(-1);
   std::error_code code;
-  target = std::filesystem::canonical(path, code).string();
-  return judge(code, 1);
+  std::filesystem::path place = path;
+  if (is_there && call.is_absolute) place = std::filesystem::canonical(place, code);
+  for (int links = 0; links < kLinksMax; ++links) {
+    std::error_code no_link;
+    const std::filesystem::path next = std::filesystem::read_symlink(place, no_link);
+    if (no_link) break;
+    const std::string folder = std::filesystem::canonical(place.parent_path(), no_link).string();
+    if (call.mode == OpenMode::replace && folder.starts_with("/proc/")) return judge(0);
+    place = place.parent_path() / next;
+  }
+  *call.text = place.string();
+  return judge(code, !is_there || S_ISREG(status.st_mode) ? 1 : 0);
 }
 
 // Rounds up, as df does. Space reserved for the superuser counts neither as used nor as free.
@@ -284,12 +301,12 @@ FileResult lock(const std::string& path) {
 
 FileResult perform_file(const FileCall& call) noexcept {
   switch (call.action) {
-    case FileAction::open: return open(*call.path, call.mode);
+    case FileAction::open: return open(*call.path, call.mode, call.allows_pipe);
     case FileAction::open_below: return open_below(*call.path, *call.to);
     case FileAction::read: return read(call.descriptor, call.into, call.offset);
     case FileAction::write: return write(call.descriptor, call.from, call.offset);
     case FileAction::size: return size(call.descriptor);
-    case FileAction::modified: return modified(call.descriptor);
+    case FileAction::modified: return modified(call.descriptor, call.any_change);
     case FileAction::truncate:
       return judge(
           retried([&] { return ::ftruncate(call.descriptor, static_cast<off_t>(call.offset)); }));
@@ -304,7 +321,7 @@ FileResult perform_file(const FileCall& call) noexcept {
     case FileAction::list_directory: return list_directory(*call.path, *call.names);
     case FileAction::sync_directory: return sync_directory(*call.path);
     case FileAction::exists: return exists(*call.path);
-    case FileAction::follow_links: return follow_links(*call.path, *call.text);
+    case FileAction::follow_links: return follow_links(call);
     case FileAction::disk_use: return disk_use(*call.path);
     case FileAction::lock: return lock(*call.path);
   }

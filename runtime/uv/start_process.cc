@@ -1,5 +1,6 @@
 #include <coracle/runtime/uv/start_process.h>
 
+#include <sys/syscall.h>
 #include <unistd.h>
 
 namespace coracle::uv {
@@ -190,7 +191,9 @@ void become_program(const Plan& plan) {
   restore_signals();
   if (::setrlimit(RLIMIT_NOFILE, &plan.descriptors) != 0) return;
   // Closes descriptors that other code opened without O_CLOEXEC. Before Linux 5.11, they stay open.
-  static_cast<void>(::close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC));
+  constexpr unsigned kOnExec =
+      1U << 2U;  // CLOSE_RANGE_CLOEXEC; musl has neither it nor the function
+  static_cast<void>(::syscall(SYS_close_range, STDERR_FILENO + 1, ~0U, kOnExec));
   for (const int passed : options.passed_descriptors) {
     if (::fcntl(passed, F_SETFD, 0) != 0) return;
   }

@@ -17,6 +17,7 @@ coracle_test(runtime_tests
     basics/error_test.cc
     basics/histogram_test.cc
     basics/log_throttle_test.cc
+    basics/plain_text_test.cc
     basics/quote_test.cc
     basics/random_test.cc
     basics/wall_time_test.cc
@@ -31,6 +32,7 @@ coracle_test(runtime_tests
     event_test.cc
     files/directory_lock_test.cc
     files/failed_writes_test.cc
+    files/ordinary_files_test.cc
     files/process_test.cc
     latch_test.cc
     mutex_test.cc

@@ -34,19 +34,25 @@ bool is_factory(const Source& source, std::string_view layer) {
 }
 
 bool knows_net(std::string_view path) {
-  constexpr std::array<std::string_view, 9> kPlaces = {
-      "raft/client",     "raft/transport/rpc_",  "raft/rpc_transport.h",
-      "raft/snapshot.h", "raft/transport/wire.", "raft/disk/snapshot.cc",
-      "raft/metrics.h",  "raft/node/metrics.cc", "raft/transport/large_packets."};
+  constexpr std::array<std::string_view, 10> kPlaces = {"raft/client",
+                                                        "raft/transport/rpc_",
+                                                        "raft/rpc_transport.h",
+                                                        "raft/snapshot.h",
+                                                        "raft/transport/wire.",
+                                                        "raft/disk/snapshot.cc",
+                                                        "raft/metrics.h",
+                                                        "raft/node/metrics.cc",
+                                                        "raft/transport/large_packets.",
+                                                        "raft/transport/nesting.cc"};
   return std::ranges::any_of(kPlaces,
                              [&](std::string_view each) { return path.starts_with(each); });
 }
 
 // The headers of runtime/ that the scheduler itself is made with.
 bool is_below_core(std::string_view header) {
-  constexpr std::array<std::string_view, 6> kBelow = {"runtime/canceled.h",  "runtime/check.h",
-                                                      "runtime/histogram.h", "runtime/random.h",
-                                                      "runtime/time.h",      "runtime/wall_time.h"};
+  constexpr std::array<std::string_view, 7> kBelow = {
+      "runtime/canceled.h", "runtime/check.h", "runtime/quote.h",    "runtime/histogram.h",
+      "runtime/random.h",   "runtime/time.h",  "runtime/wall_time.h"};
   return std::ranges::count(kBelow, header) > 0;
 }
 
@@ -199,7 +205,8 @@ Findings check_commands(const Source& source) {
 }
 
 Findings check_outside_world(const Source& source) {
-  if (in_uv(source) || rank(source.layer()) == kLayers.size()) return {};
+  const bool has_own_sockets = source.in("net/postgres") || source.in("net/redis");  // of libraries
+  if (in_uv(source) || has_own_sockets || rank(source.layer()) == kLayers.size()) return {};
   Findings findings;
   for (const Include& include : source.includes()) {
     if (std::find(kOutsideHeaders.begin(), kOutsideHeaders.end(), include.target) ==

@@ -22,9 +22,10 @@ TEST(Quote, EscapesWhatTerminalsObeyAndWhatIsNotUtf8) {
 }
 
 TEST(Quote, IsCutBetweenCharacters) {
-  EXPECT_EQ(quote(std::string(1000, 'x'), 5), "\"xxxx...");
-  EXPECT_EQ(quote("üüüü", 4), "\"ü...");
-  EXPECT_EQ(quote("üüüü", 5), "\"üü...");
+  EXPECT_EQ(quote(std::string(1000, 'x'), 5), R"("xxxx...")");
+  EXPECT_EQ(quote("üüüü", 3), R"("ü...")");
+  EXPECT_EQ(quote("üüüü", 5), R"("üü...")");
+  EXPECT_EQ(quote("ab\\\\", 4), R"("ab\\...")") << "and not after half an escape";
   EXPECT_EQ(quote("ü", 4), "\"ü\"");
 }
 

@@ -2,16 +2,19 @@
 
 #include <gtest/gtest.h>
 
+#include <sstream>
 #include <stdexcept>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include <coracle/runtime/dump_tasks.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/run.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task_group.h>
 #include <coracle/runtime/wall_time.h>
+#include "tests/runtime/run/logged_run.h"
 
 namespace coracle {
 namespace {
@@ -174,6 +177,25 @@ TEST(Log, DescribesExceptions) {
   EXPECT_EQ(describe_exception(std::make_exception_ptr(error)), error.what());
   EXPECT_EQ(describe_exception(std::make_exception_ptr(7)),
             "an exception that is not a std::exception");
+}
+
+TEST(Log, KeepsTheNameOfATaskInItsField) {
+  std::ostringstream tree;
+  const auto main = [&]() -> Task<> {
+    co_await task_group([&](TaskGroup& group) -> Task<> {
+      for (const char* name : {"accept here", "ann\nerror", "ann admin=yes"}) {
+        group.spawn(name, []() -> Task<> { co_return log_info("joined"); });
+      }
+      dump_tasks(tree);
+      co_return;
+    });
+  };
+  const std::vector<std::string> lines = logged_run(main());
+  ASSERT_EQ(lines.size(), 3U);
+  EXPECT_TRUE(lines[0].ends_with(" task=accept here joined")) << lines[0];
+  EXPECT_TRUE(lines[1].ends_with(R"( task="ann\x0aerror" joined)")) << lines[1];
+  EXPECT_TRUE(lines[2].ends_with(R"( task="ann admin=yes" joined)")) << lines[2];
+  EXPECT_NE(tree.str().find(R"("ann\x0aerror")"), std::string::npos) << tree.str();
 }
 
 }  // namespace
