@@ -21,8 +21,8 @@ class Address {
   Address(std::array<std::byte, 4> bytes, std::uint16_t port);
   Address(std::array<std::byte, 16> bytes, std::uint16_t port, std::uint32_t scope = 0);
 
-  // Parses `127.0.0.1:7101`, `[::1]:7101`, or `[fe80::1%2]:7101` with the number of an interface.
-  // Does not resolve names, not even of interfaces; resolve() (resolve.h) does.
+  // Parses `127.0.0.1:7101`, `[::1]:7101`, or `[fe80::1%eth0]:7101` with the name or the number of
+  // an interface of this machine. Does not resolve names of hosts; resolve() (resolve.h) does.
   //   Returns    the address, or nullopt if `text` does not have exactly one of these forms.
   [[nodiscard]] static std::optional<Address> parse(std::string_view text);
 
@@ -52,11 +52,26 @@ class Address {
 
   friend auto operator<=>(const Address&, const Address&) = default;
 
+  // Mechanism, for UDP. The sender of a datagram remembers at which of this machine's addresses it
+  // has arrived, so that the answer comes from there. Comparisons ignore that.
+  struct Arrival {
+    std::array<std::byte, 16> bytes{};
+    std::uint16_t port = 0;  // 0: unknown
+
+    friend bool operator==(const Arrival&, const Arrival&) { return true; }
+    friend std::strong_ordering operator<=>(const Arrival&, const Arrival&) {
+      return std::strong_ordering::equal;
+    }
+  };
+  [[nodiscard]] const Arrival& arrival() const { return arrival_; }
+  void set_arrival(const Arrival& arrival) { arrival_ = arrival; }
+
  private:
   Family family_ = Family::ipv4;
   std::array<std::byte, 16> bytes_{};
   std::uint16_t port_ = 0;
   std::uint32_t scope_ = 0;
+  Arrival arrival_;
 };
 
 }  // namespace coracle::net

@@ -78,6 +78,9 @@ class RpcPeer {
     co_return 0;
   }
   virtual void end_reservation(std::size_t /*bytes*/) {}
+  // Counts the lists and maps in the parameters of a call, until just before call_ended().
+  virtual void add_decoded(std::size_t /*bytes*/) {}
+  virtual void remove_decoded(std::size_t /*bytes*/) {}
   // One of its calls has been answered or canceled.
   virtual void call_ended(std::size_t bytes) = 0;
   // Counts a log line about this client. Only some of them are written (runtime/log_throttle.h),

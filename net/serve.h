@@ -5,7 +5,9 @@
 #pragma once
 
 #include <concepts>
+#include <cstddef>
 #include <functional>
+#include <limits>
 #include <type_traits>
 #include <utility>
 
@@ -33,6 +35,9 @@ struct ServeOptions {
   bool stop_on_bugs = false;
   // Has no effect: `drain` always includes the clients in the kernel's queue.
   bool drains_queue = false;
+  // How many connections may be open at a time. Further clients wait in the kernel's queue, as they
+  // do when descriptors have run out. Each may take about 500 KB for its buffers.
+  std::size_t connections_max = std::numeric_limits<std::size_t>::max();
 };
 
 // TcpListener, UnixListener, ...: its member type `Connection` is what its accept() returns.

@@ -37,7 +37,7 @@ class TlsFiles;
 enum class TlsError : std::uint8_t {
   cut_off = 1,     // the stream ended without TLS's end mark: bytes may be missing
   expired,         // the peer's certificate has expired
-  untrusted,       // none of the accepted authorities has issued the peer's certificate
+  untrusted,       // none of the accepted authorities has issued it, or it is revoked
   wrong_name,      // the peer's certificate is for another name
   no_certificate,  // the peer has sent no certificate, but must
   refused,         // the peer ended the connection and gave a reason
@@ -57,7 +57,8 @@ struct TlsOptions {
   std::string key{};
   // The certificates of the authorities that may have issued the peer's certificate; an
   // intermediate one is enough. Empty: those that this machine's administrator trusts (for Debian,
-  // the package ca-certificates).
+  // the package ca-certificates). The file may also contain revocation lists (CRLs): certificates
+  // in them are refused, however old the list is. There is no other check for revocation.
   std::string authorities{};
   // Servers: each client must have a certificate from one of the `authorities`, which must be set.
   bool clients_need_certificates = false;
@@ -75,6 +76,8 @@ struct TlsOptions {
   // With `clients_need_certificates`: how many handshakes a server has begun at a time, at least 1.
   // In a crowd, these end before their clients give up. One that takes 250 ms no longer counts.
   std::size_t handshakes_max = 32;
+  // Refuses TLS 1.2. So does a machine whose openssl.cnf says `MinProtocol = TLSv1.3`.
+  bool needs_tls_1_3 = false;
 };
 
 // The certificates and rules of a server, of a client, or of a program that is both. May be used by

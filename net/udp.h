@@ -46,6 +46,8 @@ class UdpSocket final {
 
   // Makes a socket that receives datagrams sent to `address`; does not wait. Port 0 chooses a free
   // port. `0.0.0.0` means all IPv4 addresses of the machine, `::` all IPv6 ones (but not IPv4).
+  // What it sends to the sender of a datagram (`from`, or a copy) then comes from the address at
+  // which that datagram has arrived, as clients and firewalls expect.
   //   Throws     Error: `bind 127.0.0.1:7000: Address already in use`.
   //   Requires   a current loop.
   [[nodiscard]] static UdpSocket bind(const Address& address, const UdpOptions& options = {});

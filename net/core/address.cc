@@ -1,6 +1,7 @@
 #include <coracle/net/address.h>
 
 #include <arpa/inet.h>
+#include <net/if.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -29,6 +30,12 @@ bool parse_bytes(int family, std::string_view text, std::array<std::byte, size>&
   return inet_pton(family, terminated, bytes.data()) == 1;
 }
 
+// Returns 0 if there is none.
+std::uint32_t number_of_interface(std::string_view zone) {
+  if (std::uint32_t number = 0; parse_number(zone, number)) return number;
+  return zone.find('\0') == zone.npos ? if_nametoindex(std::string(zone).c_str()) : 0;
+}
+
 }  // namespace
 
 Address::Address(std::array<std::byte, 4> bytes, std::uint16_t port) : port_(port) {
@@ -53,13 +60,11 @@ std::optional<Address> Address::parse_host(std::string_view host, std::uint16_t 
   if (std::array<std::byte, 4> ipv4{}; parse_bytes(AF_INET, host, ipv4)) return Address(ipv4, port);
 
   const std::size_t percent = host.find('%');
-  std::uint32_t scope = 0;
-  if (percent != host.npos && (!parse_number(host.substr(percent + 1), scope) || scope == 0)) {
-    return std::nullopt;
-  }
   std::array<std::byte, 16> ipv6{};
   if (!parse_bytes(AF_INET6, host.substr(0, percent), ipv6)) return std::nullopt;
-  return Address(ipv6, port, scope);
+  if (percent == host.npos) return Address(ipv6, port);
+  const std::uint32_t scope = number_of_interface(host.substr(percent + 1));
+  return scope == 0 ? std::nullopt : std::optional(Address(ipv6, port, scope));
 }
 
 Address Address::from(std::string_view text) {

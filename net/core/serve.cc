@@ -38,7 +38,8 @@ class Server {
  private:
   struct EndOfConnection {
     void operator()(Server* server) const {
-      if (--server->open_ == 0) server->none_open_.notify_all();
+      --server->open_;
+      server->one_ended_.notify_all();
     }
   };
   // What the task of one connection calls. Not a coroutine, because of the memory: many connections
@@ -68,7 +69,7 @@ class Server {
     const TimePoint deadline = deadline_after(now(), options_.drain);
     const bool is_used_by_others = listener_.servers() > 0 || listener_.is_accepting();
     if (now() < deadline && !is_used_by_others) take_queued_and_close();
-    while (open_ > 0 && now() < deadline) co_await none_open_.wait_until(deadline);
+    while (open_ > 0 && now() < deadline) co_await one_ended_.wait_until(deadline);
     connections.cancel();
   }
 
@@ -79,8 +80,20 @@ class Server {
       accepting_ended_.set();
     });
     for (;;) {
+      if (open_ >= options_.connections_max) co_await room();
       Stream stream = co_await accept_one();
       begin(std::move(stream));
+    }
+  }
+
+  Task<> room() {
+    if (const std::uint64_t count = pauses_.count()) {
+      log_warn("cannot_accept connections={} error=\"connections_max is reached\" count={}", open_,
+               count);
+    }
+    while (open_ >= options_.connections_max) {
+      BackEnd::current().silent_clients().make_room();
+      co_await one_ended_.wait_until(deadline_after(now(), kPause));
     }
   }
 
@@ -183,7 +196,7 @@ class Server {
   TaskGroup* connections_ = nullptr;
   std::size_t open_ = 0;
   Event accepting_ended_;
-  Condition none_open_;
+  Condition one_ended_;
   LogThrottle pauses_;    // with too many clients, each one that leaves ends a pause
   LogThrottle failures_;  // anyone can cause them, by resetting connections
   LogThrottle bugs_;      // counted separately, so that resets do not hide them

@@ -19,6 +19,8 @@
 namespace coracle::net {
 namespace {
 
+constexpr std::string_view kIndex = "index.html";
+
 struct FileType {
   std::string_view ending;
   std::string_view type;
@@ -66,9 +68,9 @@ std::string decode_path(std::string_view encoded) {
     const std::size_t end = std::min(encoded.find('/', begin), encoded.size());
     std::optional<std::string> part = decode_percent(encoded.substr(begin, end - begin));
     const bool is_last = end == encoded.size();
-    if (part && part->empty() && is_last) part = "index.html";
-    const bool is_name = part && !part->empty() && !part->starts_with('.') &&
-                         part->find_first_of(std::string_view("/\0", 2)) == part->npos;
+    if (part && part->empty() && is_last) part = kIndex;
+    const bool is_name =
+        part && !part->empty() && part->find_first_of(std::string_view("/\0", 2)) == part->npos;
     if (!is_name) throw_not_found();
     if (!path.empty()) path += '/';
     path += *part;
@@ -77,16 +79,76 @@ std::string decode_path(std::string_view encoded) {
   return path;
 }
 
-Task<File> open_file(const std::string& directory, std::string path) {
-  try {
-    co_return co_await File::open_below(directory, path);
-  } catch (const Error& error) {
-    if (error.code() != std::errc::no_such_file_or_directory &&
-        error.code() != std::errc::filename_too_long) {
-      throw;
+bool is_hidden(std::string_view path, const HttpFilesOptions& options) {
+  const bool is_well_known = options.serves_well_known && path.starts_with(".well-known/");
+  return (path.starts_with('.') && !is_well_known) || path.find("/.") != path.npos;
+}
+
+// Kubernetes keeps each version of a volume in a directory such as `..2026_01_02_03_04_05.678`.
+std::string without_version(std::string_view target) {
+  std::string path = "/" + std::string(target);
+  const std::size_t begin = path.find("/..");
+  const std::size_t end = begin == path.npos ? begin : path.find('/', begin + 1);
+  if (end != path.npos && path[begin + 3] >= '0' && path[begin + 3] <= '9') {
+    path.erase(begin, end - begin);
+  }
+  return path.substr(1);
+}
+
+// Opening the result follows no link, so it does not matter if one changes meanwhile.
+Task<std::optional<File>> open_through_links(const std::string& directory, std::string path,
+                                             const HttpFilesOptions& options) {
+  std::string root = co_await real_path(directory);
+  if (!root.ends_with('/')) root += '/';
+  const std::string target = co_await real_path(root + path);
+  if (!target.starts_with(root)) co_return std::nullopt;
+  path = target.substr(root.size());
+  if (is_hidden(without_version(path), options)) co_return std::nullopt;
+  co_return co_await File::open_below(root, path);
+}
+
+// Returns nullopt if there is no such file for clients.
+Task<std::optional<File>> open_file(const std::string& directory, std::string path,
+                                    const HttpFilesOptions& options) {
+  if (is_hidden(path, options)) co_return std::nullopt;
+  for (const bool through_links : {false, true}) {
+    try {
+      if (!through_links) co_return co_await File::open_below(directory, path);
+      if (options.follows_links) co_return co_await open_through_links(directory, path, options);
+    } catch (const Error& error) {
+      if (through_links && error.code() == std::errc::permission_denied) break;
+      if (error.code() != std::errc::no_such_file_or_directory &&
+          error.code() != std::errc::filename_too_long &&
+          error.code() != std::errc::too_many_symbolic_link_levels) {
+        throw;
+      }
     }
   }
-  throw_not_found();
+  co_return std::nullopt;
+}
+
+// The address is relative, so it is right behind any proxy, and cannot lead to another host.
+void redirect_to_directory(std::string_view target, HttpResponseStream& response) {
+  const std::size_t query = std::min(target.find('?'), target.size());
+  const std::size_t name = target.rfind('/', query) + 1;
+  response.set_status(301);
+  response.set_header(
+      "Location", fmt::format("./{}/{}", target.substr(name, query - name), target.substr(query)));
+}
+
+struct Version {
+  std::string tag;
+  WallTime modified;
+};
+
+Task<Version> version_of(File& file, std::uint64_t size, const HttpFilesOptions& options) {
+  // Reproducible builds give all files a date such as 1970, 1980 or 2000.
+  constexpr std::chrono::sys_days kPlausible = std::chrono::year(2001) / 1 / 1;
+  const WallTime modified = co_await file.modified();
+  WallTime changed = modified;
+  if (!options.trusts_modification_times) changed = co_await file.changed();
+  co_return Version{fmt::format("\"{:x}-{:x}\"", changed.time_since_epoch().count(), size),
+                    modified < kPlausible ? changed : modified};
 }
 
 // Returns whether a part would fit to what the client has. (RFC 9110, sections 13.1.5 and 14.2)
@@ -103,11 +165,18 @@ bool may_get_a_part(const HttpRequest& request, std::string_view tag,
 Task<> HttpFiles::operator()(HttpRequest& request, HttpResponseStream& response) const {
   if (request.values_.empty()) throw Error(EINVAL, "send a file on a route without {path...}");
   const std::string path = decode_path(request.values_.back());
-  File file = co_await open_file(directory_, path);
+  std::optional<File> found = co_await open_file(directory_, path, options_);
+  if (!found) {
+    found = co_await open_file(directory_, fmt::format("{}/{}", path, kIndex), options_);
+    const bool has_slash = request.values_.back().empty() || request.values_.back().ends_with('/');
+    if (!found || has_slash) throw_not_found();
+    co_return redirect_to_directory(request.target(), response);
+  }
+  File& file = *found;
   const std::uint64_t size = co_await file.size();
-  const WallTime modified = co_await file.modified();
+  const Version version = co_await version_of(file, size, options_);
+  const auto& [tag, modified] = version;
   const auto time = std::chrono::floor<std::chrono::seconds>(modified);
-  const std::string tag = fmt::format("\"{:x}-{:x}\"", modified.time_since_epoch().count(), size);
   response.set_header("ETag", tag);
   // A date in the future would hide all changes until then. (RFC 9110, section 8.8.2.1)
   const auto present = std::chrono::floor<std::chrono::seconds>(wall_time_now());

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstring>
+#include <limits>
 #include <string_view>
 #include <utility>
 
@@ -11,17 +12,30 @@
 namespace coracle::net {
 
 struct HttpParser::State {
+  static constexpr std::uint64_t kBytesPerBodyByte = 16;  // a chunk of one byte takes 6
+
   llhttp_t parser{};
   llhttp_type_t type{};
   bool has_no_body = false;
   bool is_complete = false;
   bool keeps_alive = false;
   char* front = nullptr;  // where the next bytes of the body go
+  // After the head:
+  std::uint64_t parsed = 0;  // before `began`
+  std::uint64_t parsed_max = std::numeric_limits<std::uint64_t>::max();
+  const char* began = nullptr;
+  bool has_too_much_framing = false;
   // For parse_tolerantly():
   std::uint64_t left_of_chunk = 0;
   char previous = 0;  // the last byte between two chunks
 
   static State& of(const llhttp_t* parser) { return *static_cast<State*>(parser->data); }
+
+  // Returns whether the message may go on for so many bytes after `began`.
+  bool allows(std::size_t bytes) {
+    has_too_much_framing = has_too_much_framing || parsed + bytes > parsed_max;
+    return !has_too_much_framing;
+  }
 
   static int on_headers_complete(llhttp_t* parser) {
     State& state = of(parser);
@@ -41,6 +55,8 @@ struct HttpParser::State {
   }
   static int on_body(llhttp_t* parser, const char* bytes, std::size_t size) {
     State& state = of(parser);
+    if (!state.allows(static_cast<std::size_t>(bytes - state.began))) return HPE_USER;
+    state.parsed_max += std::min<std::uint64_t>(kBytesPerBodyByte * size, ~state.parsed_max);
     std::memmove(state.front, bytes, size);
     state.front += size;
     return 0;
@@ -75,6 +91,12 @@ void HttpParser::begin(bool has_no_body) {
   state_->parser.data = state_.get();
   state_->has_no_body = has_no_body;
   state_->is_complete = false;
+  limit_framing(std::numeric_limits<std::uint64_t>::max());
+}
+
+void HttpParser::limit_framing(std::uint64_t bytes) {
+  state_->parsed = 0;
+  state_->parsed_max = bytes;
 }
 
 HttpParser::Parsed HttpParser::parse(std::span<char> bytes) {
@@ -112,6 +134,7 @@ HttpParser::Parsed HttpParser::parse_tolerantly(std::span<char> bytes) {
 }
 
 HttpParser::Parsed HttpParser::execute(std::span<const char> bytes) {
+  state_->began = bytes.data();
   const llhttp_errno_t error = llhttp_execute(&state_->parser, bytes.data(), bytes.size());
   Parsed parsed;
   parsed.used = bytes.size();
@@ -119,7 +142,13 @@ HttpParser::Parsed HttpParser::execute(std::span<const char> bytes) {
     parsed.used = static_cast<std::size_t>(llhttp_get_error_pos(&state_->parser) - bytes.data());
   } else if (error != HPE_OK) {
     parsed.failure = error == HPE_INVALID_METHOD ? Failure::method : Failure::other;
+    return parsed;
   }
+  if (!state_->allows(parsed.used)) {
+    state_->is_complete = false;
+    parsed.failure = Failure::other;
+  }
+  state_->parsed += parsed.used;
   return parsed;
 }
 
@@ -129,7 +158,10 @@ bool HttpParser::finish() {
 
 bool HttpParser::is_complete() const { return state_->is_complete; }
 
-const char* HttpParser::reason() const { return llhttp_get_error_reason(&state_->parser); }
+const char* HttpParser::reason() const {
+  if (state_->has_too_much_framing) return "the chunk extensions or trailers are too long";
+  return llhttp_get_error_reason(&state_->parser);
+}
 
 bool HttpParser::keeps_alive() const { return state_->keeps_alive; }
 

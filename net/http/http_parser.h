@@ -35,6 +35,10 @@ class HttpParser {
   // Begins the next message. `has_no_body`: it is the response to a HEAD request.
   void begin(bool has_no_body);
 
+  // Called after the head. Chunk sizes, extensions and trailers may have so many bytes, and 15 more
+  // for each byte of the body. (RFC 9112, section 7.1.1)
+  void limit_framing(std::uint64_t bytes);
+
   // Parses the next bytes of the message, up to its end. Moves the bytes of the body to the front
   // of `bytes`, without the chunk headers between them. Does not change a head.
   [[nodiscard]] Parsed parse(std::span<char> bytes);

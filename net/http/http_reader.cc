@@ -130,6 +130,7 @@ HttpReader::Progress HttpReader::parse_head(HttpHead& head, bool has_no_body) {
     return Progress::refused;
   }
   if (!parser_.is_complete()) {  // the body needs the buffer
+    parser_.limit_framing(head_bytes_max_);
     begin_ += std::exchange(head_bytes_, 0);
     body_begin_ = body_end_ = begin_;
     if (side_ == HttpSide::server) {
@@ -229,7 +230,9 @@ bool HttpReader::read_headers(HttpHead& head) {
 bool HttpReader::read_target(HttpHead& head) {
   constexpr std::string_view kScheme = "http://";
   constexpr std::string_view kSecureScheme = "https://";
-  if (head.target.find_first_of("#\\\"<> ") != head.target.npos) {
+  const std::string_view path = head.target.substr(0, head.target.find('?'));
+  // Browsers do not encode a backslash in a query.
+  if (head.target.find_first_of("#\"<> ") != head.target.npos || path.find('\\') != path.npos) {
     return refuse(400, "the path contains a character that must be percent-encoded");
   }
   if (head.target.starts_with('/')) return true;

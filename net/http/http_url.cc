@@ -61,6 +61,12 @@ HttpUrl parse_http_url(std::string_view url) {
   if (!parsed.is_secure && !has_socket && !starts_with(url, kScheme)) {
     throw refuse("it must begin with http:// or https://");
   }
+  const std::string_view before_path = url.substr(0, url.find_first_of("/?#", url.find("//") + 2));
+  if (std::ranges::any_of(before_path.substr(before_path.rfind('@') + 1),
+                          [](unsigned char c) { return c >= 0x80; })) {
+    throw refuse(
+        "a host that is not ASCII must be written in Punycode, such as xn--bcher-kva.example");
+  }
   // Anything else could add a line to the request.
   if (std::ranges::any_of(url, [](char c) { return c <= ' ' || c > '~'; })) {
     throw refuse("spaces and special characters must be percent-encoded");
@@ -89,16 +95,24 @@ HttpUrl parse_http_url(std::string_view url) {
     return parsed;
   }
   if (authority.empty() || !is_host(authority)) throw refuse("the host is malformed");
+  if (authority.ends_with(':')) authority.remove_suffix(1);  // RFC 3986, section 3.2.3
   const std::string_view port = parsed.is_secure ? ":443" : ":80";
   const std::size_t colon = authority.rfind(':');
   const bool has_port = colon != authority.npos && authority.find(']', colon) == authority.npos;
   std::string with_port(authority);
   if (!has_port) with_port.append(port);
+  // `[fe80::1%25eth0]`: the zone means something only on this machine. (RFC 6874)
+  const std::size_t zone = authority.starts_with('[') ? authority.find('%') : authority.npos;
+  if (zone != authority.npos && with_port.compare(zone, 3, "%25") == 0 &&
+      with_port[zone + 3] != ']') {
+    with_port.erase(zone + 1, 2);
+  }
   std::optional<HostPort> server = HostPort::parse(with_port);
   if (!server) throw refuse("the host or the port is malformed");
   parsed.server = *std::move(server);
   parsed.authority = authority;
   if (parsed.authority.ends_with(port)) parsed.authority.resize(authority.size() - port.size());
+  if (zone != authority.npos) parsed.authority.erase(zone, authority.find(']') - zone);
   return parsed;
 }
 

@@ -13,7 +13,8 @@
 //   Packed                                               any one value, as it is
 //
 // Some languages have fewer types. So a float without a fraction is accepted as an integer, and
-// strings and bytes are accepted as each other.
+// strings and bytes are accepted as each other. In calls and their results, `undefined` counts as
+// nil; and nil, an empty array and an empty map all count as an empty std::vector or std::map.
 //
 // A struct lists its fields, in their order on the wire:
 //
@@ -215,7 +216,7 @@ struct Codec<std::vector<std::byte>> {
   static void pack(Packer& out, const std::vector<std::byte>& value) { out.bytes(value); }
   static bool unpack(Unpacker& in, std::vector<std::byte>& value) {
     std::span<const std::byte> view;
-    if (!in.bytes(view)) return false;
+    if (!in.take_empty() && !in.bytes(view)) return false;
     value.assign(view.begin(), view.end());
     return true;
   }
@@ -244,7 +245,8 @@ struct Codec<std::vector<T>> {
   }
   static bool unpack(Unpacker& in, std::vector<T>& value) {
     std::uint32_t elements = 0;
-    if (!in.array(elements)) return false;
+    if (!in.take_empty() && !in.array(elements)) return false;
+    if (!in.allocate(elements, sizeof(T))) return false;
     value.clear();
     // An element may cost the peer one byte, but us sizeof(T). So do not allocate memory for all
     // declared elements at once.
@@ -292,7 +294,9 @@ struct Codec<std::map<Key, Value>> {
   }
   static bool unpack(Unpacker& in, std::map<Key, Value>& value) {
     std::uint32_t pairs = 0;
-    if (!in.map(pairs)) return false;
+    if (!in.take_empty() && !in.map(pairs)) return false;
+    constexpr std::size_t kLinkBytes = 4 * sizeof(void*);  // of a node of the tree
+    if (!in.allocate(pairs, sizeof(std::pair<Key, Value>) + kLinkBytes)) return false;
     value.clear();
     for (std::uint32_t i = 0; i < pairs; ++i) {
       Key key{};

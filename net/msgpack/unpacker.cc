@@ -1,10 +1,13 @@
 #include <coracle/net/msgpack/unpacker.h>
 
+#include <algorithm>
+#include <array>
 #include <bit>
 #include <cmath>
 #include <optional>
 #include <utility>
 
+#include <coracle/net/msgpack/stack_room.h>
 #include <coracle/net/msgpack/value_scanner.h>
 #include <coracle/runtime/check.h>
 
@@ -39,9 +42,38 @@ std::string out_of_range(const std::string& lowest, const std::string& highest,
 }  // namespace
 
 bool Unpacker::take_nil() {
-  if (failed_ || at_end() || values_[offset_] != std::byte{0xc0}) return false;
-  ++offset_;
+  constexpr std::array kUndefined = {std::byte{0xd4}, std::byte{0}, std::byte{0}};  // extension 0
+  if (failed_ || at_end()) return false;
+  if (values_[offset_] == std::byte{0xc0}) {
+    ++offset_;
+    return true;
+  }
+  if (!is_lenient_ || rest().size() < kUndefined.size()) return false;
+  if (!std::ranges::equal(rest().first(kUndefined.size()), kUndefined)) return false;
+  offset_ += kUndefined.size();
   return true;
+}
+
+bool Unpacker::take_any_empty() {
+  std::uint8_t none = 0;
+  return take_nil() || take_byte(0x80, 0x80, none) || take_byte(0x90, 0x90, none);
+}
+
+// More elements than bytes are left cannot be there: reading them will fail.
+bool Unpacker::allocate(std::size_t elements, std::size_t bytes_each) {
+  const std::size_t bytes = std::min(elements, rest().size()) * bytes_each;
+  if (bytes > allocated_max_ - allocated_) {
+    return fail("decoded, the message would take more than " + std::to_string(allocated_max_) +
+                " bytes (MessageLimits::expansion_max)");
+  }
+  allocated_ += bytes;
+  return true;
+}
+
+bool Unpacker::check_stack() {
+  const auto here = reinterpret_cast<std::uintptr_t>(__builtin_frame_address(0));
+  first_frame_ = std::max(first_frame_, here);
+  return has_stack_room(first_frame_, here) || fail("nested too deeply");
 }
 
 bool Unpacker::expect(ValueType type) {
@@ -54,7 +86,7 @@ bool Unpacker::expect(ValueType type) {
 
 bool Unpacker::nil() {
   ValueHeader head;
-  return next(head, ValueType::nil);
+  return take_nil() || next(head, ValueType::nil);
 }
 
 bool Unpacker::any_boolean(bool& value) {
@@ -113,14 +145,14 @@ bool Unpacker::bytes(std::span<const std::byte>& value) {
 
 bool Unpacker::any_array(std::uint32_t& elements) {
   ValueHeader head;
-  if (!next(head, ValueType::array)) return false;
+  if (!next(head, ValueType::array) || !check_stack()) return false;
   elements = static_cast<std::uint32_t>(head.number);
   return true;
 }
 
 bool Unpacker::map(std::uint32_t& pairs) {
   ValueHeader head;
-  if (!next(head, ValueType::map)) return false;
+  if (!next(head, ValueType::map) || !check_stack()) return false;
   pairs = static_cast<std::uint32_t>(head.number);
   return true;
 }
@@ -132,13 +164,13 @@ bool Unpacker::packed(std::span<const std::byte>& value) {
   return true;
 }
 
-// Does not recurse, so any depth of nesting is safe. The count cannot overflow: adding up to 2^33
-// values takes at least five bytes of the buffer.
 bool Unpacker::skip_unknown_fields(std::uint64_t fields) {
   if (!knows_all_fields_) return skip(fields);
   return fail(std::to_string(fields) + " more than the known fields");
 }
 
+// Does not recurse, so any depth of nesting is safe. The count cannot overflow: adding up to 2^33
+// values takes at least five bytes of the buffer.
 bool Unpacker::skip(std::uint64_t values) {
   for (;;) {
     values = skip_small(values);
@@ -185,7 +217,8 @@ bool Unpacker::fail_type(ValueType expected, ValueType got) {
 
 bool Unpacker::fail_in(std::string_view where) {
   CORACLE_CHECK(failed_, "fail_in() must be called after a failure");
-  error_.insert(0, ": ").insert(0, where);
+  constexpr std::size_t kErrorBytesMax = 2000;  // else deep nesting would take quadratic time
+  if (error_.size() < kErrorBytesMax) error_.insert(0, ": ").insert(0, where);
   return false;
 }
 

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <limits>
 #include <span>
 #include <string>
 #include <string_view>
@@ -17,6 +18,9 @@ namespace coracle::net {
 // Otherwise it returns false and stores an error message for the peer ("expected integer, got
 // string"). After the first failure all reads fail, and its message is kept. Reads never go beyond
 // the buffer, whatever it contains, and allocate nothing unless they fail.
+//
+// A type that contains itself is decoded by recursion. Reading an array or a map fails when that
+// has nearly used up the thread's stack: after some ten thousand levels with the usual 8 MiB.
 class Unpacker {
  public:
   //   Borrows    `values` as long as the Unpacker, or a view that it returned, is used.
@@ -63,7 +67,8 @@ class Unpacker {
   bool bytes(std::span<const std::byte>& value);
   bool array(std::uint32_t& elements) {  // the elements are the next values
     std::uint8_t byte = 0;
-    if (!take_byte(0x90, 0x9f, byte)) return any_array(elements);
+    if (++arrays_ % kArraysPerCheck == 0 || !take_byte(0x90, 0x9f, byte))
+      return any_array(elements);
     elements = byte;
     return true;
   }
@@ -75,6 +80,21 @@ class Unpacker {
   // is an error: for a reader that would do something else than was meant.
   void refuse_unknown_fields() { knows_all_fields_ = true; }
   bool skip_unknown_fields(std::uint64_t fields);
+
+  // After this call, what other languages send for "nothing" is understood: JavaScript's
+  // `undefined` as nil; and nil, an empty array and an empty map as each other, by take_empty().
+  // For messages, not for stored data, which every version must read in the same way.
+  void accept_other_languages() { is_lenient_ = true; }
+  // Takes the next value if it stands for an empty list or map.
+  //   Returns    false otherwise, which is not a failure; always without accept_other_languages().
+  bool take_empty() { return is_lenient_ && take_any_empty(); }
+
+  // One byte of input can become an element of any size. So a Codec of a container counts the
+  // memory for its elements before it allocates them. (Strings and bytes take what they took here.)
+  //   Returns    true; or false, after failing, if all together exceed the limit.
+  bool allocate(std::size_t elements, std::size_t bytes_each);
+  void limit_allocations(std::size_t bytes) { allocated_max_ = bytes; }
+  [[nodiscard]] std::size_t allocated() const { return allocated_; }
 
   // Returns all bytes that were not taken yet.
   [[nodiscard]] std::span<const std::byte> rest() const { return values_.subspan(offset_); }
@@ -97,6 +117,8 @@ class Unpacker {
   [[nodiscard]] std::string take_error() { return std::move(error_); }
 
  private:
+  static constexpr unsigned kArraysPerCheck = 8;  // of the stack
+
   // A fast path: most integers, booleans and array headers are a single byte.
   //   Returns    whether the next byte is from `first` to `last`. If so, takes it and sets `value`
   //              to its distance from `first`.
@@ -113,6 +135,8 @@ class Unpacker {
   bool any_integer(std::uint64_t& value, std::uint64_t highest);
   bool any_array(std::uint32_t& elements);
 
+  bool take_any_empty();
+  bool check_stack();
   bool fail_type(ValueType expected, ValueType got);
   bool next(ValueHeader& head);
   bool next(ValueHeader& head, ValueType expected);
@@ -124,6 +148,11 @@ class Unpacker {
   std::span<const std::byte> values_;
   std::size_t offset_ = 0;
   std::size_t last_ = 0;  // the offset of the last value that was read
+  std::size_t allocated_ = 0;
+  std::size_t allocated_max_ = std::numeric_limits<std::size_t>::max();
+  std::uintptr_t first_frame_ = 0;  // of check_stack()
+  unsigned arrays_ = 0;
+  bool is_lenient_ = false;
   bool failed_ = false;
   bool knows_all_fields_ = false;
   std::string error_;

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <limits>
 
 namespace coracle::net {
 
@@ -12,6 +13,16 @@ struct MessageLimits {
   std::size_t message_bytes_max = std::size_t{4} << 20;
   // How deeply arrays and maps may be nested, including the message's own array.
   std::size_t nesting_max = 64;
+  // Decoded, the lists and maps of one message may take so many times `message_bytes_max`. (An
+  // empty string has one byte in a message, and 32 in memory.)
+  std::size_t expansion_max = 16;
+
+  [[nodiscard]] std::size_t decoded_bytes_max() const {
+    constexpr std::size_t kMost = std::numeric_limits<std::size_t>::max();
+    return expansion_max > 0 && message_bytes_max > kMost / expansion_max
+               ? kMost
+               : expansion_max * message_bytes_max;
+  }
 };
 
 // A peer that does not accept sent data for this long loses its connection. Keepalive takes the

@@ -8,13 +8,15 @@ namespace coracle::net {
 namespace {
 
 bool is_nil(std::span<const std::byte> value) {
-  return value.size() == 1 && value.front() == std::byte{0xc0};
+  Unpacker in(value);
+  in.accept_other_languages();
+  return in.take_nil();
 }
 
 }  // namespace
 
 // Runs in the fiber that reads for all calls, so it must not throw the error of this one.
-void RpcCall::answer(const RpcMessage& reply) {
+void RpcCall::answer(const RpcMessage& reply, std::size_t decoded_bytes_max) {
   done = true;
   if (!is_nil(reply.error)) {
     fault_ = parse_fault(reply.error);
@@ -23,6 +25,8 @@ void RpcCall::answer(const RpcMessage& reply) {
   }
   try {
     Unpacker in(reply.result);
+    in.accept_other_languages();
+    in.limit_allocations(decoded_bytes_max);
     state_ = take_result(in) ? State::result : State::misfit;
     misfit_ = in.take_error();
   } catch (...) {

@@ -39,7 +39,7 @@ class RpcWaiter : public WaitLink {
 class RpcCall : public RpcWaiter {
  public:
   // Decodes the reply, and is done.
-  void answer(const RpcMessage& reply);
+  void answer(const RpcMessage& reply, std::size_t decoded_bytes_max);
   [[nodiscard]] bool answered() const { return state_ != State::open; }
   [[nodiscard]] bool has_result() const { return state_ == State::result; }
   // Throws the error of a call without a result; `call` describes the call.

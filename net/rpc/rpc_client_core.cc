@@ -215,7 +215,7 @@ void RpcClientCore::dispatch(const RpcMessage& message) {
   RpcCall* call = message.kind == MessageKind::response ? slot(message.id) : nullptr;
   if (call == nullptr || call->id != message.id) return stray(message);
   slot(message.id) = nullptr;
-  call->answer(message);
+  call->answer(message, options_.limits.decoded_bytes_max());
   call->unlink();
   call->woken.notify_one();
 }

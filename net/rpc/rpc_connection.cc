@@ -117,6 +117,25 @@ bool RpcConnection::runs_too_much() const {
          server_.running_bytes_ > server_.options_.running_bytes_max;
 }
 
+// How much memory a call takes shows only when it is decoded.
+bool RpcConnection::may_decode(const RpcMessage& call) const {
+  return server_.decoded_bytes_ <= server_.options_.running_bytes_max || is_trusted_ ||
+         call.params.size() <= HeldBytes::kFreeBytes;
+}
+
+void RpcConnection::add_decoded(std::size_t bytes) {
+  running_bytes_ += bytes;
+  server_.running_bytes_ += bytes;
+  server_.decoded_bytes_ += bytes;
+}
+
+void RpcConnection::remove_decoded(std::size_t bytes) {
+  running_bytes_ -= bytes;
+  server_.running_bytes_ -= bytes;
+  server_.decoded_bytes_ -= bytes;
+  server_.decoded_freed_.notify_all();
+}
+
 void RpcConnection::call_ended(std::size_t bytes) {
   running_bytes_ -= bytes;
   server_.running_bytes_ -= bytes;
@@ -225,6 +244,8 @@ Task<> RpcConnection::read_calls() {
       watch_while_blocked();
       permit = co_await permits_.acquire();
     }
+    if (!may_decode(message)) watch_while_blocked();
+    while (!may_decode(message)) co_await server_.decoded_freed_.wait();
     if (is_request && !takes_requests_) continue;  // its client has left
     running_bytes_ += message.params.size();
     server_.running_bytes_ += message.params.size();

@@ -47,6 +47,8 @@ class RpcConnection final : public RpcPeer {
   void raise_limits(std::size_t bytes_max, std::size_t calls_max) override;
   void watch_progress(const std::function<void()>& observer) override { on_progress_ = observer; }
   void report_progress() override { reports_progress_ = true; }
+  void add_decoded(std::size_t bytes) override;
+  void remove_decoded(std::size_t bytes) override;
   void call_ended(std::size_t bytes) override;
   [[nodiscard]] std::uint64_t count_complaint() override { return complaints_.count(); }
 
@@ -74,6 +76,7 @@ class RpcConnection final : public RpcPeer {
   [[nodiscard]] Task<> send_progress();
   [[nodiscard]] std::size_t counted(std::size_t reply_bytes) const;
   [[nodiscard]] bool runs_too_much() const;
+  [[nodiscard]] bool may_decode(const RpcMessage& call) const;
 
   RpcServer& server_;
   const Duration silence_max_;

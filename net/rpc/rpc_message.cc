@@ -36,8 +36,11 @@ bool unpack_id(Unpacker& in, std::uint32_t& id) {
 
 bool unpack_call(Unpacker& in, RpcMessage& message) {
   if (!in.string(message.method)) return in.fail_in("method");
-  if (!in.expect(ValueType::array)) return in.fail_in("parameters");
-  message.params = in.rest();
+  static constexpr std::array kNoParameters = {std::byte{0x90}};
+  in.accept_other_languages();
+  const bool has_none = in.take_empty();
+  if (!has_none && !in.expect(ValueType::array)) return in.fail_in("parameters");
+  message.params = has_none ? std::span<const std::byte>(kNoParameters) : in.rest();
   return true;
 }
 

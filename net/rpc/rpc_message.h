@@ -83,9 +83,8 @@ void pack_result(Packer& out, std::uint32_t id, const Result& result) {
 //   Returns    true; or false, and `why` reads "parameter 2 of `vote`: expected integer, got
 //              string" or "`vote` takes 3 parameters, got 2".
 template <typename... Param>
-[[nodiscard]] bool unpack_params(std::span<const std::byte> params, std::string_view method,
+[[nodiscard]] bool unpack_params(Unpacker& in, std::string_view method,
                                  const std::tuple<Param&...>& values, std::string& why) {
-  Unpacker in(params);
   std::uint32_t present = 0;
   if (!in.array(present)) {
     why = "parameters: " + in.take_error();
@@ -99,6 +98,13 @@ template <typename... Param>
   if (unpack_each(in, present, place, values)) return true;
   why = in.take_error();
   return false;
+}
+
+template <typename... Param>
+[[nodiscard]] bool unpack_params(std::span<const std::byte> params, std::string_view method,
+                                 const std::tuple<Param&...>& values, std::string& why) {
+  Unpacker in(params);
+  return unpack_params(in, method, values, why);
 }
 
 // Decodes the result of a call of `method`.

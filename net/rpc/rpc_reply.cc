@@ -42,7 +42,12 @@ RpcReply::RpcReply(RpcPeer& peer, const RpcMessage& call, Semaphore::Permit perm
 
 void RpcReply::EndCall::operator()(RpcPeer* peer) const {
   if (reserved > 0) peer->end_reservation(reserved);
+  if (decoded > 0) peer->remove_decoded(decoded);
   peer->call_ended(bytes);
+}
+
+void RpcReply::set_decoded_bytes(std::size_t bytes) {
+  peer_->add_decoded(peer_.get_deleter().decoded = bytes);
 }
 
 PooledBuffer RpcReply::begin() const { return peer_->take_buffer(); }

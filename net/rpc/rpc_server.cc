@@ -77,7 +77,12 @@ std::optional<PooledBuffer> RpcServer::start(TaskGroup& group, RpcReply& reply,
     return reply.with_failure(std::current_exception());
   }
   std::string why;
-  if (called.method->start(group, reply, message.params, why)) return std::nullopt;
+  MessageLimits limits = options_.limits;  // which may have been raised for this client
+  limits.message_bytes_max = std::max(limits.message_bytes_max, reply.peer().message_bytes_max());
+  Unpacker params(message.params);
+  params.accept_other_languages();
+  params.limit_allocations(limits.decoded_bytes_max());
+  if (called.method->start(group, reply, params, why)) return std::nullopt;
   return reply.with_fault(kBadParams, why);
 }
 

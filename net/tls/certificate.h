@@ -4,6 +4,7 @@
 #include <openssl/x509.h>
 
 #include <string>
+#include <string_view>
 
 #include <coracle/net/tls.h>
 #include <coracle/runtime/wall_time.h>
@@ -16,6 +17,11 @@ namespace coracle::net {
 [[nodiscard]] WallTime expiry_of(const X509* certificate);
 // Returns    why it is not valid now, as far as its dates are concerned; empty if it is.
 [[nodiscard]] std::string trouble_with_dates_of(const X509* certificate);
+
+// OpenSSL takes a name that begins with a dot for all subdomains, and cuts one at a zero byte.
+[[nodiscard]] inline bool is_exact_name(std::string_view name) {
+  return !name.empty() && !name.starts_with('.') && name.find('\0') == name.npos;
+}
 
 // Accepts only certificates for this DNS name or IP address.
 //   Returns    whether it is a DNS name.

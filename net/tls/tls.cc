@@ -13,7 +13,9 @@
 #include <coracle/net/tls/tls_core.h>
 #include <coracle/net/tls/tls_files.h>
 #include <coracle/runtime/check.h>
+#include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/quote.h>
 #include <coracle/runtime/timeout.h>
 
 namespace coracle::net {
@@ -91,7 +93,11 @@ Tls::Tls(TlsOptions options)
 
 Tls::~Tls() = default;
 
-WallTime Tls::expires() const { return files_->expires(); }
+WallTime Tls::expires() const {
+  if (Loop::current_or_null() != nullptr)
+    static_cast<void>(files_->current());  // notices a renewal
+  return files_->expires();
+}
 
 Task<Stream> Tls::accept(Stream plain) const { return shake_hands(std::move(plain), std::nullopt); }
 
@@ -110,6 +116,8 @@ Task<Stream> Tls::shake_hands(Stream plain, std::optional<std::string> server, b
   if (server) {
     const std::string& name = options_.server_name.empty() ? *server : options_.server_name;
     CORACLE_CHECK(!name.empty(), "a client must know the name that the server has to prove");
+    if (!is_exact_name(name))
+      throw Error(TlsError::wrong_name, "encrypt", quote(name) + " (not a name)");
     if (is_urgent) files_->offer_also(ssl.get(), kUrgentProtocol);
     SSL_set_connect_state(ssl.get());
     SSL_set_verify(ssl.get(), SSL_VERIFY_PEER, nullptr);

@@ -169,7 +169,7 @@ bool TlsCore::proves_name(std::string_view name) const {
                            SSL_get_verify_result(ssl_.get()) == X509_V_OK;
   constexpr unsigned int kExactly =
       X509_CHECK_FLAG_NO_WILDCARDS | X509_CHECK_FLAG_NEVER_CHECK_SUBJECT;
-  return certificate != nullptr && is_verified &&
+  return certificate != nullptr && is_verified && is_exact_name(name) &&
          X509_check_host(certificate, name.data(), name.size(), kExactly, nullptr) == 1;
 }
 

@@ -1,6 +1,7 @@
 #include <coracle/net/tls/tls_files.h>
 
 #include <openssl/err.h>
+#include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
 #include <algorithm>
@@ -66,6 +67,48 @@ void complete_chain(SSL_CTX* context) {
   if (SSL_CTX_build_cert_chain(context, kFlags) > 0)
     SSL_CTX_set_mode(context, SSL_MODE_NO_AUTO_CHAIN);
   ERR_clear_error();
+}
+
+bool is_key_of_later_certificate(const std::string& file, SSL_CTX* context) {
+  const STACK_OF(X509)* later = chain_of(context);
+  if (sk_X509_num(later) <= 0) return false;
+  const std::unique_ptr<BIO, decltype(&BIO_free)> in(BIO_new_file(file.c_str(), "r"), BIO_free);
+  const std::unique_ptr<EVP_PKEY, decltype(&EVP_PKEY_free)> key(
+      in == nullptr ? nullptr : PEM_read_bio_PrivateKey(in.get(), nullptr, ask_nobody, nullptr),
+      EVP_PKEY_free);
+  const auto has_key = [&](const X509* each) {
+    return key != nullptr && X509_check_private_key(each, key.get()) == 1;
+  };
+  bool is_later = false;
+  for (int i = 0; i < sk_X509_num(later); ++i) is_later |= has_key(sk_X509_value(later, i));
+  is_later = is_later && !has_key(SSL_CTX_get0_certificate(context));
+  ERR_clear_error();
+  return is_later;
+}
+
+bool is_revoked(X509* certificate, X509_STORE_CTX* check) {
+  STACK_OF(X509_CRL)* lists = X509_STORE_CTX_get1_crls(check, X509_get_issuer_name(certificate));
+  bool is_listed = false;
+  for (int i = 0; i < sk_X509_CRL_num(lists); ++i) {
+    is_listed |= X509_CRL_get0_by_cert(sk_X509_CRL_value(lists, i), nullptr, certificate) == 1;
+  }
+  sk_X509_CRL_pop_free(lists, X509_CRL_free);
+  return is_listed;
+}
+
+// OpenSSL's own check would refuse everybody whose authority has no list, or an outdated one. The
+// lists are trusted like the authorities in the same file.
+int verify_with_revocation(X509_STORE_CTX* check, void* /*argument*/) {
+  const int verdict = X509_verify_cert(check);
+  if (verdict != 1) return verdict;
+  const STACK_OF(X509)* chain = X509_STORE_CTX_get0_chain(check);
+  for (int i = 0; i < sk_X509_num(chain); ++i) {
+    if (!is_revoked(sk_X509_value(chain, i), check)) continue;
+    X509_STORE_CTX_set_error(check, X509_V_ERR_CERT_REVOKED);
+    X509_STORE_CTX_set_current_cert(check, sk_X509_value(chain, i));
+    return X509_STORE_CTX_get_verify_cb(check)(0, check);
+  }
+  return 1;
 }
 
 // An authority that was extended with the same key may be listed twice.
@@ -198,7 +241,9 @@ UniqueSslContext TlsFiles::load() const {
   UniqueSslContext context(SSL_CTX_new(TLS_method()));
   CORACLE_CHECK(context != nullptr, "OpenSSL must have memory");
   SSL_CTX* raw = context.get();
-  SSL_CTX_set_min_proto_version(raw, TLS1_2_VERSION);
+  const long of_machine = SSL_CTX_get_min_proto_version(raw);
+  const long ours = options_.needs_tls_1_3 ? TLS1_3_VERSION : TLS1_2_VERSION;
+  if (of_machine < ours) SSL_CTX_set_min_proto_version(raw, ours);
   SSL_CTX_set_options(raw, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET | SSL_OP_NO_COMPRESSION |
                                SSL_OP_CIPHER_SERVER_PREFERENCE);
   SSL_CTX_set_session_cache_mode(raw, SSL_SESS_CACHE_OFF);
@@ -224,6 +269,10 @@ void TlsFiles::load_certificate(SSL_CTX* context) const {
   if (SSL_CTX_use_certificate_chain_file(context, certificate.c_str()) != 1) {
     throw_unusable(certificate, "it must contain certificates in PEM format");
   }
+  if (is_key_of_later_certificate(key, context)) {
+    throw_unusable(certificate, "the order is wrong: the certificate of " + key +
+                                    " must come first, and those of authorities after it");
+  }
   if (SSL_CTX_use_PrivateKey_file(context, key.c_str(), SSL_FILETYPE_PEM) != 1) {
     throw_unusable(key, "it must contain the unencrypted key of " + certificate + " in PEM format");
   }
@@ -244,6 +293,7 @@ void TlsFiles::load_authorities(SSL_CTX* context) const {
     throw_unusable(authorities, "it must contain certificates in PEM format");
   }
   complete_chain(context);
+  SSL_CTX_set_cert_verify_callback(context, verify_with_revocation, nullptr);
   X509_STORE_set_flags(SSL_CTX_get_cert_store(context), X509_V_FLAG_PARTIAL_CHAIN);
   // Servers send these names, so that clients can choose a suitable certificate.
   SSL_CTX_set_client_CA_list(context, SSL_load_client_CA_file(authorities.c_str()));

@@ -80,6 +80,7 @@ LookupThreads& LookupThreads::of_process() {
 
 void LookupThreads::look_up(const std::string& host, std::weak_ptr<LookupWaiter> waiter) {
   const std::lock_guard lock(mutex_);
+  if (++asked_ > sweep_after_) sweep();
   auto question = std::ranges::find(questions_, host, &Question::host);
   const bool is_new = question == questions_.end();
   if (is_new) question = questions_.insert(question, {.host = host});
@@ -92,6 +93,17 @@ void LookupThreads::look_up(const std::string& host, std::weak_ptr<LookupWaiter>
     questions_.erase(question);
     throw;
   }
+}
+
+// While names get no answer, their callers may give up and ask again without end.
+void LookupThreads::sweep() {
+  asked_ = 0;
+  sweep_after_ = kThreadsMax;
+  questions_.remove_if([this](Question& question) {
+    std::erase_if(question.waiting, [](const Waiting& each) { return each.waiter.expired(); });
+    sweep_after_ += question.waiting.size();
+    return question.waiting.empty() && !question.begun;
+  });
 }
 
 void LookupThreads::start_thread() {

@@ -60,12 +60,15 @@ class LookupThreads {
     bool begun = false;
   };
 
+  void sweep();
   void start_thread();
   void work();
 
   ForkSafeMutex mutex_;
   std::list<Question> questions_;  // unanswered ones, oldest first
   std::size_t threads_ = 0;
+  std::size_t asked_ = 0;  // since the last sweep
+  std::size_t sweep_after_ = 0;
 };
 
 }  // namespace coracle::net::uv

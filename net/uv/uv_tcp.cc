@@ -1,6 +1,5 @@
 #include <coracle/net/uv/uv_tcp.h>
 
-#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/ioctl.h>
@@ -109,7 +108,7 @@ Address UvTcp::peer_address() const {
 std::ptrdiff_t UvTcp::unacknowledged() {
   if (const int error = take_error(); error != 0) return -error;
   int unsent = 0;
-  if (ioctl(descriptor(), SIOCOUTQ, &unsent) != 0) return -errno;
+  if (ioctl(descriptor(), TIOCOUTQ, &unsent) != 0) return -errno;
   return unsent;
 }
 

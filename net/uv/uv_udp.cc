@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <cstddef>
 #include <cstdint>
 #include <cstring>
 #include <utility>
@@ -26,6 +27,12 @@ constexpr std::size_t kPerCall = 64;
 // IPv6 link and practically every IPv4 link: 1,280 bytes minus the headers (RFC 8200, section 5).
 constexpr std::size_t kGroupedBytesMax = 1232;
 
+// Clients that differ in nothing else may have asked at different addresses.
+bool is_same_way(const Address& one, const Address& other) {
+  return one == other && one.arrival().bytes == other.arrival().bytes &&
+         one.arrival().port == other.arrival().port;
+}
+
 // Returns how many datagrams, starting with the first, the kernel can take as one packet and split
 // late (UDP_SEGMENT, Linux 4.18): they must have the same address and size; only the last one may
 // be smaller.
@@ -37,7 +44,7 @@ std::size_t group_of(std::span<const DatagramSlot> datagrams, bool connected) {
   for (const DatagramSlot& next : datagrams.subspan(1)) {
     bytes += next.bytes;
     if (next.bytes == 0 || next.bytes > first.bytes || bytes > kDatagramBytesMax) break;
-    if (!connected && next.address != first.address) break;
+    if (!connected && !is_same_way(next.address, first.address)) break;
     ++count;
     if (next.bytes < first.bytes) break;
   }
@@ -47,17 +54,23 @@ std::size_t group_of(std::span<const DatagramSlot> datagrams, bool connected) {
 // Converts slots to the arguments of sendmmsg() and recvmmsg().
 class Messages {
  public:
-  // For receiving into slots.
-  explicit Messages(std::span<DatagramSlot> places) : count_(std::min(places.size(), kPerCall)) {
+  // For receiving into slots. `shared_port`: that of a socket at all addresses, otherwise 0.
+  Messages(std::span<DatagramSlot> places, std::uint16_t shared_port)
+      : shared_port_(shared_port), count_(std::min(places.size(), kPerCall)) {
     for (std::size_t i = 0; i < count_; ++i) {
       set(i, places[i].space);
       headers_[i].msg_hdr.msg_name = &addresses_[i];
       headers_[i].msg_hdr.msg_namelen = sizeof(sockaddr_storage);
+      if (shared_port_ == 0) continue;
+      headers_[i].msg_hdr.msg_control = controls_[i].bytes.data();
+      headers_[i].msg_hdr.msg_controllen = controls_[i].bytes.size();
     }
   }
   // For sending slots, to their addresses unless the socket is connected. If `grouped`, several
   // datagrams may share one message.
-  Messages(std::span<const DatagramSlot> datagrams, bool connected, bool grouped) {
+  Messages(std::span<const DatagramSlot> datagrams, bool connected, bool grouped,
+           std::uint16_t shared_port)
+      : shared_port_(shared_port) {
     const std::size_t taken = std::min(datagrams.size(), kPerCall);
     for (std::size_t i = 0; i < taken; ++count_) {
       const DatagramSlot& first = datagrams[i];
@@ -69,6 +82,8 @@ class Messages {
         addresses_[count_] = to.storage;
         headers_[count_].msg_hdr.msg_name = &addresses_[count_];
         headers_[count_].msg_hdr.msg_namelen = to.bytes;
+        if (shared_port_ != 0 && first.address.arrival().port == shared_port_)
+          answer(first.address);
       }
       i += size;
     }
@@ -90,14 +105,56 @@ class Messages {
   }
 
   // Fills in the slot `i` after a receive.
-  void tell(std::size_t i, DatagramSlot& place) const {
+  void tell(std::size_t i, DatagramSlot& place) {
     place.datagram_bytes = headers_[i].msg_len;
     place.bytes = std::min(place.datagram_bytes, place.space.size());
     place.address = from_system(addresses_[i]);
+    if (shared_port_ != 0) place.address.set_arrival(arrival_of(headers_[i].msg_hdr));
     place.error = 0;
   }
 
  private:
+  // For a broadcast or multicast, IPv4 names the interface's own address, and IPv6 does not.
+  [[nodiscard]] Address::Arrival arrival_of(msghdr& header) const {
+    Address::Arrival arrival;
+    const cmsghdr* const found = CMSG_FIRSTHDR(&header);
+    if (found == nullptr) return arrival;
+    if (found->cmsg_level == IPPROTO_IP && found->cmsg_type == IP_PKTINFO) {
+      std::memcpy(arrival.bytes.data(), CMSG_DATA(found) + offsetof(in_pktinfo, ipi_spec_dst), 4);
+      arrival.port = shared_port_;
+    } else if (found->cmsg_level == IPPROTO_IPV6 && found->cmsg_type == IPV6_PKTINFO) {
+      std::memcpy(arrival.bytes.data(), CMSG_DATA(found) + offsetof(in6_pktinfo, ipi6_addr), 16);
+      if (arrival.bytes[0] != std::byte{0xff}) arrival.port = shared_port_;
+    }
+    return arrival;
+  }
+  // Lets the next message come from the address that `client` has asked.
+  void answer(const Address& client) {
+    if (client.family() == Address::Family::ipv6) {
+      in6_pktinfo source{};
+      std::memcpy(&source.ipi6_addr, client.arrival().bytes.data(), sizeof(source.ipi6_addr));
+      source.ipi6_ifindex = client.scope();
+      add_control(IPPROTO_IPV6, IPV6_PKTINFO, source);
+    } else {
+      in_pktinfo source{};
+      std::memcpy(&source.ipi_spec_dst, client.arrival().bytes.data(), sizeof(source.ipi_spec_dst));
+      add_control(IPPROTO_IP, IP_PKTINFO, source);
+    }
+  }
+  template <class Value>
+  void add_control(int level, int type, const Value& value) {
+    msghdr& header = headers_[count_].msg_hdr;
+    std::byte* const place = controls_[count_].bytes.data() + header.msg_controllen;
+    cmsghdr added{};
+    added.cmsg_len = CMSG_LEN(sizeof(value));
+    added.cmsg_level = level;
+    added.cmsg_type = type;
+    std::memset(place, 0, CMSG_SPACE(sizeof(value)));
+    std::memcpy(place, &added, sizeof(added));
+    std::memcpy(place + CMSG_LEN(0), &value, sizeof(value));
+    header.msg_control = controls_[count_].bytes.data();
+    header.msg_controllen += CMSG_SPACE(sizeof(value));
+  }
   void set(std::size_t i, std::span<std::byte> bytes) {
     pieces_[i] = {bytes.data(), bytes.size()};
     headers_[i] = {};
@@ -114,22 +171,16 @@ class Messages {
     header.msg_iov = &pieces_[i];
     header.msg_iovlen = group.size();
     if (group.size() == 1) return;
-    const auto bytes_each = static_cast<std::uint16_t>(group.front().bytes);
-    Control& control = controls_[count_];
-    header.msg_control = control.bytes.data();
-    header.msg_controllen = control.bytes.size();
-    cmsghdr* cut = CMSG_FIRSTHDR(&header);
-    cut->cmsg_level = SOL_UDP;
-    cut->cmsg_type = UDP_SEGMENT;
-    cut->cmsg_len = CMSG_LEN(sizeof(bytes_each));
-    std::memcpy(CMSG_DATA(cut), &bytes_each, sizeof(bytes_each));
+    add_control(SOL_UDP, UDP_SEGMENT, static_cast<std::uint16_t>(group.front().bytes));
   }
 
-  // Tells the kernel where to split the message.
+  // Where the kernel is to split the message, and this machine's address.
   struct Control {
-    alignas(cmsghdr) std::array<std::byte, CMSG_SPACE(sizeof(std::uint16_t))> bytes;
+    alignas(cmsghdr) std::array<std::byte, CMSG_SPACE(sizeof(std::uint16_t)) +
+                                               CMSG_SPACE(sizeof(in6_pktinfo))> bytes;
   };
 
+  const std::uint16_t shared_port_;
   std::size_t count_ = 0;
   // Not initialized, so that a call for one datagram does not pay for 64.
   std::array<mmsghdr, kPerCall> headers_;
@@ -151,7 +202,13 @@ class UvUdp final : public UdpCore, private coracle::uv::PollSink {
   UvUdp(UvNet& net, coracle::uv::Poll socket, std::optional<Address> peer)
       : net_(net), socket_(std::move(socket)), peer_(std::move(peer)) {
     socket_.set_sink(*this);
-    is_ipv6_ = local_address().family() == Address::Family::ipv6;
+    const Address own = local_address();
+    is_ipv6_ = own.family() == Address::Family::ipv6;
+    if (!peer_ && own.bytes() == Address().bytes()) {
+      const int error = is_ipv6_ ? set_option(IPPROTO_IPV6, IPV6_RECVPKTINFO, 1)
+                                 : set_option(IPPROTO_IP, IP_PKTINFO, 1);
+      if (error == 0) shared_port_ = own.port();
+    }
     // A kernel without UDP_SEGMENT would ignore it, and send a group as one datagram.
     int value = 0;
     socklen_t size = sizeof(value);
@@ -218,6 +275,7 @@ class UvUdp final : public UdpCore, private coracle::uv::PollSink {
   UvNet& net_;
   coracle::uv::Poll socket_;
   const std::optional<Address> peer_;
+  std::uint16_t shared_port_ = 0;  // its port, if it has all addresses of the machine
   bool is_ipv6_ = false;
   bool may_group_ = false;
 };
@@ -237,7 +295,7 @@ int UvUdp::set_member(const Address& group, const Address& interface, bool membe
 }
 
 int UvUdp::try_receive(std::span<DatagramSlot> places) {
-  Messages messages(places);
+  Messages messages(places, shared_port_);
   // With MSG_TRUNC, the kernel returns the original length even if the datagram is truncated.
   const int received =
       recvmmsg(descriptor(), messages.get(), messages.count(), MSG_DONTWAIT | MSG_TRUNC, nullptr);
@@ -250,12 +308,21 @@ int UvUdp::try_receive(std::span<DatagramSlot> places) {
 }
 
 int UvUdp::try_send(std::span<const DatagramSlot> datagrams) {
-  Messages messages(datagrams, peer_.has_value(), may_group_);
+  Messages messages(datagrams, peer_.has_value(), may_group_, shared_port_);
   const int sent =
       sendmmsg(descriptor(), messages.get(), messages.count(), MSG_DONTWAIT | MSG_NOSIGNAL);
   if (sent >= 0) return messages.datagrams_in(sent);
   const int error = errno;
-  if (messages.group_size(0) == 1 || !is_about_groups(error)) return -error;
+  const bool may_have_moved = error == EINVAL || error == ENETUNREACH;
+  if (may_have_moved && shared_port_ != 0 && messages.group_size(0) == 1 &&
+      datagrams.front().address.arrival().port == shared_port_) {
+    DatagramSlot from_anywhere = datagrams.front();  // the machine no longer has that address
+    from_anywhere.address.set_arrival({});
+    return try_send({&from_anywhere, 1});
+  }
+  if (messages.group_size(0) == 1) return -error;
+  if (error == ENETUNREACH) return try_send(datagrams.first(1));
+  if (!is_about_groups(error)) return -error;
   // If the first datagram can be sent on its own, grouping was the problem: leave it off.
   may_group_ = false;
   const int singly = try_send(datagrams);

@@ -14,6 +14,7 @@
 #include <coracle/net/uv/inherited_sockets.h>
 #include <coracle/net/uv/uv_listener.h>
 #include <coracle/net/uv/uv_unix.h>
+#include <coracle/runtime/error.h>
 
 namespace coracle::net::uv {
 namespace {
@@ -74,18 +75,29 @@ class DirectoryTurn {
   bool is_ours_ = true;
 };
 
-// Returns whether this path is a socket file that no process has open. Checks by connecting a
-// datagram socket: a live stream socket has the wrong type for that, so the attempt fails with
+// Returns ECONNREFUSED if this path is a socket file that no process has open. Checks by connecting
+// a datagram socket: a live stream socket has the wrong type for that, so the attempt fails with
 // another error and the server does not notice it. This works even before the server listens.
-bool is_dead_socket(const std::string& path) {
-  if (!socket_file_at(path)) return false;
+int probe_socket(const std::string& path) {
+  if (!socket_file_at(path)) return ENOTSOCK;
   const int descriptor = socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-  if (descriptor < 0) return false;
+  if (descriptor < 0) return errno;
   const SocketAddress system = to_system(path);
-  const bool refused =
-      connect(descriptor, system.get(), system.bytes) != 0 && errno == ECONNREFUSED;
+  const int error = connect(descriptor, system.get(), system.bytes) == 0 ? 0 : errno;
   close(descriptor);
-  return refused;
+  return error;
+}
+
+bool is_dead_socket(const std::string& path) { return probe_socket(path) == ECONNREFUSED; }
+
+void remove_if_dead(const std::string& path) {
+  const int found = probe_socket(path);
+  if (found == ECONNREFUSED && (unlink(path.c_str()) == 0 || errno == ENOENT)) return;
+  if (found != ECONNREFUSED && found != EACCES) return;
+  throw Error(EACCES, "listen",
+              path +
+                  " (this user may not replace the socket file there: remove it, unless a "
+                  "server of another user is running)");
 }
 
 void bind_file(NewSocket& socket, const std::string& path, const UnixListenOptions& options) {
@@ -93,7 +105,7 @@ void bind_file(NewSocket& socket, const std::string& path, const UnixListenOptio
   int error = socket.try_bind(system);
   if (error == EADDRINUSE) {
     const DirectoryTurn turn(path);
-    if (turn.is_ours() && is_dead_socket(path)) unlink(path.c_str());
+    if (turn.is_ours()) remove_if_dead(path);
     error = socket.try_bind(system);  // its owner, too, may have removed it meanwhile
   }
   socket.expect(error);

@@ -15,6 +15,7 @@ coracle_test(net_tests
     net_sweep_test.cc
     resolve_test.cc
     rpc/codec_test.cc
+    rpc/decoding_limits_test.cc
     rpc/message_decoder_test.cc
     rpc/message_writer_test.cc
     rpc/msgpack_interop_test.cc

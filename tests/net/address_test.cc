@@ -108,7 +108,7 @@ TEST(Address, RefusesWhatIsNotExactlyAnAddress) {
       "[fe80::1%]:80",
       "[fe80::1%0]:80",
       "[fe80::1%-1]:80",
-      "[fe80::1%eth0]:80",
+      "[fe80::1%nosuch0]:80",
       "[fe80::1%1%2]:80",
       "[fe80::1%4294967296]:80",
       "1.2.3.4%1:80",
@@ -151,6 +151,10 @@ TEST(Address, ComparesFamilyThenBytesThenPortThenScope) {
   EXPECT_EQ(Address(), Address::from("0.0.0.0:0"));
   EXPECT_EQ(Address::loopback(7).with_port(8), Address::loopback(8));
   EXPECT_LT(Address::loopback(7), Address::loopback(8));
+}
+
+TEST(Address, TakesTheNameOfAnInterfaceAsItsZone) {
+  EXPECT_EQ(Address::from("[fe80::1%lo]:80").to_string(), "[fe80::1%1]:80");
 }
 
 }  // namespace

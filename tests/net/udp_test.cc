@@ -313,5 +313,39 @@ TEST(UdpSocket, SaysWhatItCouldNotDo) {
   });
 }
 
+// All of 127.0.0.0/8 belongs to this machine.
+TEST(Udp, AnswersFromTheAddressThatWasAsked) {
+  in_loop([]() -> Task<> {
+    UdpSocket server = UdpSocket::bind(Address());
+    UdpSocket other = UdpSocket::bind(Address());
+    UdpSocket client = UdpSocket::bind(Address::loopback(0));
+    const std::uint16_t port = server.local_address().port();
+    const std::array asked = {*Address::parse_host("127.0.0.2", port),
+                              *Address::parse_host("127.0.0.3", port),
+                              *Address::parse_host("127.0.0.3", port)};
+    for (const Address& each : asked) co_await client.send("ask", each);
+    DatagramBatch batch(8);
+    Address sender;
+    for (std::size_t count = 0; count < asked.size();) {
+      count += co_await server.receive_batch(batch);
+      sender = batch.address(0);
+      co_await server.send_batch(batch);
+    }
+    EXPECT_EQ(sender, client.local_address());
+    std::array<std::byte, 8> buffer;
+    for (const Address& each : asked) {
+      const ReceivedDatagram answer = co_await client.receive(buffer);
+      EXPECT_EQ(answer.from, each);
+    }
+    co_await other.send("news", sender);
+    ReceivedDatagram got = co_await client.receive(buffer);
+    EXPECT_EQ(got.from, Address::loopback(other.local_address().port())) << "it was not asked";
+    sender.set_arrival({Address::from("192.0.2.1:0").bytes(), port});
+    co_await server.send("late", sender);
+    got = co_await client.receive(buffer);
+    EXPECT_EQ(got.from, Address::loopback(port)) << "the machine has lost that address";
+  });
+}
+
 }  // namespace
 }  // namespace coracle::net

@@ -307,8 +307,8 @@ TEST(Unix, ADirectoryWhereOneMayNotWrite) {
     leave_stale_file(path);
     {
       const AsNobody nobody;
-      EXPECT_EQ(error_of_listening(path), "listen " + path + ": Address already in use")
-          << "it is stale, but this user may not remove it";
+      const std::string stale = error_of_listening(path);
+      EXPECT_NE(stale.find("this user may not replace the socket file"), stale.npos) << stale;
       const std::string other = directory + "/b.sock";
       EXPECT_EQ(error_of_listening(other), "listen " + other + ": Permission denied");
     }

@@ -1,9 +1,15 @@
 // Files over HTTP.
+#include <fcntl.h>
+#include <sys/stat.h>
+
 #include <filesystem>
+#include <fstream>
+#include <thread>
 
 #include <coracle/net/http/http_date.h>
 #include <coracle/net/http/http_range.h>
 #include "tests/net/http/http_world.h"
+#include "tests/runtime/temporary_directory.h"
 
 namespace coracle::net {
 namespace {
@@ -43,7 +49,6 @@ TEST(HttpFiles, AreSentWithTheirType) {
 TEST(HttpFiles, NothingElseCanBeReached) {
   Site site;
   for (const char* path : {"none",
-                           "a%20b",
                            "../secret",
                            "%2e%2e/secret",
                            "..%2fsecret",
@@ -178,6 +183,113 @@ TEST(HttpFiles, FollowAllPreconditions) {
   const std::string head = site.ask(request_with("HEAD", "/s/index.html", "Range: bytes=1-\r\n"));
   EXPECT_EQ(status_of(head), 200);
   EXPECT_EQ(header_of(head, "Content-Length"), "8");
+}
+
+TEST(HttpFiles, RedirectToTheSlashOfADirectory) {
+  Site site;
+  const std::string moved = site.ask(get("/s/a%20b?x=/y"));
+  EXPECT_EQ(status_of(moved), 301);
+  EXPECT_EQ(header_of(moved, "Location"), "./a%20b/?x=/y");
+  site.b.disk().write_file("/site/.git/index.html", "secret");
+  site.b.disk().write_file("/site/bare/x.txt", "x");
+  EXPECT_EQ(status_of(site.ask(get("/s/.git"))), 404);
+  EXPECT_EQ(status_of(site.ask(get("/s/bare"))), 404);
+}
+
+// A folder on the real disk, which has links and times.
+struct RealSite {
+  void write(const std::string& name, const std::string& text) const {
+    std::filesystem::create_directories(std::filesystem::path(top / name).parent_path());
+    std::ofstream(top / name) << text;
+  }
+  void link(const std::string& name, const std::string& target) const {
+    std::filesystem::create_symlink(target, top / name);
+  }
+  [[nodiscard]] HttpResponse ask(const HttpFilesOptions& options, const std::string& path) const {
+    HttpResponse response;
+    in_loop([&]() -> Task<> {
+      HttpServer server;
+      server.get("/{path...}", HttpFiles(top / "site", options));
+      TcpListener listener = TcpListener::listen(Address::loopback(0));
+      co_await task_group([&](TaskGroup& group) -> Task<> {
+        group.spawn("server", [&] { return server.serve(listener); });
+        HttpClient client;
+        response = co_await client.get("http://" + listener.name() + path);
+        group.cancel();
+      });
+    });
+    return response;
+  }
+
+  TemporaryDirectory top;
+};
+
+TEST(HttpFiles, FollowLinksThatStayInside) {
+  const RealSite site;
+  for (const char* secret :
+       {"site-private/key", "site/.env", "site/.git/config", "site/..2026/.env"}) {
+    site.write(secret, "secret");
+  }
+  site.write("site/..2026/docs/index.html", "hello");
+  site.link("site/..data", "..2026");
+  site.link("site/docs", "..data/docs");
+  site.link("site/absolute", site.top / "site/docs/index.html");
+  site.link("site/outside", "../site-private/key");
+  site.link("site/up", "..");
+  site.link("site/env", ".env");
+  site.link("site/git", ".git");
+  site.link("site/mounted-env", "..data/.env");
+  site.write("site/deeper/..2026/a.txt", "deeper");
+  site.link("site/deeper/a.txt", "..2026/a.txt");
+  site.write("site/..private/key", "secret");
+  site.link("site/private", "..private/key");
+  site.link("site/circle", "circle");
+  site.link("site/nowhere", "none");
+  const HttpFilesOptions options{.follows_links = true};
+  EXPECT_EQ(site.ask({}, "/docs/").status(), 404);
+  EXPECT_EQ(site.ask(options, "/docs/").body(), "hello");
+  EXPECT_EQ(site.ask(options, "/docs").status(), 301);
+  EXPECT_EQ(site.ask(options, "/deeper/a.txt").body(), "deeper");
+  EXPECT_EQ(site.ask(options, "/private").status(), 404);
+  EXPECT_EQ(site.ask(options, "/absolute").body(), "hello");
+  for (const char* path :
+       {"/outside", "/up/site-private/key", "/env", "/git/config", "/mounted-env", "/circle",
+        "/nowhere", "/..data/docs/", "/..2026/docs/"}) {
+    EXPECT_EQ(site.ask(options, path).status(), 404) << path;
+  }
+}
+
+TEST(HttpFiles, ShowOnlyWellKnownAmongHiddenOnes) {
+  const RealSite site;
+  const HttpFilesOptions options{.serves_well_known = true};
+  site.write("site/.well-known/acme-challenge/token", "proof");
+  EXPECT_EQ(site.ask({}, "/.well-known/acme-challenge/token").status(), 404);
+  EXPECT_EQ(site.ask(options, "/.well-known/acme-challenge/token").body(), "proof");
+  for (const std::string path :
+       {"/.env", "/.well-known/.env", "/a/.well-known/b", "/.well-known2/b"}) {
+    site.write("site" + path, "secret");
+    EXPECT_EQ(site.ask(options, path).status(), 404) << path;
+  }
+  EXPECT_EQ(site.ask(options, "/.well-known/%2e%2e/.env").status(), 404);
+}
+
+TEST(HttpFiles, NoticeADeploymentWithEqualTimes) {
+  const RealSite site;
+  const auto deploy = [&](const std::string& text) {
+    site.write("site/index.html", text);
+    const std::array<timespec, 2> times{{{1, 0}, {1, 0}}};
+    utimensat(AT_FDCWD, (site.top / "site/index.html").c_str(), times.data(), 0);
+  };
+  const HttpFilesOptions trusting{.trusts_modification_times = true};
+  deploy("price: 10");
+  const HttpResponse first = site.ask({}, "/");
+  const HttpResponse first_trusted = site.ask(trusting, "/");
+  std::this_thread::sleep_for(20ms);  // a tick of the kernel's clock
+  deploy("price: 99");
+  const HttpResponse second = site.ask({}, "/");
+  EXPECT_NE(second.header("ETag"), first.header("ETag"));
+  EXPECT_EQ(second.header("Last-Modified")->find("1970"), std::string::npos);
+  EXPECT_EQ(site.ask(trusting, "/").header("ETag"), first_trusted.header("ETag"));
 }
 
 // The kernel sends these.

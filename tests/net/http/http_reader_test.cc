@@ -160,5 +160,32 @@ TEST(HttpRepair, LeavesAGoodHeadAsItIs) {
   EXPECT_EQ(repair_response_head(head), head);
 }
 
+TEST(HttpReader, LimitsChunkExtensionsAndTrailers) {
+  const std::string head = "POST / HTTP/1.1\r\nHost: b\r\nTransfer-Encoding: chunked\r\n\r\n";
+  const std::string much(300, 'x');
+  std::string many_extensions;
+  std::string tiny_chunks;
+  for (int i = 0; i < 200; ++i) {
+    many_extensions += "1;a=" + much.substr(0, 30) + "\r\nx\r\n";
+    tiny_chunks += "0001\r\nx\r\n";
+  }
+  for (const std::size_t part : {1U, 7U, 4096U}) {
+    for (const std::string& body : {"1;a=" + much + "\r\nx\r\n0\r\n\r\n", many_extensions,
+                                    "1\r\nx\r\n0\r\nA: " + much + "\r\n\r\n"}) {
+      EXPECT_EQ(see(head + body, part, part, HttpSide::server, 200).reason,
+                "the chunk extensions or trailers are too long");
+    }
+    const std::string honest = head + tiny_chunks + "0\r\nChecksum: abc\r\n\r\n";
+    const HttpSeen seen = see(honest + honest, part, part, HttpSide::server, 200);
+    EXPECT_EQ(seen.refused, 0) << seen;
+    EXPECT_EQ(seen.messages.size(), 2U);
+  }
+}
+
+TEST(HttpReader, AcceptsABackslashOnlyInTheQuery) {
+  EXPECT_EQ(see("GET /?path=C:\\temp HTTP/1.1\r\nHost: b\r\n\r\n", 99).refused, 0);
+  EXPECT_EQ(see("GET /a\\b?c HTTP/1.1\r\nHost: b\r\n\r\n", 99).refused, 400);
+}
+
 }  // namespace
 }  // namespace coracle::net

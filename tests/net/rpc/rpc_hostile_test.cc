@@ -75,7 +75,7 @@ INSTANTIATE_TEST_SUITE_P(
         Provocation{"Type", raw("94 05 01 a161 90"), "message type: expected integer from 0 to 2"},
         Provocation{"Id", raw("94 00 ff a161 90"), "message id: expected integer from 0"},
         Provocation{"Method", raw("94 00 01 02 90"), "method: expected string, got integer", true},
-        Provocation{"Params", raw("94 00 01 a161 80"), "parameters: expected array, got map",
+        Provocation{"Params", raw("94 00 01 a161 81 01 02"), "parameters: expected array, got map",
                     true}),
     [](const auto& tried) { return std::string(tried.param.name); });
 

@@ -78,8 +78,8 @@ TEST(RpcMessage, RefusesWrongShapes) {
   EXPECT_EQ(message_error("94 01 cf0000000100000000 c0 01"),
             "2 message id: expected integer from 0 to 4294967295, got 4294967296");
   EXPECT_EQ(message_error("94 00 01 07 90"), "3 method: expected string, got integer");
-  EXPECT_EQ(message_error("94 00 01 a161 80"), "5 parameters: expected array, got map");
-  EXPECT_EQ(message_error("93 02 a161 c0"), "4 parameters: expected array, got nil");
+  EXPECT_EQ(message_error("94 00 01 a161 81 01 02"), "5 parameters: expected array, got map");
+  EXPECT_EQ(message_error("93 02 a161 01"), "4 parameters: expected array, got integer");
 }
 
 std::optional<std::uint32_t> id_of(std::string_view hex) { return request_id_of(from_hex(hex)); }

@@ -4,6 +4,7 @@
 #include <coracle/net/core/silent_clients.h>
 #include <coracle/net/rpc.h>
 #include <coracle/net/serve.h>
+#include <coracle/runtime/combinators.h>
 #include "tests/net/sim/hosts.h"
 
 namespace coracle::net {
@@ -88,6 +89,34 @@ TEST(SilentClients, MakeRoomInTheOrderInWhichTheyCame) {
     EXPECT_EQ(gone, "ac");
   });
   run_to_the_end(hosts.world);
+}
+
+TEST(ConnectionsMax, LetsFurtherClientsWait) {
+  TwoHosts hosts;
+  int open = 0;
+  int open_most = 0;
+  const auto greet = [&](TcpStream peer) -> Task<> {
+    open_most = std::max(open_most, ++open);
+    co_await sleep_for(1s);
+    co_await peer.write("hello");
+    --open;
+  };
+  hosts.b.start([&]() -> Task<> {
+    TcpListener listener = TcpListener::listen(hosts.at_b);
+    const ServeOptions limited{.connections_max = 2};
+    co_await serve(listener, greet, limited);
+  });
+  int greeted = 0;
+  const auto visit = [&]() -> Task<> {
+    TcpStream stream = co_await TcpStream::connect(hosts.at_b);
+    const std::string said = co_await read_once(stream);
+    greeted += said == "hello" ? 1 : 0;
+  };
+  hosts.a.start(
+      [&]() -> Task<> { co_await when_all(visit(), visit(), visit(), visit(), visit()); });
+  hosts.world.run_for(3500ms);
+  EXPECT_EQ(greeted, 5);
+  EXPECT_EQ(open_most, 2);
 }
 
 }  // namespace

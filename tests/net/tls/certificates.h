@@ -40,6 +40,8 @@ class Certificates {
     issue(file, {.subject = file, .names = std::move(names), .from = kLongAgo, .until = kFarAway});
   }
 
+  [[nodiscard]] const CertificateAuthority& authority() const { return authority_; }
+
   // Options that use an issued certificate, and accept what this authority has issued.
   [[nodiscard]] TlsOptions options(const std::string& file) const {
     return {.certificate = path(file + ".crt"),

@@ -105,5 +105,40 @@ TEST(TlsWithCurl, GetsItsAnswer) {
   EXPECT_EQ(output, "hello, \n");
 }
 
+TEST(TlsWithOpenssl, CanDemandTheNewerVersion) {
+  Peers peers;
+  TlsOptions options = peers.certificates.options("server");
+  options.needs_tls_1_3 = true;
+  EXPECT_EQ(peers.with_s_client(options, {"-tls1_2"}).find("hello, "), std::string::npos);
+  EXPECT_NE(peers.with_s_client(options, {"-tls1_3"}).find("hello, "), std::string::npos);
+}
+
+// Adds a revocation list with one certificate to ca.crt.
+void revoke(const Certificates& certificates, const std::string& name) {
+  write_file(certificates.path("ca.key"), certificates.authority().own().key);
+  const char* script =
+      R"(cd "$0" && : >index && printf '[ca]\ndefault_ca=a\n[a]\ndatabase=index\n' >c &&
+    ca="openssl ca -config c -cert ca.crt -keyfile ca.key -md sha256" &&
+    $ca -revoke "$1.crt" && $ca -gencrl -crldays 1 -out list && cat list >>ca.crt)";
+  const ProcessOutput made =
+      *run(run_process(ProcessOptions("sh", {"-c", script, certificates.path(""), name})));
+  ASSERT_TRUE(made.status.success()) << made.error;
+}
+
+// The list is not valid at the time of the simulation.
+TEST(TlsWithOpenssl, RefusesRevokedCertificates) {
+  for (const std::string revoked : {"server", "client", "other"}) {
+    TlsWorld world;
+    world.certificates.issue_for("other", {});
+    revoke(world.certificates, revoked);
+    TlsOptions server = world.certificates.options("server");
+    server.clients_need_certificates = true;
+    const Outcome outcome = world.say(world.certificates.options("client"), server);
+    EXPECT_EQ(outcome.answer == "hello", revoked == "other") << outcome.error;
+    EXPECT_EQ(outcome.error.find("certificate revoked") == std::string::npos, revoked == "other")
+        << outcome.error;
+  }
+}
+
 }  // namespace
 }  // namespace coracle::net

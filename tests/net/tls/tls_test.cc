@@ -360,5 +360,26 @@ TEST(Tls, GuardsOfRpcMethodsSeeWhoIsCalling) {
   EXPECT_NE(answer.find("members_only: go away"), std::string::npos) << answer;
 }
 
+TEST(Tls, TakesNoNameForAllSubdomains) {
+  TlsWorld world;
+  world.b.start(serve_echo, world.at_b, world.certificates.options("server"));
+  for (const std::string& name : {std::string(".test"), std::string("db.test\0.x", 10)}) {
+    EXPECT_EQ(world.say(world.certificates.options(), name).code, TlsError::wrong_name);
+  }
+}
+
+TEST(Tls, SaysThatAChainIsInTheWrongOrder) {
+  const TlsWorld world;
+  const TlsOptions options = world.certificates.options("server");
+  write_file(options.certificate,
+             contents_of(options.authorities) + contents_of(options.certificate));
+  try {
+    const Tls tls(options);
+    ADD_FAILURE() << "it was loaded";
+  } catch (const Error& error) {
+    EXPECT_NE(std::string(error.what()).find("must come first"), std::string::npos) << error.what();
+  }
+}
+
 }  // namespace
 }  // namespace coracle::net
