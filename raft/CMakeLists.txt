@@ -84,6 +84,7 @@ coracle_library(raft
     state/term_runs.cc
     transport/breakable_transport.cc
     transport/large_packets.cc
+    transport/nesting.cc
     transport/rpc_answers.cc
     transport/rpc_requests.cc
     transport/rpc_transport.cc

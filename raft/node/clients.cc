@@ -5,7 +5,9 @@
 
 #include <coracle/raft/node/clients.h>
 #include <coracle/raft/proposal_errors.h>
+#include <coracle/raft/transport/nesting.h>
 #include <coracle/runtime/check.h>
+#include <coracle/runtime/log.h>
 #include <coracle/runtime/random.h>
 #include <coracle/runtime/wall_time.h>
 
@@ -141,12 +143,19 @@ Task<bool> Clients::worth_another_try(ServerId asked, std::optional<TimePoint>& 
 }
 
 void Clients::check_size(const SharedBytes& command) {
-  const std::size_t most = state_.options().replication.command_bytes_max;
-  if (command.size() <= most) return;
+  const Replication& limits = state_.options().replication;
+  std::string excess;
+  if (command.size() > limits.command_bytes_max) {
+    excess =
+        fmt::format("({} bytes, at most {} are allowed)", command.size(), limits.command_bytes_max);
+  } else if (is_nested_deeper(command, limits.command_nesting_max)) {
+    excess =
+        fmt::format("(nested deeper than command_nesting_max = {})", limits.command_nesting_max);
+  } else {
+    return;
+  }
   ++node_.statistics.proposals.failures[static_cast<std::size_t>(RequestFailure::too_large)];
-  throw Error(E2BIG, "propose",
-              "(" + std::to_string(command.size()) + " bytes, at most " + std::to_string(most) +
-                  " are allowed)");
+  throw Error(E2BIG, "propose", excess);
 }
 
 // A command that is larger than the limit waits until there are no others.

@@ -92,7 +92,8 @@ Task<> RpcTransport::run(MessageHandler& handler) {
   const ScopeGuard at_end([this] { running_ = nullptr; });
   co_await task_group([this](TaskGroup& group) -> Task<> {
     group.spawn("dial_peers", &RpcTransport::dial_peers, this, std::ref(group));
-    const net::ServeOptions encrypted{.encryption = options_.encryption};
+    const net::ServeOptions encrypted{.encryption = options_.encryption,
+                                      .connections_max = options_.connections_max};
     const auto serve = [this](net::TcpStream client) { return serve_one(std::move(client)); };
     co_await net::serve(listener_, serve, encrypted);
   });

@@ -91,9 +91,15 @@ TEST(MembersFlag, ReadsWhatItPrints) {
   EXPECT_EQ(print_members(*named), "1=db1.example:7101");
 }
 
+TEST(MembersFlag, IsReadAsItComesFromAFile) {
+  for (const char* text : {"1=a:1, 2=b:2,", "1=a:1,2=b:2\r", "\ufeff1=a:1\r\n2=b:2\r\n"}) {
+    EXPECT_EQ(parse_members(text), parse_members("1=a:1,2=b:2")) << text;
+  }
+}
+
 TEST(MembersFlag, RefusesOtherForms) {
-  for (const char* text : {"", "1", "1=", "=127.0.0.1:1", "0=127.0.0.1:1", "1=localhost",
-                           "1=127.0.0.1:1,", "1=127.0.0.1:1,1=127.0.0.1:2", "1:127.0.0.1:1"}) {
+  for (const char* text : {"", "1", "1=", "=127.0.0.1:1", "0=127.0.0.1:1", "1=localhost", " ,",
+                           "1=127.0.0.1:1,1=127.0.0.1:2", "1:127.0.0.1:1"}) {
     EXPECT_FALSE(parse_members(text)) << text;
   }
 }

@@ -1,7 +1,10 @@
 #include "apps/cli/flags/members_flag.h"
 
+#include <algorithm>
 #include <charconv>
+#include <sstream>
 
+#include <coracle/runtime/basics/plain_text.h>
 #include "apps/flags.h"
 
 namespace coracle::app {
@@ -18,18 +21,21 @@ std::optional<Members::value_type> parse_member(std::string_view text) {
   return Members::value_type(id, *address);
 }
 
-// Returns    what is wrong with the list; empty if nothing is.
-std::string read_members(std::string_view text, Members& members) {
-  for (;;) {
-    const std::size_t comma = text.find(',');
-    const auto member = parse_member(text.substr(0, comma));
-    if (!member) return "is not of the form 1=127.0.0.1:7101,2=127.0.0.1:7102";
+// Returns    what is wrong with the list; empty if nothing is. Lists come from files, too, with
+//            blanks and line ends between the members.
+std::string read_members(std::string_view saved, Members& members) {
+  constexpr const char* kForm = "is not of the form 1=127.0.0.1:7101,2=127.0.0.1:7102";
+  std::string text = to_plain_text(saved);
+  std::ranges::replace(text, ',', ' ');
+  std::istringstream words(text);
+  for (std::string word; words >> word;) {
+    const auto member = parse_member(word);
+    if (!member) return kForm;
     if (!members.insert(*member).second) {
       return "has the id " + std::to_string(member->first) + " twice: each server needs its own";
     }
-    if (comma == std::string_view::npos) return {};
-    text.remove_prefix(comma + 1);
   }
+  return members.empty() ? kForm : "";
 }
 
 }  // namespace

@@ -14,6 +14,7 @@
 #include <nlohmann/json.hpp>
 
 #include <coracle/raft/sim/linearizability/history.h>
+#include <coracle/runtime/basics/plain_text.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/error.h>
 
@@ -217,11 +218,14 @@ std::string to_json(const ClientOperation& operation) {
 }
 
 std::vector<ClientOperation> parse_json_lines(std::string_view text) {
+  const std::string plain = to_plain_text(text);
+  text = plain;
   std::vector<ClientOperation> operations;
   for (std::size_t number = 1; !text.empty(); ++number) {
     const std::size_t end = text.find('\n');
     try {
-      operations.push_back(parse_line(text.substr(0, end)));
+      const std::string_view line = text.substr(0, end);
+      if (line.find_first_not_of(" \t") != line.npos) operations.push_back(parse_line(line));
     } catch (const BadLine& bad) {
       throw Error(std::make_error_code(std::errc::invalid_argument), "read history",
                   fmt::format("line {}: {}", number, bad.what()));

@@ -5,6 +5,7 @@
 
 #include <coracle/raft/sim/script/condition.h>
 #include <coracle/raft/sim/script/statements.h>
+#include <coracle/runtime/basics/plain_text.h>
 #include <coracle/runtime/duration_text.h>
 #include <coracle/runtime/error.h>
 
@@ -63,16 +64,26 @@ Action parse(const Line& line, Cast& cast) {
   };
 }
 
+// Causes that are easy to overlook.
+std::string hint_for(std::string_view line) {
+  if (std::ranges::any_of(line, [](char c) { return c >= 'A' && c <= 'Z'; })) {
+    return "\n  (keywords and units are written in lower case)";
+  }
+  if (line.find("\xc2\xa0") != line.npos) return "\n  (the line contains a no-break space)";
+  return {};
+}
+
 }  // namespace
 
-Scenario::Scenario(std::string name, std::string_view text)
-    : name_(std::move(name)), claim_(opening_comment(text)) {
+Scenario::Scenario(std::string name, std::string_view text) : name_(std::move(name)) {
+  const std::string plain = to_plain_text(text);
+  claim_ = opening_comment(plain);
   Cast cast;
-  for (const Line& line : split_lines(text)) {
+  for (const Line& line : split_lines(plain)) {
     try {
       steps_.push_back({line.number, line.text, parse(line, cast)});
     } catch (const ScriptError& error) {
-      throw ScriptError(error.line(), at(error.line()) + error.what());
+      throw ScriptError(error.line(), at(error.line()) + error.what() + hint_for(line.text));
     }
   }
   if (steps_.empty()) throw ScriptError(1, at(1) + "a scenario must begin with `cluster N`");

@@ -65,5 +65,29 @@ TEST(RaftMetrics, CountCommandsThatAreTooLargeOrCanceled) {
   });
 }
 
+TEST(RaftMetrics, CountCommandsThatAreNestedTooDeeply) {
+  with_node(kPatient, [](Lone& server, TaskGroup& /*group*/) -> Task<> {
+    net::Metrics metrics;
+    add_metrics(metrics, *server.node);
+    const auto is_refused = [&](std::size_t levels, std::string end) -> Task<bool> {
+      try {
+        SharedBytes command(std::string(levels, '\x91') + end);
+        static_cast<void>(co_await try_for(std::chrono::milliseconds(1),
+                                           server.node->propose(std::move(command))));
+      } catch (const Error& error) {
+        co_return error.code() == std::errc::argument_list_too_long;
+      }
+      co_return false;
+    };
+    const bool deep = co_await is_refused(1001, "x");
+    const bool at_the_limit = co_await is_refused(1000, "x");
+    const bool other_format = co_await is_refused(5000, "pixels");
+    EXPECT_TRUE(deep);
+    EXPECT_FALSE(at_the_limit);
+    EXPECT_FALSE(other_format);
+    expect_line(metrics, "coracle_raft_propose_failures_total{reason=\"too_large\"} 1");
+  });
+}
+
 }  // namespace
 }  // namespace coracle::raft

@@ -128,7 +128,8 @@ TEST(HistoryJson, NamesTheLineThatIsNone) {
   EXPECT_EQ(complaint_about(good + good.substr(0, good.size() - 1)), "none");
   EXPECT_EQ(complaint_about(good + good + "{\"client\":"),
             "line 3: it is not valid JSON: see byte 11");
-  EXPECT_EQ(complaint_about(good + "\n" + good), "line 2: it is not valid JSON: see byte 1");
+  EXPECT_EQ(parse_json_lines("\xef\xbb\xbf" + good + " \r\n\r" + good).size(), 2U);
+  EXPECT_EQ(complaint_about(good + "\r\rx"), "line 4: it is not valid JSON: see byte 1");
   EXPECT_EQ(complaint_about("[1]\n"), "line 1: it is not a JSON object");
   EXPECT_EQ(complaint_about("{\"client\":1e999}"), "line 1: a number in it is out of range");
 }

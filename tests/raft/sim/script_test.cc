@@ -28,6 +28,14 @@ std::string failure_of(std::string_view text) {
   return outcome.failure;
 }
 
+TEST(Script, IsReadAsEditorsSaveIt) {
+  EXPECT_EQ(error_of("\xef\xbb\xbf# a claim\rcluster 3\rrun 1s\r"), "no error");
+  EXPECT_EQ(Scenario("a.txt", "# k\xe4se\r\ncluster 3\r\n").claim(), "käse");
+  EXPECT_TRUE(contains(error_of("cluster 3\r\rexplode\r"), "a.txt:3: "));
+  EXPECT_TRUE(contains(error_of("Cluster 3\n"), "lower case"));
+  EXPECT_TRUE(contains(error_of("cluster 3\nrun\u00a01s\n"), "no-break space"));
+}
+
 TEST(Script, SaysWhereAnUnknownWordStandsAndWhatIsAllowed) {
   const std::string error = error_of("cluster 3\n\nrun 1s  # fine\nexplode 1\n");
   EXPECT_TRUE(contains(error, "a.txt:4: ")) << error;
