@@ -1,4 +1,4 @@
-# libpq and hiredis, for the examples in apps/examples/ and their tests. Nothing else needs them, so
+# libpq and hiredis, for the examples and tests of the database clients. Nothing else needs them, so
 # they are not installed, but unpacked into build/packages when one of these programs is built.
 set(unpacked ${PROJECT_SOURCE_DIR}/build/packages/libhiredis-dev)
 set(unpacked_libraries ${unpacked}/usr/lib/${CMAKE_LIBRARY_ARCHITECTURE})

@@ -17,6 +17,13 @@ if(CORACLE_SANITIZE)
   list(APPEND coracle_public_link_options -fsanitize=${CORACLE_SANITIZE})
 endif()
 
+# The threads of musl have 128 KiB of stack, unless the program asks for more.
+include(CheckCXXSymbolExists)
+check_cxx_symbol_exists(__GLIBC__ features.h CORACLE_HAS_GLIBC)
+if(CMAKE_SYSTEM_NAME STREQUAL Linux AND NOT CORACLE_HAS_GLIBC)
+  list(APPEND coracle_public_link_options -Wl,-z,stack-size=8388608)
+endif()
+
 # Paths of our files start at the root of the source tree: in printed tasks and failed checks, and
 # in debug information, because packages go to other machines, and ccache shares results with other
 # clones. Only debug builds keep full paths in debug information. ccache may pass the include folder
@@ -109,6 +116,26 @@ function(coracle_library name)
       target_link_libraries(${target} INTERFACE $<INSTALL_INTERFACE:Coracle::${name}_sim>)
     endif()
     coracle_pkg_config(${name} ${library_USES})
+  endif()
+endfunction()
+
+# coracle_client_library(redis HEADERS redis.h ... USES hiredis): creates Coracle::redis, which has
+# only headers. They need Coracle::net, and a library that pkg-config finds in the user's project.
+function(coracle_client_library name)
+  cmake_parse_arguments(PARSE_ARGV 1 library "" "USES" "HEADERS")
+  set(target coracle_${name})
+  add_library(${target} INTERFACE)
+  add_library(Coracle::${name} ALIAS ${target})
+  set_target_properties(${target} PROPERTIES EXPORT_NAME ${name})
+  target_link_libraries(${target} INTERFACE coracle_net PkgConfig::coracle_${library_USES})
+  if(NOT PROJECT_IS_TOP_LEVEL)
+    pkg_check_modules(coracle_${library_USES} QUIET IMPORTED_TARGET GLOBAL ${library_USES})
+  endif()
+  if(CORACLE_INSTALL)
+    coracle_install_headers(${library_HEADERS})
+    install(TARGETS ${target} EXPORT CoracleTargets)
+    set(CORACLE_PKG_CONFIG_${library_USES} ${library_USES})
+    coracle_pkg_config(${name} net ${library_USES})
   endif()
 endfunction()
 

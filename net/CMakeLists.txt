@@ -26,6 +26,7 @@ coracle_library(net
     core/unix_core.cc
     msgpack/describe_value.cc
     msgpack/packer.cc
+    msgpack/stack_room.cc
     msgpack/unpacker.cc
     msgpack/value_header.cc
     msgpack/value_scanner.cc
@@ -67,6 +68,7 @@ coracle_library(net
     core/held_bytes.h
     core/listener_core.h
     core/handshake_turns.h
+    core/number_text.h
     core/silent_clients.h
     core/stream_core.h
     core/tcp_core.h
@@ -144,7 +146,7 @@ coracle_library(net_sim
     sim/network.h
   USES net runtime_sim)
 
-# HTTP/1.1. llhttp is compiled into this library, so that users need no copy of it.
+# HTTP/1.1. If possible, llhttp is compiled into this library, so that users need no copy of it.
 if(DEFINED CORACLE_DEPENDENCY_llhttp)
   coracle_library(http
     SOURCES
@@ -167,7 +169,7 @@ if(DEFINED CORACLE_DEPENDENCY_llhttp)
       http/http_message.cc
       http/http_request.cc
       http/http_server.cc
-      $<TARGET_OBJECTS:llhttp_objects>
+      ${coracle_llhttp_objects}
     HEADERS
       http.h
       http_client.h
@@ -185,3 +187,20 @@ if(DEFINED CORACLE_DEPENDENCY_prometheus)
       metrics.h
     USES net prometheus)
 endif()
+
+# Clients of databases. They consist of headers, so only programs that use one need its C library.
+coracle_client_library(postgres
+  HEADERS
+    postgres.h
+    postgres/link.h
+    postgres/servers.h
+    postgres/session.h
+    postgres_result.h
+  USES libpq)
+coracle_client_library(redis
+  HEADERS
+    redis.h
+    redis/link.h
+    redis/session.h
+    redis_reply.h
+  USES hiredis)

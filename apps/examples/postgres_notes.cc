@@ -1,22 +1,22 @@
 // Keeps notes in PostgreSQL: postgres_notes OPTIONS [NOTE...]. Adds the notes, and prints all.
 #include <iostream>
 
+#include <coracle/net/postgres.h>
 #include <coracle/runtime/run.h>
-#include "apps/examples/postgres.h"
 #include "apps/flags.h"
 #include "apps/standard_output.h"
 
 using namespace coracle;
 
 Task<> keep_notes(std::string options, std::vector<std::string> notes) {
-  PostgresConnection database(options);
+  net::PostgresConnection database(options);
   co_await database.query("create table if not exists notes (id serial primary key, note text)");
   co_await database.transaction([&]() -> Task<> {  // all of them, or none
     for (const std::string& note : notes) {
       co_await database.query("insert into notes (note) values ($1)", note);
     }
   });
-  const PostgresResult all = co_await database.query("select id, note from notes order by id");
+  const net::PostgresResult all = co_await database.query("select id, note from notes order by id");
   for (int row = 0; row < all.rows(); ++row) {
     std::cout << *all.at(row, "id") << " " << *all.at(row, "note") << "\n";
   }

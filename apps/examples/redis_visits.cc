@@ -1,22 +1,22 @@
 // Counts visits in Redis: redis_visits HOST PORT NAME... Adds one for each name, all at once.
 #include <iostream>
 
+#include <coracle/net/redis.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/run.h>
-#include "apps/examples/redis.h"
 #include "apps/flags.h"
 #include "apps/standard_output.h"
 
 using namespace coracle;
 
-Task<> count_visit(Redis& redis, std::string name) {
-  const RedisReply visits = co_await redis.command("HINCRBY", "visits", name, 1);
+Task<> count_visit(net::Redis& redis, std::string name) {
+  const net::RedisReply visits = co_await redis.command("HINCRBY", "visits", name, 1);
   std::cout << name << " " << visits.number() << "\n";
 }
 
 Task<> count_visits(std::string host, int port, std::string password,
                     std::vector<std::string> names) {
-  Redis redis(host, static_cast<std::uint16_t>(port), password);
+  net::Redis redis(host, static_cast<std::uint16_t>(port), password);
   std::vector<Task<>> visits;
   for (const std::string& name : names) visits.push_back(count_visit(redis, name));
   co_await when_all(std::move(visits));

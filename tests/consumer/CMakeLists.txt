@@ -32,3 +32,8 @@ endif()
 if(CORACLE_READMES)
   include(readmes.cmake)
 endif()
+
+if(WITH_DATABASES)
+  find_package(Coracle REQUIRED COMPONENTS postgres redis)
+  user_program(databases databases.cc postgres redis)
+endif()

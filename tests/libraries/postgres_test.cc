@@ -1,5 +1,5 @@
-// The PostgreSQL example, with a real server.
-#include "apps/examples/postgres.h"
+// The PostgreSQL client, with a real server.
+#include <coracle/net/postgres.h>
 
 #include <gtest/gtest.h>
 #include <signal.h>
@@ -18,57 +18,13 @@
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task_group.h>
 #include "tests/apps/program.h"
+#include "tests/libraries/postgres_server.h"
 #include "tests/runtime/failures.h"
 #include "tests/runtime/forked.h"
 #include "tests/runtime/sweep.h"
 
-namespace coracle {
+namespace coracle::net {
 namespace {
-
-using namespace std::chrono_literals;
-
-std::string from_environment(const char* name) {
-  const char* value = std::getenv(name);
-  if (value == nullptr) ADD_FAILURE() << name << " is not set: start this with run.py";
-  return value == nullptr ? "" : value;
-}
-
-std::string options(const std::string& host = "localhost", const std::string& password = "") {
-  return "host=" + host + " port=" + from_environment("POSTGRES_PORT") +
-         " user=tester dbname=postgres password='" +
-         (password.empty() ? from_environment("SERVER_PASSWORD") : password) + "'";
-}
-
-// Waits until the server has started.
-Task<> wait_for_server() {
-  const auto ask = []() -> Task<> {
-    PostgresConnection database(options());
-    co_await database.query("select 1");
-  };
-  co_await retry(1000, 50ms, ask);
-}
-
-class PostgresTest : public testing::Test {
- protected:
-  static void SetUpTestSuite() { run(wait_for_server()); }
-};
-
-// Returns the only value of a result.
-std::string only_value(const PostgresResult& result) {
-  EXPECT_EQ(result.rows(), 1);
-  return result.rows() == 1 ? std::string(result.at(0, 0).value_or("NULL")) : "";
-}
-
-template <class... Values>
-Task<std::string> ask_postgres(PostgresConnection& database, std::string sql,
-                               const Values&... values) {
-  const PostgresResult result = co_await database.query(std::move(sql), values...);
-  co_return only_value(result);
-}
-
-Task<std::string> pid_of(PostgresConnection& database) {
-  return ask_postgres(database, "select pg_backend_pid()");
-}
 
 TEST_F(PostgresTest, ConnectsAgainAfterAFork) {
   run([]() -> Task<> {
@@ -113,6 +69,21 @@ TEST_F(PostgresTest, TakesNumbersAndOptionalValues) {
     EXPECT_EQ(row.at(0, "c"), "t");
     EXPECT_EQ(row.at(0, "d"), std::nullopt);
     EXPECT_EQ(row.at(0, "e"), "7");
+  }());
+}
+
+TEST_F(PostgresTest, TakesNullPointersAndNamesAsTheyAre) {
+  run([]() -> Task<> {
+    PostgresConnection database(options());
+    const char* const none = nullptr;
+    const PostgresResult row = co_await database.query(
+        R"(select $1::text as "userId", $2::text as userId, 3 as Other)", nullptr, none);
+    EXPECT_EQ(row.at(0, "userId"), std::nullopt);
+    EXPECT_EQ(row.at(0, "userid"), std::nullopt);
+    EXPECT_EQ(row.at(0, "Other"), "3");
+    const std::string cut =
+        co_await error_of(database.query(std::string("select 1\0 where false", 21)));
+    EXPECT_EQ(cut, "text must not contain a zero byte");
   }());
 }
 
@@ -379,4 +350,4 @@ TEST_F(PostgresTest, HasAProgramThatKeepsNotes) {
 }
 
 }  // namespace
-}  // namespace coracle
+}  // namespace coracle::net

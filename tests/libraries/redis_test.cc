@@ -1,7 +1,8 @@
-// The Redis example, with a real server.
-#include "apps/examples/redis.h"
+// The Redis client, with a real server.
+#include <coracle/net/redis.h>
 
 #include <gtest/gtest.h>
+#include <signal.h>
 
 #include <chrono>
 #include <cstdlib>
@@ -10,6 +11,7 @@
 #include <vector>
 
 #include <coracle/runtime/combinators.h>
+#include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/retry.h>
 #include <coracle/runtime/run.h>
 #include <coracle/runtime/shielded.h>
@@ -20,7 +22,7 @@
 #include "tests/runtime/forked.h"
 #include "tests/runtime/sweep.h"
 
-namespace coracle {
+namespace coracle::net {
 namespace {
 
 using namespace std::chrono_literals;
@@ -181,6 +183,189 @@ TEST_F(RedisTest, GivesUpOnAServerThatDoesNotAnswer) {
   }());
 }
 
+Task<std::int64_t> number_in_info(Redis& redis, std::string name) {
+  const RedisReply info = co_await redis.command("INFO");
+  const std::string text(*info.text());
+  co_return std::stoll(text.substr(text.find("\n" + name + ":") + name.size() + 2));
+}
+
+Task<> until_blocked(Redis& redis, int clients) {
+  for (;;) {
+    const std::int64_t blocked = co_await number_in_info(redis, "blocked_clients");
+    if (blocked == clients) co_return;
+    co_await sleep_for(1ms);
+  }
+}
+
+Task<> kill_other_clients() {
+  TestRedis administrator;
+  co_await administrator.command("CLIENT", "KILL", "TYPE", "normal");
+}
+
+TEST_F(RedisTest, ReplacesASilentConnectionThoughCallersGiveUpEarlier) {
+  run([]() -> Task<> {
+    TestRedis redis(/*patience=*/500ms);
+    const RedisReply before = co_await redis.command("CLIENT", "ID");
+    const std::int64_t pid = co_await number_in_info(redis, "process_id");
+    {
+      kill(static_cast<pid_t>(pid), SIGSTOP);
+      const ScopeGuard thaw([pid] { kill(static_cast<pid_t>(pid), SIGCONT); });
+      for (int i = 0; i < 12; ++i) {
+        const std::string why = co_await error_of(with_timeout(50ms, redis.command("PING")));
+        EXPECT_NE(why, "no error");
+      }
+    }
+    const auto ask = [&] { return redis.command("CLIENT", "ID"); };
+    const RedisReply after = co_await retry(100, 50ms, ask);
+    EXPECT_NE(after.number(), before.number());
+  }());
+}
+
+TEST_F(RedisTest, StaysInItsDatabase) {
+  run([]() -> Task<> {
+    TestRedis redis;
+    const auto expect_database = [&](std::string number) -> Task<> {
+      co_await kill_other_clients();
+      const RedisReply info = co_await redis.command("CLIENT", "INFO");
+      EXPECT_NE(info.text()->find(" db=" + number + " "), std::string::npos) << *info.text();
+    };
+    co_await redis.command("select", 3);
+    const std::string refused = co_await error_of(redis.command("SELECT", 9999));
+    EXPECT_NE(refused, "no error");
+    co_await expect_database("3");
+    for (const char* end : {"DISCARD", "EXEC"}) {
+      co_await expect_database("3");
+      co_await redis.command("MULTI");
+      co_await redis.command("SELECT", 4);
+      co_await redis.command(end);
+    }
+    co_await expect_database("4");
+    co_await redis.command("RPUSH", "jobs of 4", "job");
+    const RedisReply job = co_await redis.command("BLPOP", "jobs of 4", 1);
+    EXPECT_EQ(job.list().size(), 2U);
+  }());
+}
+
+TEST_F(RedisTest, DoesNotGoOnWithALostTransaction) {
+  run([]() -> Task<> {
+    TestRedis redis;
+    for (const bool watches : {true, false}) {
+      Task<RedisReply> begin = watches ? redis.command("WATCH", "balance") : redis.command("MULTI");
+      co_await std::move(begin);
+      co_await kill_other_clients();
+      const std::string why = co_await error_of(redis.command("SET", "balance", "overwritten"));
+      EXPECT_EQ(why, "the connection was lost during the transaction");
+      const RedisReply balance = co_await redis.command("GET", "balance");
+      EXPECT_EQ(balance.text(), std::nullopt);
+    }
+    co_await redis.command("WATCH", "balance");
+    co_await redis.command("MULTI");
+    co_await redis.command("EXEC");
+    co_await kill_other_clients();
+    co_await redis.command("PING");
+  }());
+}
+
+TEST_F(RedisTest, BlocksOnAConnectionOfItsOwn) {
+  run([]() -> Task<> {
+    TestRedis redis(/*patience=*/1s);
+    const auto push_late = [&]() -> Task<> {
+      co_await until_blocked(redis, 1);
+      co_await sleep_for(1500ms);
+      co_await redis.command("RPUSH", "jobs", "first");
+    };
+    const auto both = co_await when_all(redis.command("BLPOP", "jobs", 0), push_late());
+    EXPECT_EQ(std::get<0>(both).list().at(1), "first");
+
+    co_await when_any(redis.command("blpop", "jobs", 3600), until_blocked(redis, 1));
+    co_await until_blocked(redis, 0);
+    co_await redis.command("RPUSH", "jobs", "second");
+    const RedisReply kept = co_await redis.command("LPOP", "jobs");
+    EXPECT_EQ(kept.text(), "second");
+  }());
+}
+
+TEST_F(RedisTest, LetsNoBlockingCommandOvertakeSelectOrMulti) {
+  run([]() -> Task<> {
+    TestRedis redis;
+    TestRedis other;
+    co_await other.command("RPUSH", "queue", "job");
+    co_await redis.command("PING");
+    co_await when_all(redis.command("MULTI"), redis.command("BLPOP", "queue", 1),
+                      redis.command("DISCARD"));
+    co_await when_all(redis.command("SELECT", 6), redis.command("BLPOP", "queue", 0.01));
+    const RedisReply left = co_await other.command("LLEN", "queue");
+    EXPECT_EQ(left.number(), 1);
+    const std::string refused = co_await error_of(redis.command("UNSUBSCRIBE", "a", "b"));
+    EXPECT_EQ(refused, "UNSUBSCRIBE is not supported");
+  }());
+}
+
+TEST_F(RedisTest, LogsInAsAUserAlsoWithANewPassword) {
+  run([]() -> Task<> {
+    Redis redis("localhost", redis_port());
+    for (const std::string password : {"first", "second"}) {
+      TestRedis administrator;
+      co_await administrator.command("ACL", "SETUSER", "ann", "reset", "on", ">" + password,
+                                     "+@all");
+      co_await redis.command("HELLO", 2, "AUTH", "ann", password);
+      co_await redis.command("HELLO");
+      co_await kill_other_clients();
+      const RedisReply user = co_await redis.command("ACL", "WHOAMI");
+      EXPECT_EQ(user.text(), "ann");
+      co_await kill_other_clients();
+    }
+  }());
+}
+
+TEST_F(RedisTest, LeavesAServerThatHasBecomeAReplica) {
+  run([]() -> Task<> {
+    TestRedis redis;
+    TestRedis administrator;
+    const RedisReply before = co_await redis.command("CLIENT", "ID");
+    co_await administrator.command("REPLICAOF", "127.0.0.1", 1);
+    const std::string why = co_await error_of(redis.command("SET", "a", "b"));
+    co_await administrator.command("REPLICAOF", "NO", "ONE");
+    EXPECT_TRUE(why.starts_with("READONLY")) << why;
+    const RedisReply after = co_await redis.command("CLIENT", "ID");
+    EXPECT_NE(after.number(), before.number()) << "it looks up the name again";
+  }());
+}
+
+// hiredis before 1.0 cannot parse so many levels.
+TEST_F(RedisTest, SaysWhyItCannotReadAReply) {
+  run([]() -> Task<> {
+    TestRedis redis(/*patience=*/1h);
+    const std::string why =
+        co_await error_of(redis.command("EVAL", "return {{{{{{{{{{1}}}}}}}}}}", 0));
+    EXPECT_TRUE(why == "no error" || why.find("nested") != why.npos) << why;
+    const std::string refused = co_await error_of(redis.command("subscribe", "news"));
+    EXPECT_EQ(refused, "subscribe is not supported");
+    const RedisReply next = co_await redis.command("ECHO", "new");
+    EXPECT_EQ(next.text(), "new");
+  }());
+}
+
+TEST_F(RedisTest, CanBeCanceledAnywhereWhileItBlocksOrConnectsAgain) {
+  const auto scenario = []() -> Task<> {
+    TestRedis redis;
+    bool has_selected = false;
+    const auto use = [&]() -> Task<> {
+      co_await redis.command("SELECT", 5);
+      has_selected = true;
+      co_await kill_other_clients();
+      co_await redis.command("BLPOP", "nothing", 0.001);
+    };
+    const auto use_again = [&]() -> Task<> {
+      const auto ask = [&] { return redis.command("CLIENT", "INFO"); };
+      const RedisReply info = co_await retry(3, 1ms, ask);  // a canceled KILL may come late
+      EXPECT_TRUE(!has_selected || info.text()->find(" db=5 ") != std::string::npos);
+    };
+    co_await with_cleanup(use(), use_again());
+  };
+  EXPECT_GT(sweep::cancel_everywhere(scenario), 10);
+}
+
 TEST_F(RedisTest, CanBeCanceledAnywhere) {
   const auto scenario = []() -> Task<> {
     TestRedis redis;
@@ -217,4 +402,4 @@ TEST_F(RedisTest, HasAProgramThatCountsVisits) {
 }
 
 }  // namespace
-}  // namespace coracle
+}  // namespace coracle::net

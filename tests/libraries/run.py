@@ -13,6 +13,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import time
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
 PASSWORD = "correct horse"
@@ -99,6 +100,7 @@ class Postgres(Server):
 
     def __init__(self):
         super().__init__("/usr/lib/postgresql/*/bin/postgres", "postgresql")
+        self.standby = None
 
     def run(self):
         data = os.path.join(self.folder, "data")
@@ -108,9 +110,34 @@ class Postgres(Server):
         self.call(os.path.join(os.path.dirname(self.program), "initdb"), "--pgdata", data,
                   "--username=tester", "--auth=scram-sha-256", f"--pwfile={password}",
                   "--encoding=UTF8", "--locale=C", "--no-sync")
+        self.serve(data)
+        self.standby = Postgres()
+        self.standby.follow(self.port)
+        return {"POSTGRES_FOLDER": self.folder, "POSTGRES_PORT": str(self.port),
+                "POSTGRES_STANDBY_PORT": str(self.standby.port)}
+
+    def follow(self, port):
+        """Runs as a standby, for the test that promotes it."""
+        folder = os.path.dirname(self.program)
+        for _ in range(600):
+            if subprocess.run([os.path.join(folder, "pg_isready"), "-qh127.0.0.1", f"-p{port}"],
+                              env=self.environment, check=False).returncode == 0:
+                break
+            time.sleep(0.1)
+        data = os.path.join(self.folder, "data")
+        self.call(os.path.join(folder, "pg_basebackup"), "--pgdata", data, "--no-sync",
+                  "--checkpoint=fast", "--write-recovery-conf", "--dbname",
+                  f"host=127.0.0.1 port={port} user=tester password='{PASSWORD}'")
+        self.serve(data)
+
+    def serve(self, data):
         self.start("-D", data, "-k", self.folder, "-p", str(self.port), "-c", "fsync=off",
                    "-c", "listen_addresses=127.0.0.1")
-        return {"POSTGRES_FOLDER": self.folder, "POSTGRES_PORT": str(self.port)}
+
+    def close(self, show_log):
+        if self.standby is not None:
+            self.standby.close(show_log=False)
+        super().close(show_log)
 
 
 class Redis(Server):

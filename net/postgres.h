@@ -1,0 +1,275 @@
+// PostgreSQL, with its client library libpq. Link Coracle::postgres. databases.md is the guide.
+//
+//   net::PostgresPool database("host=db.example.com dbname=shop user=shop password=...");
+//   const net::PostgresResult found =
+//       co_await database.query("select id, email from customers where name = $1", name);
+//   for (int row = 0; row < found.rows(); ++row) std::cout << *found.at(row, "id") << "\n";
+//
+// Always pass values as parameters. Text that becomes part of the SQL itself can change what it
+// does.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <exception>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <coracle/net/postgres/link.h>
+#include <coracle/net/postgres/servers.h>
+#include <coracle/net/postgres/session.h>
+#include <coracle/net/postgres_result.h>
+#include <coracle/runtime/canceled.h>
+#include <coracle/runtime/check.h>
+#include <coracle/runtime/core/scope_guard.h>
+#include <coracle/runtime/mutex.h>
+#include <coracle/runtime/semaphore.h>
+#include <coracle/runtime/shielded.h>
+#include <coracle/runtime/task.h>
+#include <coracle/runtime/timeout.h>
+
+namespace coracle::net {
+
+// One connection, for one task at a time. Belongs to one loop, and is not available in a
+// simulation.
+//
+// Connects when it is first used, and again after it was lost, for example because the server was
+// restarted. What SET has changed outside of a transaction is set again then. Temporary tables,
+// prepared statements and advisory locks are gone. If a transaction was open, statements throw
+// until it is ended or another one begins.
+class PostgresConnection {
+ public:
+  // `options` are those of libpq: "host=db dbname=shop", or "postgresql://me@db/shop". Of several
+  // servers, each gets `connect_timeout` (10 s by default) for each of its addresses.
+  explicit PostgresConnection(std::string options) : options_(std::move(options)) {}
+
+  // Runs one statement. `$1` in it is the first value, and so on.
+  //   Returns    all rows. If they may need too much memory, declare a cursor in a transaction, and
+  //              fetch some at a time.
+  //   Throws     PostgresError; Error if the server's name is unknown.
+  //   Canceled   tells the server to stop, and throws when it has; after 2 s, it closes the
+  //              connection instead. The statement may have been carried out.
+  //   Borrows    this connection until it returns.
+  //   Requires   that no other task uses this connection.
+  template <class... Values>
+  [[nodiscard]] Task<PostgresResult> query(std::string sql, const Values&... values) {
+    return run(std::move(sql), std::vector<PostgresValue>{to_postgres(values)...});
+  }
+
+  // Begins a transaction, awaits `work()`, and commits, however long that takes.
+  //   Throws     PostgresError; what the work throws, after rolling back. If the commit fails
+  //              without a sqlstate(), nobody knows whether it was done.
+  //   Canceled   rolls back, and throws. A commit that has begun gets another 5 s: if it succeeds,
+  //              this returns; if the server is silent, it throws PostgresError.
+  //   Borrows    this connection, and what `work` refers to, until it returns.
+  //   Requires   that `work` returns a Task<>, and uses this connection for its statements.
+  template <class Work>
+  [[nodiscard]] Task<> transaction(Work work) {
+    return transaction(std::string(), std::move(work));
+  }
+  // The same with what follows BEGIN in SQL: "isolation level serializable".
+  template <class Work>
+  [[nodiscard]] Task<> transaction(const std::string& mode, Work work) {
+    static_assert(kSafeClosure<Work>, "with GCC 12, `work` must capture by reference");
+    CORACLE_CHECK(!is_working_, "a transaction must not begin inside another one");
+    return Transaction<Work>::run(*this, "begin " + mode, std::move(work));
+  }
+
+ private:
+  friend class PostgresPool;
+
+  template <class Work>
+  struct Transaction {
+    static Task<> run(PostgresConnection& connection, std::string begin, Work work) {
+      if (connection.link_.is_in_transaction() && connection.link_.is_usable()) {
+        throw PostgresError("there is already a transaction in progress", "25001");
+      }
+      const ScopeGuard at_end([&connection] { connection.abandon_transaction(); });
+      co_await with_cleanup(commit(connection, std::move(begin), work), connection.roll_back());
+    }
+    static Task<> commit(PostgresConnection& connection, std::string begin, Work& work) {
+      co_await connection.query(std::move(begin));
+      connection.is_working_ = true;
+      co_await work();
+      co_await connection.commit();
+    }
+  };
+
+  [[nodiscard]] Mutex::Guard take_turn() {
+    std::optional<Mutex::Guard> turn = turn_.try_lock();
+    CORACLE_CHECK(turn.has_value(), "two tasks must not use one connection: use a PostgresPool");
+    return *std::move(turn);
+  }
+
+  Task<PostgresResult> run(std::string sql, std::vector<PostgresValue> values) {
+    const Mutex::Guard turn = take_turn();
+    if (!link_.is_usable()) {
+      if (is_working_) throw PostgresError("the connection was lost during the transaction");
+      session_.check_after_loss(sql);
+      if (postgres_detail::Session::resets(sql)) session_.start_over();
+      co_await connect();
+    }
+    const ScopeGuard at_end([&] {
+      if (!link_.is_idle() && !link_.is_in_transaction()) return session_.lost_during(sql);
+      session_.has_transaction = !link_.is_idle();
+    });
+    link_.send(sql, values);
+    PostgresResult result = co_await with_cleanup(link_.receive(), link_.stop());
+    if (link_.is_idle()) session_.note(sql, result.done());
+    co_return result;
+  }
+
+  // Never asks the server to stop: it may have committed, and only wait for a standby.
+  Task<> commit() {
+    const Mutex::Guard turn = take_turn();
+    if (!link_.is_usable()) throw PostgresError("the connection was lost during the transaction");
+    link_.send("commit", {});
+    std::optional<PostgresResult> ended;
+    try {
+      ended = co_await link_.receive();
+    } catch (const Canceled&) {  // the next await of the caller notices it
+    }
+    if (!ended)
+      ended = co_await shielded(Duration::max(), try_for(kCleanupTimeout, link_.receive()));
+    if (!ended) throw PostgresError("the commit got no answer: nobody knows whether it was done");
+    if (ended->done() != "COMMIT") {
+      throw PostgresError("nothing was committed, because a statement had failed", "25P02");
+    }
+  }
+
+  // Only saves the connection: closing it rolls back, too.
+  Task<> roll_back() {
+    if (!link_.is_in_transaction()) co_return;
+    try {
+      link_.send("rollback", {});
+      static_cast<void>(co_await try_for(std::chrono::seconds(2), link_.receive()));
+    } catch (const PostgresError&) {
+      link_.close();
+    }
+  }
+
+  void abandon_transaction() {
+    is_working_ = session_.has_transaction = false;
+    if (!link_.is_idle()) link_.close();
+  }
+
+  Task<> connect() {
+    link_.close();
+    const postgres_detail::Options options = postgres_detail::parse_options(options_);
+    const Duration timeout = postgres_detail::connect_timeout_of(options);
+    const std::vector<postgres_detail::Options> servers = postgres_detail::servers_of(options);
+    std::exception_ptr unknown_name;
+    std::string failures;
+    for (const postgres_detail::Options& server : servers) {
+      std::vector<postgres_detail::Options> addresses;
+      try {
+        addresses = co_await with_timeout(timeout, postgres_detail::addresses_of(server));
+      } catch (const Error&) {
+        unknown_name = std::current_exception();
+      }
+      for (const postgres_detail::Options& address : addresses) {
+        try {
+          const bool is_open = co_await try_for(timeout, open(address));
+          if (is_open) co_return;
+          failures += "the server " + quote(postgres_detail::option_of(address, "host")) +
+                      " did not answer within " + options.at("connect_timeout") + " s\n";
+        } catch (const PostgresError& error) {
+          failures.append(error.what()).append("\n");
+        }
+      }
+    }
+    if (failures.empty()) std::rethrow_exception(unknown_name);
+    throw PostgresError(failures);
+  }
+
+  Task<> open(const postgres_detail::Options& address) {
+    bool is_set_up = false;
+    const ScopeGuard at_end([&] {
+      if (!is_set_up) link_.close();
+    });
+    co_await link_.open(address);
+    for (const postgres_detail::Session::Setting& setting : session_.settings()) {
+      try {
+        link_.send(setting.sql, {});
+        co_await link_.receive();
+      } catch (const PostgresError& error) {
+        session_.has_refused_setting = !error.sqlstate().empty();
+        throw;
+      }
+    }
+    session_.has_refused_setting = false;
+    is_set_up = true;
+  }
+
+  const std::string options_;
+  postgres_detail::Link link_;
+  postgres_detail::Session session_;
+  Mutex turn_;
+  bool is_working_ = false;  // for transaction()
+};
+
+// Several connections, shared by the tasks of a loop.
+class PostgresPool {
+ public:
+  // Belongs to one task until it is destroyed. A transaction that is still open then is rolled
+  // back.
+  class Lease {
+   public:
+    Lease(PostgresPool& pool, Semaphore::Permit permit)
+        : permit_(std::move(permit)), pool_(&pool), connection_(std::move(pool.free_.back())) {
+      pool.free_.pop_back();
+    }
+    Lease(Lease&&) = default;
+    Lease& operator=(Lease&&) = delete;
+    ~Lease() {
+      if (connection_ == nullptr) return;
+      connection_->abandon_transaction();
+      connection_->session_.start_over();
+      pool_->free_.push_back(std::move(connection_));
+    }
+
+    [[nodiscard]] PostgresConnection& operator*() const { return *connection_; }
+    [[nodiscard]] PostgresConnection* operator->() const { return connection_.get(); }
+
+   private:
+    Semaphore::Permit permit_;
+    PostgresPool* pool_;
+    std::unique_ptr<PostgresConnection> connection_;
+  };
+
+  // Connects only when a connection is needed. `options`: as for PostgresConnection.
+  explicit PostgresPool(const std::string& options, std::size_t connections = 4)
+      : permits_(connections) {
+    for (std::size_t i = 0; i < connections; ++i) {
+      free_.push_back(std::make_unique<PostgresConnection>(options));
+    }
+  }
+
+  // Waits for a free connection, for a transaction or for several statements.
+  //   Canceled   throws; no connection is lost.
+  //   Borrows    this pool, until the lease is destroyed.
+  [[nodiscard]] Task<Lease> acquire() {
+    Semaphore::Permit permit = co_await permits_.acquire();
+    co_return Lease(*this, std::move(permit));
+  }
+
+  // Like PostgresConnection::query(), on a free connection.
+  template <class... Values>
+  [[nodiscard]] Task<PostgresResult> query(std::string sql, const Values&... values) {
+    return run(std::move(sql), std::vector<PostgresValue>{to_postgres(values)...});
+  }
+
+ private:
+  Task<PostgresResult> run(std::string sql, std::vector<PostgresValue> values) {
+    const Lease connection = co_await acquire();
+    co_return co_await connection->run(std::move(sql), std::move(values));
+  }
+
+  Semaphore permits_;
+  std::vector<std::unique_ptr<PostgresConnection>> free_;
+};
+
+}  // namespace coracle::net

@@ -1,0 +1,129 @@
+// The servers that a connection string names. Mechanism of postgres.h.
+//
+// libpq would look up their names itself, and block the loop meanwhile. And unless it may block, it
+// never gives up on a silent one. So it gets one address at a time.
+#pragma once
+
+#include <libpq-fe.h>
+
+#include <algorithm>
+#include <charconv>
+#include <chrono>
+#include <cstdlib>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <coracle/net/host_port.h>
+#include <coracle/net/postgres_result.h>
+#include <coracle/net/resolve.h>
+#include <coracle/runtime/random.h>
+#include <coracle/runtime/task.h>
+#include <coracle/runtime/time.h>
+
+namespace coracle::net::postgres_detail {
+
+using Options = std::map<std::string, std::string>;
+
+// What the text says, then the environment, then our defaults.
+inline Options parse_options(const std::string& text) {
+  char* why = nullptr;
+  const std::unique_ptr<PQconninfoOption, void (*)(PQconninfoOption*)> parsed(
+      PQconninfoParse(text.c_str(), &why), PQconninfoFree);
+  if (parsed == nullptr) {
+    const std::unique_ptr<char, void (*)(void*)> reason(why, PQfreemem);
+    throw PostgresError(why == nullptr ? "out of memory" : why);
+  }
+  Options options;
+  for (const PQconninfoOption* option = parsed.get(); option->keyword != nullptr; ++option) {
+    if (option->val != nullptr) options[option->keyword] = option->val;
+  }
+  const bool has_service = options.contains("service") || std::getenv("PGSERVICE") != nullptr;
+  for (const auto& [option, variable] : {std::pair("host", "PGHOST"),
+                                         {"hostaddr", "PGHOSTADDR"},
+                                         {"port", "PGPORT"},
+                                         {"connect_timeout", "PGCONNECT_TIMEOUT"},
+                                         {"target_session_attrs", "PGTARGETSESSIONATTRS"}}) {
+    const char* value = std::getenv(variable);
+    if (value != nullptr && !has_service) options.try_emplace(option, value);
+  }
+  // Notices within seconds that a server has vanished.
+  options.insert({{"client_encoding", "UTF8"},
+                  {"connect_timeout", "10"},
+                  {"keepalives_idle", "10"},
+                  {"keepalives_interval", "5"},
+                  {"keepalives_count", "3"},
+                  {"tcp_user_timeout", "10000"}});
+  return options;
+}
+
+inline std::string option_of(const Options& options, const std::string& name) {
+  const auto found = options.find(name);
+  return found == options.end() ? std::string() : found->second;
+}
+
+// For each address.
+inline Duration connect_timeout_of(const Options& options) {
+  const std::string text = option_of(options, "connect_timeout");
+  int seconds = 0;
+  if (std::from_chars(text.data(), text.data() + text.size(), seconds).ec != std::errc()) {
+    throw PostgresError("connect_timeout must be a number of seconds");
+  }
+  return seconds > 0 ? Duration(std::chrono::seconds(seconds)) : Duration::max();
+}
+
+inline std::vector<std::string> split_at_commas(const std::string& text) {
+  std::vector<std::string> parts(1);
+  for (const char each : text) {
+    if (each == ',') {
+      parts.emplace_back();
+    } else {
+      parts.back() += each;
+    }
+  }
+  return parts;
+}
+
+// Returns    options for each server of "host=db1,db2 port=5432,5433", in the order to try them.
+inline std::vector<Options> servers_of(const Options& options) {
+  const std::size_t count = std::max(split_at_commas(option_of(options, "host")).size(),
+                                     split_at_commas(option_of(options, "hostaddr")).size());
+  std::vector<Options> servers(count, options);
+  for (const std::string name : {"host", "hostaddr", "port"}) {
+    const std::vector<std::string> values = split_at_commas(option_of(options, name));
+    if (values.size() == 1) continue;                 // a single port is that of all servers
+    if (values.size() != count && count == 1) break;  // the hosts may be in a service file
+    if (values.size() != count) throw PostgresError("the list `" + name + "` has the wrong length");
+    for (std::size_t i = 0; i < count; ++i) servers[i][name] = values[i];
+  }
+  if (option_of(options, "load_balance_hosts") == "random") {
+    for (std::size_t i = count; i > 1; --i) std::swap(servers[i - 1], servers[rng().below(i)]);
+  }
+  if (count > 1 && option_of(options, "target_session_attrs") == "prefer-standby") {
+    for (std::size_t i = 0; i < count; ++i) {
+      servers.push_back(servers[i]);
+      servers[i]["target_session_attrs"] = "standby";
+    }
+  }
+  return servers;
+}
+
+// Returns    options for each address of a server.
+inline Task<std::vector<Options>> addresses_of(Options server) {
+  const std::string host = option_of(server, "host");
+  const bool is_folder = host.empty() || host.starts_with('/') || host.starts_with('@');
+  std::vector<Options> each;
+  if (is_folder || !option_of(server, "hostaddr").empty()) {
+    each.push_back(server);
+    co_return each;
+  }
+  const std::vector<Address> found = co_await resolve(host, 1);
+  for (const Address& address : found) {
+    each.emplace_back(server)["hostaddr"] = HostPort(address).host();
+  }
+  co_return each;
+}
+
+}  // namespace coracle::net::postgres_detail

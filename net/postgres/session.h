@@ -1,0 +1,110 @@
+// What a server would forget with the connection: a transaction, and settings. Mechanism of
+// postgres.h.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <coracle/net/postgres_result.h>
+
+namespace coracle::net::postgres_detail {
+
+// Returns    the first words of a statement, in lower case and without comments; always `count`.
+inline std::vector<std::string> first_words(std::string_view sql, std::size_t count) {
+  constexpr std::string_view kSeparators = " \t\r\n;='";
+  std::vector<std::string> words;
+  while (!sql.empty() && words.size() < count) {
+    std::size_t end = std::min(sql.find_first_of(kSeparators), sql.size());
+    if (sql.starts_with("--")) {
+      end = std::min(sql.find('\n'), sql.size());
+    } else if (sql.starts_with("/*")) {
+      end = std::min(sql.find("*/"), sql.size() - 2) + 2;
+    } else if (end > 0) {
+      for (char& letter : words.emplace_back(sql.substr(0, end))) {
+        if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
+      }
+      std::erase(words.back(), '"');
+    }
+    sql.remove_prefix(std::max<std::size_t>(end, 1));
+  }
+  words.resize(count);
+  return words;
+}
+
+class Session {
+ public:
+  // Whether a transaction was open when the server last answered.
+  bool has_transaction = false;
+
+  // The connection is lost, and `sql` is to run on a new one. Like the server after a failed
+  // statement, this refuses all but a rollback, or the beginning of another transaction.
+  //   Throws     PostgresError.
+  void check_after_loss(std::string_view sql) {
+    if (!has_transaction) return;
+    const std::string verb = verb_of(sql);
+    if (verb == "rollback" || verb == "abort" || verb == "begin" || verb == "start") {
+      has_transaction = false;
+      return;
+    }
+    lost_during(sql);
+    throw PostgresError("the connection was lost during the transaction");
+  }
+  // `sql` has failed because of that.
+  void lost_during(std::string_view sql) {
+    const std::string verb = verb_of(sql);
+    if (verb == "commit" || verb == "end" || verb == "rollback" || verb == "abort") {
+      has_transaction = false;
+    }
+  }
+
+  // Called for a statement that has succeeded outside of a transaction. `done`: as in its result.
+  void note(const std::string& sql, std::string_view done) {
+    if (done == "DISCARD ALL") settings_.clear();
+    if (done != "SET" && done != "RESET") return;
+    const std::vector<std::string> words = first_words(sql, 3);
+    std::string name = words[1] == "session" ? words[2] : words[1];
+    if (name == "characteristics") name = sql;  // there are several
+    if (name == "local" || name == "transaction") return;
+    if (name == "all") {  // which leaves the role as it is
+      std::erase_if(settings_, [](const Setting& each) {
+        return each.name != "role" && each.name != "authorization";
+      });
+      return;
+    }
+    std::erase_if(settings_, [&](const Setting& each) { return each.name == name; });
+    settings_.push_back({name, sql});
+  }
+
+  // The server has refused one of them on a new connection, such as a role that is gone. Statements
+  // must not run without it, unless the user or the pool starts over.
+  bool has_refused_setting = false;
+  void start_over() {
+    if (std::exchange(has_refused_setting, false)) settings_.clear();
+  }
+  static bool resets(std::string_view sql) {
+    const std::string verb = verb_of(sql);
+    return verb == "reset" || verb == "discard";
+  }
+
+  struct Setting {
+    std::string name;
+    std::string sql;
+  };
+  // What a new connection has to repeat, in this order.
+  [[nodiscard]] const std::vector<Setting>& settings() const { return settings_; }
+
+ private:
+  // Going back to a savepoint is no rollback.
+  static std::string verb_of(std::string_view sql) {
+    const std::vector<std::string> words = first_words(sql, 3);
+    return words[1] == "to" || words[2] == "to" ? std::string() : words[0];
+  }
+
+  std::vector<Setting> settings_;
+};
+
+}  // namespace coracle::net::postgres_detail

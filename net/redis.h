@@ -1,0 +1,173 @@
+// Redis and Valkey, with the client library hiredis. Link Coracle::redis. databases.md is the
+// guide.
+//
+//   net::Redis redis("localhost", 6379);
+//   co_await redis.command("SET", "greeting", text);
+//   const net::RedisReply greeting = co_await redis.command("GET", "greeting");
+//   if (greeting.text()) std::cout << *greeting.text() << "\n";
+#pragma once
+
+#include <chrono>
+#include <concepts>
+#include <cstddef>
+#include <cstdint>
+#include <exception>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <coracle/net/core/number_text.h>
+#include <coracle/net/host_port.h>
+#include <coracle/net/redis/link.h>
+#include <coracle/net/redis/session.h>
+#include <coracle/net/redis_reply.h>
+#include <coracle/net/resolve.h>
+#include <coracle/runtime/mutex.h>
+#include <coracle/runtime/sleep.h>
+#include <coracle/runtime/task.h>
+#include <coracle/runtime/time.h>
+
+namespace coracle::net {
+
+// A connection that all tasks of a loop can share: commands are sent at once, without waiting for
+// earlier replies. SELECT, WATCH and MULTI apply to all of them, so a task that needs these takes a
+// Redis object of its own. A command that blocks, such as BLPOP, gets another connection while it
+// does. Not available in a simulation.
+//
+// Connects at the first command; and again after the connection was lost, or the server has refused
+// a write because it is a replica now. It repeats SELECT, AUTH and the like then. If a WATCH or a
+// MULTI was lost, the next command throws instead: begin that transaction again.
+class Redis {
+ public:
+  // A server that owes a reply and is silent for `patience` counts as lost, however long each
+  // caller waits. The time for which a command asks to block is added.
+  Redis(std::string host, std::uint16_t port, std::string password = "",
+        Duration patience = std::chrono::seconds(10))
+      : host_(std::move(host)), port_(port), password_(std::move(password)), patience_(patience) {}
+
+  // Sends a command: its name, and its arguments as text, bytes or numbers.
+  //   Returns    its reply.
+  //   Throws     RedisError, also for SUBSCRIBE and MONITOR; Error if the server's name is unknown.
+  //   Canceled   throws; the server may still carry out the command. One that blocks is withdrawn,
+  //              but what the server has taken from a list by then is lost.
+  //   Borrows    this object until it returns.
+  template <class... Words>
+  [[nodiscard]] Task<RedisReply> command(const Words&... words) {
+    static_assert(sizeof...(Words) > 0, "a command must have a name");
+    return send(redis_detail::Words{to_redis(words)...});
+  }
+
+ private:
+  using Link = redis_detail::Link;
+  static constexpr std::size_t kSpareLinksMax = 16;
+
+  template <class T>
+  static std::string to_redis(const T& value) {
+    if constexpr (std::convertible_to<const T&, std::string_view>) {
+      return std::string(std::string_view(value));
+    } else {
+      return number_as_text(value);
+    }
+  }
+
+  Task<RedisReply> send(redis_detail::Words words) {
+    if (redis_detail::is_unsupported(words)) throw RedisError(words[0] + " is not supported", true);
+    const std::shared_ptr<Link> link = co_await connected(words);
+    // WAIT is about the writes of its own connection, and in a transaction nothing blocks. Nothing
+    // may overtake a SELECT or a MULTI.
+    const bool blocks = redis_detail::blocking_time_of(words) && !link->session().is_queuing() &&
+                        !link->is_session_changing() &&
+                        !redis_detail::has_word(words, 0, {"WAIT", "WAITAOF"});
+    if (blocks) co_return co_await send_alone(std::move(words), link->session().settings());
+    try {
+      co_return co_await link->command(std::move(words));
+    } catch (const RedisError& error) {
+      if (!error.is_refusal()) link->session().end_transaction();  // the caller knows now
+      throw;
+    }
+  }
+
+  // If this fails or is canceled, its connection is closed.
+  Task<RedisReply> send_alone(redis_detail::Words words,
+                              std::vector<redis_detail::Words> settings) {
+    std::shared_ptr<Link> link;
+    for (; link == nullptr && !spare_.empty(); spare_.pop_back()) {
+      const std::shared_ptr<Link>& last = spare_.back();
+      if (last->is_usable() && last->session().settings() == settings) link = last;
+    }
+    if (link == nullptr) link = co_await connect(std::move(settings));
+    RedisReply reply = co_await link->command(std::move(words));
+    if (spare_.size() < kSpareLinksMax) spare_.push_back(std::move(link));
+    co_return reply;
+  }
+
+  // Tasks that still use an earlier connection keep it until they have thrown. Those that wait for
+  // the same attempt to connect share its failure.
+  Task<std::shared_ptr<Link>> connected(const redis_detail::Words& next) {
+    const std::uint64_t failures = failures_;
+    const Mutex::Guard turn = co_await connecting_.lock();
+    if (link_ != nullptr && link_->is_usable()) co_return link_;
+    if (failures != failures_) {
+      co_await yield();  // that failure may have canceled this task
+      std::rethrow_exception(last_failure_);
+    }
+    if (link_ != nullptr) {
+      const std::shared_ptr<Link> lost = std::exchange(link_, nullptr);
+      settings_ = lost->session().settings();
+      spare_.clear();
+      if (lost->session().has_transaction()) {
+        throw RedisError("the connection was lost during the transaction", false);
+      }
+    }
+    std::vector<redis_detail::Words> settings = settings_;
+    if (redis_detail::setting_of(next) == "user") {  // the server may accept nothing else first
+      std::erase_if(settings,
+                    [](const auto& each) { return redis_detail::setting_of(each) == "user"; });
+      settings.insert(settings.begin(), next);
+    }
+    try {
+      link_ = co_await connect(std::move(settings));
+    } catch (const Error&) {
+      ++failures_;
+      last_failure_ = std::current_exception();
+      throw;
+    }
+    co_return link_;
+  }
+
+  // hiredis would look up the server's name itself, and block the loop meanwhile.
+  Task<std::shared_ptr<Link>> connect(std::vector<redis_detail::Words> commands) {
+    const redis_detail::Words with_password{"AUTH", password_};
+    const bool has_user = !commands.empty() && redis_detail::setting_of(commands[0]) == "user";
+    if (!password_.empty() && !has_user) commands.insert(commands.begin(), with_password);
+    if (commands.empty()) commands.emplace_back(1, "PING");
+    const std::vector<Address> addresses = co_await resolve(host_, port_);
+    std::exception_ptr failure;
+    for (const Address& address : addresses) {
+      try {
+        auto link = std::make_shared<Link>(HostPort(address), patience_);
+        for (const redis_detail::Words& words : commands) co_await link->command(words);
+        co_return link;
+      } catch (const RedisError& error) {
+        if (error.is_refusal()) throw;
+        failure = std::current_exception();
+      }
+    }
+    std::rethrow_exception(failure);
+  }
+
+  const std::string host_;
+  const std::uint16_t port_;
+  const std::string password_;
+  const Duration patience_;
+  Mutex connecting_;
+  std::shared_ptr<Link> link_;
+  std::vector<std::shared_ptr<Link>> spare_;   // for commands that block
+  std::vector<redis_detail::Words> settings_;  // of the last connection that was lost
+  std::uint64_t failures_ = 0;                 // of attempts to connect
+  std::exception_ptr last_failure_;
+};
+
+}  // namespace coracle::net

@@ -1,0 +1,178 @@
+// One connection of hiredis, from its opening to its end. Mechanism of redis.h.
+#pragma once
+
+#include <hiredis/hiredis.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <deque>
+#include <memory>
+#include <new>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <coracle/net/host_port.h>
+#include <coracle/net/redis/session.h>
+#include <coracle/net/redis_reply.h>
+#include <coracle/runtime/combinators.h>
+#include <coracle/runtime/core/scope_guard.h>
+#include <coracle/runtime/descriptor.h>
+#include <coracle/runtime/mutex.h>
+#include <coracle/runtime/task.h>
+#include <coracle/runtime/timeout.h>
+
+namespace coracle::net::redis_detail {
+
+// Replies come in the order of the commands. The task whose turn it is reads for all others.
+class Link {
+ public:
+  // Begins to connect.
+  //   Throws     RedisError.
+  Link(const HostPort& address, Duration patience)
+      : context_(redisConnectNonBlock(address.host().c_str(), address.port()), redisFree),
+        patience_(patience) {
+    if (context_ == nullptr) throw std::bad_alloc();
+    if (context_->err != 0) throw RedisError(context_->errstr, false);
+    expect(redisEnableKeepAlive(context_.get()));
+    socket_ = Descriptor::borrow(context_->fd);
+  }
+
+  // Returns    false if it is lost, leads to a former primary, or was opened before a fork().
+  [[nodiscard]] bool is_usable() {
+    if (getpid() != opener_) return false;
+    if (!turn_.locked()) look();  // otherwise the task that waits would miss what is read here
+    return failure_.empty() && (!is_demoted_ || session_.has_transaction());
+  }
+
+  // Sends a command, and waits for its reply.
+  //   Throws     RedisError.
+  //   Canceled   throws. The reply still comes, and nobody takes it; but a command that blocks can
+  //              only be withdrawn by ending the connection.
+  [[nodiscard]] Task<RedisReply> command(Words words) {
+    const std::shared_ptr<Pending> pending = send(std::move(words));
+    const ScopeGuard at_end([&] {
+      if (pending->blocks_for > Duration::zero() && !pending->is_answered) {
+        fail("a command that blocks was canceled");
+      }
+    });
+    const Mutex::Guard turn = co_await turn_.lock();
+    while (pending->reply.raw() == nullptr && failure_.empty()) {
+      co_await try_for(silent_until() - now(), wait());
+      look();
+    }
+    if (pending->reply.raw() == nullptr) throw RedisError(failure_, false);
+    if (pending->reply.raw()->type == REDIS_REPLY_ERROR) {
+      throw RedisError(std::string(*pending->reply.text()), true);
+    }
+    co_return std::move(pending->reply);
+  }
+
+  // As far as the server has confirmed it.
+  [[nodiscard]] Session& session() { return session_; }
+  // Whether a command that changes it is on its way.
+  [[nodiscard]] bool is_session_changing() const {
+    return std::ranges::any_of(waiting_, [](const auto& each) { return !each->words.empty(); });
+  }
+
+ private:
+  struct Pending {
+    Words words;  // only if the session needs them
+    Duration blocks_for{};
+    RedisReply reply;
+    bool is_answered = false;
+  };
+
+  std::shared_ptr<Pending> send(Words words) {
+    std::vector<const char*> texts;
+    std::vector<std::size_t> sizes;
+    for (const std::string& word : words) {
+      texts.push_back(word.data());
+      sizes.push_back(word.size());
+    }
+    expect(redisAppendCommandArgv(context_.get(), static_cast<int>(words.size()), texts.data(),
+                                  sizes.data()));
+    if (waiting_.empty()) heard_ = now();
+    const std::shared_ptr<Pending> pending = waiting_.emplace_back(std::make_shared<Pending>());
+    pending->blocks_for = blocking_time_of(words).value_or(Duration::zero());
+    if (Session::is_changed_by(words)) pending->words = std::move(words);
+    write();
+    return pending;
+  }
+
+  // The time does not begin again for the next caller.
+  [[nodiscard]] TimePoint silent_until() const {
+    return deadline_after(deadline_after(heard_, waiting_.front()->blocks_for), patience_);
+  }
+
+  Task<> wait() {
+    if (is_sent_) {
+      co_await socket_.readable();
+    } else {
+      co_await when_any(socket_.readable(), socket_.writable());
+      heard_ = now();
+      write();
+    }
+  }
+
+  void write() {
+    int done = 0;
+    if (failure_.empty()) expect(redisBufferWrite(context_.get(), &done));
+    is_sent_ = done != 0;
+  }
+
+  // Takes what has arrived, and notices a silence that has lasted too long.
+  void look() {
+    if (!failure_.empty()) return;
+    const std::size_t before = context_->reader->len;
+    expect(redisBufferRead(context_.get()));
+    if (context_->reader->len != before) heard_ = now();
+    while (!waiting_.empty() && failure_.empty()) {
+      void* reply = nullptr;
+      expect(redisGetReplyFromReader(context_.get(), &reply));
+      if (reply == nullptr) break;
+      take(RedisReply(static_cast<redisReply*>(reply)));
+    }
+    if (!waiting_.empty() && now() >= silent_until()) fail("the server does not answer");
+  }
+
+  void take(RedisReply reply) {
+    constexpr int kPush = 12;  // REDIS_REPLY_PUSH, which hiredis has since 1.0: not a reply
+    if (reply.raw()->type == kPush) return;
+    Pending& pending = *waiting_.front();
+    if (!pending.words.empty()) session_.answered(pending.words, reply);
+    if (reply.raw()->type == REDIS_REPLY_ERROR && reply.text()->starts_with("READONLY")) {
+      is_demoted_ = true;
+    }
+    pending.reply = std::move(reply);
+    pending.is_answered = true;
+    waiting_.pop_front();
+  }
+
+  void expect(int status) {
+    if (status != REDIS_OK)
+      fail(context_->errstr[0] != 0 ? context_->errstr : "hiredis has failed");
+  }
+  // The server learns at once that nobody waits for its replies.
+  void fail(const char* why) {
+    if (!failure_.empty()) return;
+    failure_ = why;
+    if (getpid() == opener_) shutdown(context_->fd, SHUT_RDWR);
+  }
+
+  const std::unique_ptr<redisContext, void (*)(redisContext*)> context_;
+  const Duration patience_;
+  Descriptor socket_;  // after context_, because it borrows its socket
+  const pid_t opener_ = getpid();
+  std::deque<std::shared_ptr<Pending>> waiting_;
+  TimePoint heard_;  // when the server last made progress, or began to owe a reply
+  Session session_;
+  Mutex turn_;
+  bool is_sent_ = true;
+  bool is_demoted_ = false;
+  std::string failure_;  // why the connection was lost; empty if it was not
+};
+
+}  // namespace coracle::net::redis_detail

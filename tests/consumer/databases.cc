@@ -1,0 +1,37 @@
+// A user's program with both clients of databases. It needs no server.
+#include <iostream>
+
+#include <coracle/runtime/run.h>
+#if defined(EARLIER)
+#include "apps/examples/postgres.h"
+#include "apps/examples/redis.h"
+using coracle::PostgresPool;
+using coracle::Redis;
+#else
+#include <coracle/net/postgres.h>
+#include <coracle/net/redis.h>
+using coracle::net::PostgresPool;
+using coracle::net::Redis;
+#endif
+
+namespace {
+
+template <class T>
+coracle::Task<> print_error(coracle::Task<T> task) {
+  try {
+    co_await std::move(task);
+  } catch (const coracle::Error& error) {
+    std::cout << error.what() << "\n";
+  }
+}
+
+coracle::Task<> use_both() {
+  PostgresPool database("hots=x");
+  co_await print_error(database.query("select $1", 1));
+  Redis redis("127.0.0.1", 1);
+  co_await print_error(redis.command("SUBSCRIBE", "news"));
+}
+
+}  // namespace
+
+int main() { coracle::run(use_both()); }

@@ -1,0 +1,313 @@
+// The PostgreSQL client, with a server that is slow, frozen, or replaced by its standby.
+#include <signal.h>
+
+#include <fstream>
+#include <string>
+
+#include <coracle/runtime/combinators.h>
+#include <coracle/runtime/sleep.h>
+#include "tests/libraries/postgres_server.h"
+#include "tests/runtime/failures.h"
+#include "tests/runtime/sweep.h"
+
+namespace coracle::net {
+namespace {
+
+// Stops the process of one connection, and the one that takes new connections.
+class FrozenPostgres {
+ public:
+  explicit FrozenPostgres(const std::string& backend) : backend_(std::stoi(backend)) {
+    std::ifstream(from_environment("POSTGRES_FOLDER") + "/data/postmaster.pid") >> postmaster_;
+    signal_both(SIGSTOP);
+  }
+  FrozenPostgres(const FrozenPostgres&) = delete;
+  FrozenPostgres& operator=(const FrozenPostgres&) = delete;
+  ~FrozenPostgres() { signal_both(SIGCONT); }
+
+ private:
+  void signal_both(int number) const {
+    ASSERT_GT(postmaster_, 1);
+    kill(postmaster_, number);
+    kill(backend_, number);
+  }
+
+  pid_t backend_;
+  pid_t postmaster_ = 0;
+};
+
+Task<> terminate_backend(std::string pid) {
+  PostgresConnection administrator(options());
+  co_await administrator.query("select pg_terminate_backend($1::int, 60000)", pid);
+}
+
+Task<> until_postgres_says(std::string sql, std::string expected) {
+  PostgresConnection observer(options());
+  for (;;) {
+    const std::string said = co_await ask_postgres(observer, sql);
+    if (said == expected) co_return;
+    co_await sleep_for(10ms);
+  }
+}
+
+TEST_F(PostgresTest, EndsAStatementOfAFrozenServer) {
+  run([]() -> Task<> {
+    PostgresConnection database(options());
+    const std::string before = co_await pid_of(database);
+    {
+      const FrozenPostgres frozen(before);
+      const auto result = co_await try_for(50ms, database.query("select 'old'"));
+      EXPECT_FALSE(result.has_value());
+    }
+    const std::string after = co_await pid_of(database);
+    EXPECT_NE(after, before) << "a late request would stop the next statement";
+  }());
+}
+
+TEST_F(PostgresTest, FindsThePromotedStandby) {
+  run([]() -> Task<> {
+    const std::string primary = from_environment("POSTGRES_PORT");
+    const std::string standby = from_environment("POSTGRES_STANDBY_PORT");
+    const std::string both =
+        options("127.0.0.1,127.0.0.1") + " connect_timeout=2 port=" + primary + "," + standby;
+    PostgresConnection of_standby(options() + " port=" + standby);
+    const auto ask = [&] { return of_standby.query("select 1"); };
+    co_await retry(1000, 50ms, ask);
+    PostgresConnection reader(both + " target_session_attrs=prefer-standby");
+    std::string port = co_await ask_postgres(reader, "show port");
+    EXPECT_EQ(port, standby);
+
+    PostgresConnection writer(both + " target_session_attrs=read-write");
+    port = co_await ask_postgres(writer, "show port");
+    EXPECT_EQ(port, primary);
+    const std::string pid = co_await pid_of(writer);
+    const FrozenPostgres frozen(pid);
+    co_await of_standby.query("select pg_promote()");
+    const auto lost = co_await try_for(50ms, writer.query("select 1"));
+    EXPECT_FALSE(lost.has_value());
+    co_await writer.query("create table after_failover (id int)");
+    port = co_await ask_postgres(writer, "show port");
+    EXPECT_EQ(port, standby);
+  }());
+}
+
+// Its commits wait for a lock, until the administrator gives that up.
+Task<> make_commits_wait(PostgresConnection& database, PostgresConnection& administrator) {
+  co_await administrator.query("select pg_advisory_lock(7)");
+  co_await database.query("create temporary table paid (id int)");
+  co_await database.query(
+      "create function pg_temp.wait() returns trigger language plpgsql as "
+      "$$ begin perform pg_advisory_xact_lock(7); return null; end $$");
+  co_await database.query(
+      "create constraint trigger wait after insert on paid initially deferred "
+      "for each row execute function pg_temp.wait()");
+}
+
+Task<> until_a_commit_waits() {
+  return until_postgres_says("select count(*) from pg_locks where not granted", "1");
+}
+
+TEST_F(PostgresTest, FinishesASlowCommit) {
+  for (const bool is_canceled : {false, true}) {
+    run([](bool cancels) -> Task<> {
+      PostgresConnection database(options());
+      PostgresConnection administrator(options());
+      co_await make_commits_wait(database, administrator);
+      bool has_returned = false;
+      const auto pay = [&]() -> Task<> {
+        co_await database.transaction(
+            [&]() -> Task<> { co_await database.query("insert into paid values (1)"); });
+        has_returned = true;
+      };
+      const auto pay_or_cancel = [&]() -> Task<> {
+        co_await when_any(pay(), until_a_commit_waits());
+      };
+      const auto release = [&]() -> Task<> {
+        co_await until_a_commit_waits();
+        co_await sleep_for(cancels ? 200ms : kCleanupTimeout + 500ms);
+        co_await administrator.query("select pg_advisory_unlock(7)");
+      };
+      Task<> paying = cancels ? pay_or_cancel() : pay();
+      co_await when_all(std::move(paying), release());
+      EXPECT_TRUE(has_returned);
+      const std::string rows = co_await ask_postgres(database, "select count(*) from paid");
+      EXPECT_EQ(rows, "1");
+    }(is_canceled));
+  }
+}
+
+TEST_F(PostgresTest, SaysThatTheOutcomeOfACommitIsUnknown) {
+  run([]() -> Task<> {
+    PostgresConnection database(options());
+    PostgresConnection administrator(options());
+    co_await make_commits_wait(database, administrator);
+    std::string why;
+    const auto pay = [&]() -> Task<> {
+      why = co_await error_of(database.transaction(
+          [&]() -> Task<> { co_await database.query("insert into paid values (1)"); }));
+    };
+    co_await when_any(pay(), until_a_commit_waits());
+    EXPECT_EQ(why, "the commit got no answer: nobody knows whether it was done");
+    const std::string next = co_await ask_postgres(database, "select 'new'");
+    EXPECT_EQ(next, "new");
+  }());
+}
+
+TEST_F(PostgresTest, LetsALargeStatementWaitForALock) {
+  run([]() -> Task<> {
+    PostgresConnection database(options() + " tcp_user_timeout=300");
+    PostgresConnection migration(options());
+    co_await migration.query("create table if not exists large (content text)");
+    co_await migration.query("begin");
+    co_await migration.query("lock large");
+    const std::string value(8'000'000, 'x');
+    const auto finish = [&]() -> Task<> {
+      co_await sleep_for(2s);
+      co_await migration.query("commit");
+    };
+    const auto both =
+        co_await when_all(database.query("insert into large values ($1)", value), finish());
+    EXPECT_EQ(std::get<0>(both).done(), "INSERT 0 1");
+  }());
+}
+
+TEST_F(PostgresTest, SendsWhileNotificationsWait) {
+  run([]() -> Task<> {
+    PostgresConnection database(options());
+    PostgresConnection sender(options());
+    co_await database.query("listen news");
+    co_await sender.query(
+        "select pg_notify('news', n || repeat('x', 7000)) from generate_series(1, 3000) n");
+    const std::string large(20'000'000, 'x');
+    const std::string length = co_await ask_postgres(database, "select length($1)", large);
+    EXPECT_EQ(length, "20000000");
+  }());
+}
+
+TEST_F(PostgresTest, HandsOutNoOpenTransaction) {
+  run([]() -> Task<> {
+    PostgresPool database(options(), 1);
+    PostgresConnection observer(options());
+    co_await observer.query("create table orders (id int)");
+    const auto leave_open = [&]() -> Task<> {
+      const PostgresPool::Lease connection = co_await database.acquire();
+      co_await connection->query("begin isolation level serializable");
+      co_await connection->query("insert into orders values (1)");
+    };
+    co_await leave_open();
+    co_await database.query("insert into orders values (2)");
+    const std::string kept = co_await ask_postgres(observer, "select sum(id) from orders");
+    EXPECT_EQ(kept, "2");
+    const auto ask_level = [&]() -> Task<> {
+      const std::string level = co_await ask_postgres(observer, "show transaction_isolation");
+      EXPECT_EQ(level, "serializable");
+    };
+    co_await observer.transaction("isolation level serializable", ask_level);
+  }());
+}
+
+TEST_F(PostgresTest, DoesNotGoOnWithALostTransactionOfTheUser) {
+  run([]() -> Task<> {
+    PostgresConnection database(options());
+    for (const std::string end : {"ROLLBACK", "/* again */ begin", "commit"}) {
+      co_await database.query("begin");
+      const std::string pid = co_await pid_of(database);
+      co_await terminate_backend(pid);
+      for (const char* sql : {"select 1", "rollback to one", "select 2"}) {
+        const std::string why = co_await error_of(database.query(sql));
+        EXPECT_EQ(why, "the connection was lost during the transaction") << sql;
+      }
+      const std::string why = co_await error_of(database.query(end));
+      EXPECT_EQ(why == "no error", end != "commit") << why;
+      co_await database.query("select 3");
+    }
+  }());
+}
+
+TEST_F(PostgresTest, RepeatsSettingsOnANewConnection) {
+  run([]() -> Task<> {
+    PostgresConnection database(options());
+    for (const char* sql : {"set search_path = first", "SET SESSION search_path TO second",
+                            "set work_mem = '7MB'", "reset work_mem"}) {
+      co_await database.query(sql);
+    }
+    const std::string pid = co_await pid_of(database);
+    co_await terminate_backend(pid);
+    const std::string path = co_await ask_postgres(database, "show search_path");
+    EXPECT_EQ(path, "second");
+    const std::string memory = co_await ask_postgres(database, "show work_mem");
+    EXPECT_EQ(memory, "4MB");
+  }());
+}
+
+TEST_F(PostgresTest, KeepsSettingsWithSimilarNamesApart) {
+  run([]() -> Task<> {
+    PostgresConnection database(options());
+    for (const char* sql : {"set session characteristics as transaction read only",
+                            "set session characteristics as transaction deferrable",
+                            R"(set "app"."tenant" = 'a')", R"(set "app"."usr" = 'b')"}) {
+      co_await database.query(sql);
+    }
+    const std::string pid = co_await pid_of(database);
+    co_await terminate_backend(pid);
+    const std::string both = co_await ask_postgres(
+        database,
+        "select current_setting('transaction_read_only') || current_setting('app.tenant')");
+    EXPECT_EQ(both, "ona");
+  }());
+}
+
+TEST_F(PostgresTest, RecoversFromASettingThatIsRefusedLater) {
+  run([]() -> Task<> {
+    PostgresPool pool(options(), 1);
+    PostgresConnection own(options());
+    PostgresConnection administrator(options());
+    co_await administrator.query("create role tenant");
+    co_await pool.query("set role tenant");
+    co_await own.query("set role tenant");
+    const PostgresResult of_pool = co_await pool.query("select pg_backend_pid()");
+    const std::string of_own = co_await pid_of(own);
+    co_await when_all(terminate_backend(only_value(of_pool)), terminate_backend(of_own));
+    co_await administrator.query("drop role tenant");
+    for (const bool is_first : {true, false}) {
+      const auto errors =
+          co_await when_all(error_of(pool.query("select 1")), error_of(own.query("select 1")));
+      EXPECT_EQ(std::get<0>(errors) != "no error", is_first);
+      EXPECT_NE(std::get<1>(errors).find("\"tenant\" does not exist"), std::string::npos);
+    }
+    co_await own.query("discard all");
+  }());
+}
+
+TEST_F(PostgresTest, DoesNotCommitATransactionOfTheUser) {
+  run([]() -> Task<> {
+    PostgresConnection database(options());
+    co_await database.query("begin");
+    const std::string why = co_await error_of(database.transaction([]() -> Task<> { co_return; }));
+    EXPECT_EQ(why, "there is already a transaction in progress");
+    co_await database.query("savepoint still_open");
+    const std::string whole = co_await ask_postgres(database, "select $1::int", 100000.0);
+    EXPECT_EQ(whole, "100000");
+  }());
+}
+
+TEST_F(PostgresTest, LeavesThePoolWholeWhereverItIsCanceled) {
+  const auto scenario = []() -> Task<> {
+    PostgresPool database(options(), 1);
+    const auto use = [&]() -> Task<> {
+      co_await database.query("set application_name = swept");
+      const PostgresPool::Lease connection = co_await database.acquire();
+      co_await connection->query("begin");
+      co_await connection->query("select 'old'");
+      co_await connection->query("commit");
+    };
+    const auto use_again = [&]() -> Task<> {
+      const std::string why = co_await error_of(database.query("savepoint one"));
+      EXPECT_NE(why.find("only be used in transaction blocks"), why.npos) << why;
+    };
+    co_await with_cleanup(use(), use_again(), 1min);
+  };
+  EXPECT_GT(sweep::cancel_everywhere(scenario), 10);
+}
+
+}  // namespace
+}  // namespace coracle::net
