@@ -124,3 +124,17 @@ coracle_app(coracle_for_demo SOURCES cli/coracle_for_demo.cc USES commands)
 target_compile_options(coracle_for_demo PRIVATE $<$<CONFIG:Release>:-O1>)
 set_target_properties(coracle_for_demo PROPERTIES OUTPUT_NAME coracle
   RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/demo)
+
+# Only for the Debian package `coracle`: a plain `cmake --install` leaves it out.
+if(CORACLE_INSTALL AND PROJECT_IS_TOP_LEVEL)
+  set(unit ${CMAKE_CURRENT_SOURCE_DIR}/deploy/systemd/coracle@.service)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${unit})
+  file(READ ${unit} text)
+  string(REPLACE /usr/local/bin/ /usr/bin/ text "${text}")
+  file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/coracle@.service "${text}")
+  set(in_package COMPONENT program EXCLUDE_FROM_ALL)
+  install(TARGETS coracle DESTINATION bin ${in_package})
+  install(FILES ${CMAKE_CURRENT_BINARY_DIR}/coracle@.service DESTINATION lib/systemd/system ${in_package})
+  install(FILES deploy/systemd/coracle.env DESTINATION /etc/coracle ${in_package})
+  install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/coracle RENAME copyright ${in_package})
+endif()

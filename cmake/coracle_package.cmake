@@ -23,7 +23,10 @@ function(coracle_pkg_config library)
     endif()
   endforeach()
   set(archives "-lcoracle_${library}")
-  if(library IN_LIST coracle_with_simulator)
+  get_target_property(type coracle_${library} TYPE)
+  if(type STREQUAL INTERFACE_LIBRARY)
+    set(archives "")
+  elseif(library IN_LIST coracle_with_simulator)
     string(PREPEND archives "-lcoracle_${library}_sim ")
     list(APPEND requires ${CORACLE_PKG_CONFIG_xxhash})
     list(REMOVE_DUPLICATES requires)
@@ -55,8 +58,7 @@ function(coracle_package)
 endfunction()
 
 # `cpack` in the build folder creates the package libcoracle-dev, with the same content as `cmake
-# --install`. There is no package of the programs: they are examples to read, built from the source
-# tree with one command, and the demo's flags may still change.
+# --install`; and the package coracle, with the program and its systemd unit, if that has been built.
 macro(coracle_debian_package)
   set(CORACLE_MAINTAINER "The Coracle authors" CACHE STRING "Who answers for the Debian package")
   set(CPACK_GENERATOR DEB)
@@ -73,14 +75,30 @@ macro(coracle_debian_package)
   foreach(package IN LISTS CORACLE_DEBIAN_DEPENDS)
     string(APPEND CPACK_DEBIAN_PACKAGE_DEPENDS ", ${package}")
   endforeach()
-  set(CPACK_DEBIAN_PACKAGE_SUGGESTS "cmake (>= 3.25), prometheus-cpp-dev")
-  set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "coroutines for networked services, and Raft (development)")
-  set(CPACK_PACKAGE_DESCRIPTION "Networked services in C++20, written as straight-line coroutines
+  set(CPACK_DEBIAN_PACKAGE_SUGGESTS "cmake (>= 3.25), prometheus-cpp-dev, libpq-dev, libhiredis-dev")
+  set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "coroutines for networked services, and Raft")
+  set(libraries_description "Networked services in C++20, written as straight-line coroutines
 on libuv: tasks with structured concurrency, timers, sockets and
 MessagePack-RPC; Raft leader election; and a simulator that runs the
 same code on virtual time.
 
 Headers and static libraries, for CMake's find_package(Coracle) and
 for pkg-config.")
+
+  set(CPACK_DEB_COMPONENT_INSTALL ON)
+  set(CPACK_DEBIAN_UNSPECIFIED_PACKAGE_NAME libcoracle-dev)
+  set(CPACK_DEBIAN_PROGRAM_PACKAGE_NAME coracle)
+  set(CPACK_DEBIAN_PROGRAM_PACKAGE_SECTION database)
+  set(CPACK_DEBIAN_PROGRAM_PACKAGE_SUGGESTS systemd)
+  set(CPACK_DEBIAN_PROGRAM_PACKAGE_CONTROL_STRICT_PERMISSION ON)
+  foreach(file conffiles postinst prerm)
+    list(APPEND CPACK_DEBIAN_PROGRAM_PACKAGE_CONTROL_EXTRA ${PROJECT_SOURCE_DIR}/apps/deploy/debian/${file})
+  endforeach()
+  set(CPACK_DEBIAN_UNSPECIFIED_DESCRIPTION "${libraries_description}")
+  set(CPACK_DEBIAN_PROGRAM_DESCRIPTION "A replicated key-value store: its server, with a systemd unit,
+and the commands that use and manage a cluster.")
+  set(CPACK_CORACLE_PROGRAM ${PROJECT_BINARY_DIR}/apps/coracle)
+  set(CPACK_CORACLE_LIST_LIBRARIES ${PROJECT_SOURCE_DIR}/apps/deploy/libraries)
+  set(CPACK_PROJECT_CONFIG_FILE ${PROJECT_SOURCE_DIR}/cmake/package_program.cmake)
   include(CPack)
 endmacro()

@@ -106,6 +106,9 @@ void add_serve(Flags& program) {
   command.add("--http", flags->http,
               "Address for a page that shows the cluster in the browser, and for /metrics for "
               "Prometheus, /status, /tasks, /healthz and /readyz. Without it there are none");
+  command.add("--connections-max", flags->server.connections_max,
+              "Connections that may be open at each port; each takes up to 500 KB. Further ones "
+              "wait, also those of other servers. With 0, only descriptors limit them");
   command.add("--join", flags->joins,
               "If the data directory is new, waits until `coracle add` or `coracle replace` makes "
               "this server a member of a running cluster. --members must name some of its servers");

@@ -1,5 +1,6 @@
 #include "apps/cli/status_pages.h"
 
+#include <algorithm>
 #include <chrono>
 #include <string_view>
 #include <vector>
@@ -9,6 +10,7 @@
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/shielded.h>
+#include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task_group.h>
 #include <coracle/runtime/timeout.h>
 #include "apps/cli/counted.h"
@@ -25,6 +27,10 @@ constexpr Duration kReadyTimeout = std::chrono::milliseconds(900);
 
 // A browser costs a connection to each member.
 constexpr int kBrowsersMax = 16;
+
+// Anyone may ask for the tasks, which costs a look at each of them, or a connection to a member.
+constexpr Duration kTasksEvery = std::chrono::milliseconds(50);
+constexpr Duration kTasksWaitMax = std::chrono::seconds(1);
 
 // What the page in the browser links to.
 const std::vector<PageLink> kOthers{
@@ -62,7 +68,7 @@ StatusPages::StatusPages(raft::Node& node, const raft::ReplicatedMap& map,
   server_.get("/status", [this](HttpRequest& /*request*/) {
     return HttpResponse::json(to_json(status_of(node_)));
   });
-  server_.get("/tasks", [](HttpRequest& /*request*/) { return HttpResponse(tasks_as_text()); });
+  server_.get("/tasks", [this](HttpRequest& /*request*/) { return show_own_tasks(); });
   server_.get("/healthz", [](HttpRequest& /*request*/) { return HttpResponse("ok\n"); });
   server_.get("/readyz", [this](HttpRequest& /*request*/) { return ready(); });
 }
@@ -98,7 +104,20 @@ Task<> StatusPages::show_cluster(net::HttpResponseStream& browser) {
   });
 }
 
+Task<> StatusPages::turn_for_tasks() {
+  const TimePoint turn = std::max(now(), next_tasks_);
+  if (turn - now() > kTasksWaitMax) throw net::HttpError(503, "too many requests for tasks");
+  next_tasks_ = turn + kTasksEvery;
+  co_await sleep_until(turn);
+}
+
+Task<HttpResponse> StatusPages::show_own_tasks() {
+  co_await turn_for_tasks();
+  co_return HttpResponse(tasks_as_text());
+}
+
 Task<HttpResponse> StatusPages::show_tasks(HttpRequest& request) {
+  co_await turn_for_tasks();
   LiveView view({.encryption = setup_.encryption});
   follow_members(view);
   co_return co_await view.answer_tasks(request);

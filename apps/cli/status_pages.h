@@ -51,12 +51,15 @@ class StatusPages {
   Task<net::HttpResponse> ready();
   Task<> announce_end();
   Task<> show_cluster(net::HttpResponseStream& browser);
+  Task<> turn_for_tasks();
+  Task<net::HttpResponse> show_own_tasks();
   Task<net::HttpResponse> show_tasks(net::HttpRequest& request);
   void follow_members(LiveView& view) const;
 
   raft::Node& node_;
   const StatusPagesSetup setup_;
   int browsers_ = 0;
+  TimePoint next_tasks_;
   Event stopping_;
   net::Metrics metrics_;
   net::HttpServer server_;

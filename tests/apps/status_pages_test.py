@@ -3,6 +3,7 @@
 usage: status_pages_test.py CORACLE [TEST...]
 """
 
+import concurrent.futures
 import contextlib
 import json
 import os
@@ -148,6 +149,16 @@ class StatusPages(unittest.TestCase):
             self.assertEqual((status["id"], status["role"], status["leader"]),
                              (leader, "leader", leader))
             self.assertEqual({member["id"] for member in status["members"]}, {1, 2, 3} - {leader})
+
+    def test_a_crowd_cannot_ask_for_tasks_without_limit(self):
+        with Cluster(self.program) as cluster, concurrent.futures.ThreadPoolExecutor(60) as crowd:
+            cluster.wait_until_ready()
+            began = time.monotonic()
+            asked = ["/tasks", "/tasks/2"] * 30
+            statuses = list(crowd.map(lambda path: cluster.get(1, path)[0], asked))
+            self.assertLessEqual(set(statuses), {200, 503})
+            self.assertLessEqual(statuses.count(200), 1 + 20 * (time.monotonic() - began))
+            self.assertEqual(cluster.get(1, "/tasks")[0], 200)
 
     def test_metrics_are_those_of_the_documentation(self):
         with Cluster(self.program) as cluster:

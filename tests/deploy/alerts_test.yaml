@@ -136,6 +136,8 @@ tests:
     input_series:
       - {series: 'up{job="coracle", instance="db1"}', values: "1x80"}
       - {series: 'up{job="coracle", instance="db2"}', values: "1x80"}
+      - {series: 'up{job="coracle", instance="db3"}', values: "1x80"}
+      - {series: 'up{job="coracle", instance="db4"}', values: "1x80"}
       - {series: 'coracle_raft_members{job="coracle", instance="db1"}', values: "3x5 4x75"}
       - {series: 'coracle_raft_voters{job="coracle", instance="db1"}', values: "3x80"}
     promql_expr_test:
@@ -261,7 +263,32 @@ tests:
     promql_expr_test:
       - expr: 'count by (alertname, job) (ALERTS{alertstate="firing"})'
         eval_time: 15m
-        exp_samples: [{labels: '{alertname="CoracleMajorityDown", job="coracle"}', value: 1}]
+        exp_samples:
+          - {labels: '{alertname="CoracleMajorityDown", job="coracle"}', value: 1}
+          - {labels: '{alertname="CoracleServerMissing", job="coracle"}', value: 1}
+
+  - name: one of three pods is pending
+    interval: 15s
+    input_series:
+      - {series: 'up{job="coracle", instance="db1"}', values: "1x80"}
+      - {series: 'up{job="coracle", instance="db2"}', values: "1x80"}
+      - {series: 'up{job="coracle", instance="db3"}', values: "1x4 stale"}
+      - {series: 'coracle_raft_voters{job="coracle", instance="db1"}', values: "3x80"}
+      - {series: 'coracle_raft_members{job="coracle", instance="db1"}', values: "3x80"}
+    promql_expr_test:
+      - expr: 'count by (alertname, job) (ALERTS{alertstate="firing"})'
+        eval_time: 15m
+        exp_samples: [{labels: '{alertname="CoracleServerMissing", job="coracle"}', value: 1}]
+
+  - name: one of two clusters has gone
+    interval: 15s
+    input_series:
+      - {series: 'up{job="coracle-a", instance="a1"}', values: "1x80"}
+      - {series: 'up{job="coracle-b", instance="b1"}', values: "1x4 stale"}
+    promql_expr_test:
+      - expr: 'count by (alertname, job) (ALERTS{alertstate="firing"})'
+        eval_time: 15m
+        exp_samples: [{labels: '{alertname="CoracleClusterGone", job="coracle-b"}', value: 1}]
 
   - name: two of four servers are down, so the others are no majority
     interval: 15s

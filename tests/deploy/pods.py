@@ -93,11 +93,12 @@ class Pods:
         self.processes[number].terminate()
         return self.ended(number)
 
-    def begin_to_stop(self, number):
+    def begin_to_stop(self, number, **environment):
         """Begins what Kubernetes does before stop(), and returns the process."""
         path = ":".join([KUBERNETES, os.path.dirname(self.program), "/usr/bin", "/bin"])
         command = self.container["lifecycle"]["preStop"]["exec"]["command"]
-        return subprocess.Popen(["env", *command], env={**self.environment(number), "PATH": path})
+        variables = {**self.environment(number), "PATH": path, **environment}
+        return subprocess.Popen(["env", *command], env=variables)
 
     def kill(self, number):
         """The machine of a pod fails."""

@@ -4,6 +4,7 @@ import os
 import shutil
 import subprocess
 import sys
+import tempfile
 import threading
 import unittest
 
@@ -97,6 +98,28 @@ class PodsTest(unittest.TestCase):
         self.pods.await_ready(0)
         self.assertEqual(self.pods.stop(2), 0)
         self.pods.coracle("set", "x", "2")
+
+    def test_two_stop_together(self):
+        """Of two pods that are deleted together, one waits, but only as long as it may."""
+        self.found_cluster(0, 1, 2)
+        waiting = {number: self.pods.begin_to_stop(number, WAIT_SECONDS="25") for number in (1, 2)}
+        self.pods.await_true(lambda: any(each.poll() == 0 for each in waiting.values()), "one goes")
+        first, second = (1, 2) if waiting[1].poll() == 0 else (2, 1)
+        self.assertEqual(self.pods.stop(first), 0)
+        with self.assertRaises(subprocess.TimeoutExpired):
+            waiting[second].wait(7)
+        self.assertEqual(waiting[second].wait(pods.PATIENCE_SECONDS), 0)
+
+    def test_ipv6(self):
+        """A pod with an IPv6 address listens there."""
+        with tempfile.TemporaryDirectory() as folder:
+            with open(os.path.join(folder, "coracle"), "w", encoding="ascii") as program:
+                program.write('#!/bin/sh\necho "$@"\n')
+            os.chmod(program.name, 0o700)
+            self.pods.localize = lambda number, text: folder if text == "/data" else text
+            self.pods.start(0, POD_IP="fd00::7", PATH=f"{folder}:{pods.KUBERNETES}:/usr/bin:/bin")
+            self.assertEqual(self.pods.ended(0), 0)
+        self.assertIn("--listen [::]:7101 --http [::]:7180", self.pods.log(0))
 
     def test_new_volume(self):
         """A pod that comes back with an empty volume gets the state from the others, and votes."""

@@ -166,10 +166,11 @@ class SystemdTest(unittest.TestCase):
 
     def test_wrong_option(self):
         """A typing mistake does not cause endless restarts."""
-        set_options("--nonsense")
-        with self.assertRaises(AssertionError):
-            run("systemctl", "restart", "coracle@1")
-        await_true(lambda: property_of(1, "ActiveState") == "failed", "server 1 refuses to run")
+        for mistake in ("--nonsense", "--log loud", "--keep-release", "--data /twice"):
+            set_options(mistake)
+            with self.assertRaises(AssertionError):
+                run("systemctl", "restart", "coracle@1")
+            await_true(lambda: property_of(1, "ActiveState") == "failed", f"{mistake} is refused")
         set_options("")
         run("systemctl", "start", "coracle@1")
         await_ready(1)

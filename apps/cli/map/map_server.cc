@@ -74,6 +74,7 @@ Task<> run_map_server(MapServerSetup setup) {
   raft::DiskStorage storage = co_await raft::DiskStorage::open(setup.data, setup.id);
   raft::RpcTransportOptions wire;
   wire.encryption = setup.encryption;
+  if (setup.connections_max > 0) wire.connections_max = setup.connections_max;
   raft::RpcTransport rpc(net::TcpListener::listen(*setup.listen), wire);
   ServerObserver observer(setup.id);
   raft::BreakableTransport transport(rpc, observer.messages());
@@ -105,7 +106,8 @@ Task<> run_map_server(MapServerSetup setup) {
                      .encryption = setup.encryption,
                      .http_encryption = setup.http_encryption});
   const net::ServeOptions options{.drain = std::chrono::seconds(1),
-                                  .encryption = setup.http_encryption};
+                                  .encryption = setup.http_encryption,
+                                  .connections_max = wire.connections_max};
   co_await task_group([&](TaskGroup& group) -> Task<> {
     group.spawn("http", &StatusPages::serve, &pages, std::ref(http), options);
     co_await run();

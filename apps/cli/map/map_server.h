@@ -29,6 +29,7 @@ struct MapServerSetup {
   // Lets whoever reaches this server cut and slow down its links to others, and stall its disk and
   // its state machine, as the demo does.
   bool breakable = false;
+  std::uint64_t connections_max = 0;  // at each of its ports; 0: no limit
 };
 
 // Takes part in the cluster, and serves clients (map_messages.h), `status` and `tasks`, and

@@ -90,12 +90,16 @@ spec:
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: POD_IP
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - {name: ADDRESS, value: "$(POD).coracle:7101"}
             - {name: VOLUME, value: /data}
             # The servers of the first start. To grow the cluster, change only `replicas`.
             - name: CORACLE_SERVERS
               value: coracle-0.coracle:7101,coracle-1.coracle:7101,coracle-2.coracle:7101
             - {name: CORACLE_TLS, value: /tls}
+            # For preStop. It leaves a minute of terminationGracePeriodSeconds for the stop itself.
+            - {name: WAIT_SECONDS, value: "540"}
           ports:
             - {name: rpc, containerPort: 7101}
             - {name: http, containerPort: 7180}
@@ -108,11 +112,13 @@ spec:
             httpGet: {path: /healthz, port: http, scheme: HTTPS}
             periodSeconds: 2
             failureThreshold: 43200
+            terminationGracePeriodSeconds: 10
           livenessProbe:
             httpGet: {path: /healthz, port: http, scheme: HTTPS}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: 10  # a server that hangs cannot act on SIGTERM
           # /readyz answers once the server has caught up. Upgrades wait for that.
           readinessProbe:
             httpGet: {path: /readyz, port: http, scheme: HTTPS}

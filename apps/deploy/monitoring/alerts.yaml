@@ -15,6 +15,19 @@ groups:
             volumes are still there, unless somebody has deleted them. Otherwise the job in
             prometheus.yaml has no targets, or a name that does not begin with `coracle`.
 
+      - alert: CoracleClusterGone
+        expr: >-
+          (count by (job) (last_over_time(up{job=~"coracle.*"}[1d]))
+          unless count by (job) (up{job=~"coracle.*"}))
+          and on () count(up{job=~"coracle.*"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: all servers have gone"
+          description: >-
+            Prometheus knew this cluster within the last day, and now has no targets for it. See
+            CoracleNoServers. The alert ends after a day, whether the cluster is back or not.
+
       # Pods that have gone are no targets any more, but the others still count them as voters.
       - alert: CoracleMajorityDown
         expr: >-
@@ -88,6 +101,17 @@ groups:
             The others continue, but a cluster of three does not survive another failure. Does the
             process run? If it ended with status 78, its last log line says what to do, and a
             restart does not help. If it runs, can Prometheus reach its --http address?
+
+      - alert: CoracleServerMissing
+        expr: count by (job) (up{job=~"coracle.*"}) < max by (job) (coracle_raft_members)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: Prometheus finds only {{ $value }} of the members"
+          description: >-
+            `coracle members` lists all. In Kubernetes, a pod without an address is no target:
+            `kubectl describe pod` shows why it is pending. Otherwise add the server to the targets
+            in prometheus.yaml, or remove it from the cluster if it is gone (`coracle remove`).
 
       - alert: CoracleServerWithoutLeader
         expr: coracle_raft_has_leader == 0 and on (job) max by (job) (coracle_raft_has_leader) == 1
