@@ -1,13 +1,12 @@
 # llhttp, the HTTP parser of Node.js. Its object files become part of our library, so that programs
 # that use an installed copy do not need it. Debian 13 and other systems have a static library;
-# Debian 12 has only the sources, in the package node-llhttp.
+# Debian 12 has only the sources, in the package node-llhttp. Fedora has only a shared library, which
+# programs then link.
 find_library(LLHTTP_LIBRARY libllhttp.a)
 find_path(LLHTTP_SOURCE_DIR llhttp.c PATHS /usr/share/llhttp)
+find_library(LLHTTP_SHARED_LIBRARY libllhttp.so)
 find_path(LLHTTP_INCLUDE_DIR llhttp.h PATHS /usr/share/include/llhttp)
-if(NOT LLHTTP_INCLUDE_DIR OR NOT (LLHTTP_LIBRARY OR LLHTTP_SOURCE_DIR))
-  if(PROJECT_IS_TOP_LEVEL)
-    message(FATAL_ERROR "llhttp is missing: install libllhttp-dev, or node-llhttp on Debian 12")
-  endif()
+if(NOT LLHTTP_INCLUDE_DIR OR NOT (LLHTTP_LIBRARY OR LLHTTP_SOURCE_DIR OR LLHTTP_SHARED_LIBRARY))
   return()
 endif()
 
@@ -17,6 +16,7 @@ target_include_directories(coracle_dependency_llhttp SYSTEM INTERFACE ${LLHTTP_I
 target_compile_definitions(coracle_dependency_llhttp INTERFACE LLHTTP_STRICT_MODE=1)
 set(CORACLE_DEPENDENCY_llhttp $<BUILD_INTERFACE:coracle_dependency_llhttp>)
 
+set(coracle_llhttp_objects $<TARGET_OBJECTS:llhttp_objects>)
 if(LLHTTP_LIBRARY)
   set(extracted ${PROJECT_BINARY_DIR}/llhttp)
   file(MAKE_DIRECTORY ${extracted})
@@ -25,6 +25,10 @@ if(LLHTTP_LIBRARY)
   file(GLOB objects ${extracted}/*.o)
   add_library(llhttp_objects OBJECT IMPORTED GLOBAL)
   set_target_properties(llhttp_objects PROPERTIES IMPORTED_OBJECTS "${objects}")
+elseif(NOT LLHTTP_SOURCE_DIR)
+  set(coracle_llhttp_objects "")
+  list(APPEND CORACLE_DEPENDENCY_llhttp ${LLHTTP_SHARED_LIBRARY})
+  set(CORACLE_PKG_CONFIG_llhttp libllhttp)
 else()
   enable_language(C)
   add_library(llhttp_objects OBJECT

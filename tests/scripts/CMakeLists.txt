@@ -1,6 +1,6 @@
 # Tests the scripts that run the tests, with stand-ins for the programs that they start.
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
-foreach(name IN ITEMS ci progress releases seeds)
+foreach(name IN ITEMS ci progress releases seeds setup)
   add_test(NAME scripts:${name}
     COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
   set_tests_properties(scripts:${name} PROPERTIES TIMEOUT 120)
