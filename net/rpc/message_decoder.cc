@@ -62,6 +62,7 @@ Decoded MessageDecoder::next(RpcMessage& message) {
   begin_ += scanner_.size();
   scanner_.reset();
   ++messages_;
+  has_shrunk_ = false;
   return decoded;
 }
 
@@ -72,7 +73,9 @@ std::optional<std::uint32_t> MessageDecoder::malformed_request() const {
 
 void MessageDecoder::shrink() {
   const std::size_t enough = std::max(kSmallestBuffer, arrived() + kReadBytesMin);
-  if (inside_message() ? memory() > 2 * enough : buffer_.capacity() > enough) move_to(enough);
+  if (inside_message() ? memory() <= 2 * enough : buffer_.capacity() <= enough) return;
+  has_shrunk_ = inside_message();
+  move_to(enough);
 }
 
 void MessageDecoder::move_to(std::size_t capacity) {
@@ -80,7 +83,8 @@ void MessageDecoder::move_to(std::size_t capacity) {
   if (capacity == buffer_.capacity()) {
     std::memmove(buffer_.data(), buffer_.data() + begin_, unread);
   } else {
-    ReadBuffer buffer(capacity);
+    // A used buffer would bring the memory back, and the message would be copied after each read.
+    ReadBuffer buffer(capacity, /*may_reuse=*/!has_shrunk_);
     if (unread > 0) std::memcpy(buffer.data(), buffer_.data() + begin_, unread);
     buffer.touch(unread);
     buffer_ = std::move(buffer);

@@ -82,6 +82,7 @@ class MessageDecoder {
   std::uint64_t stream_base_ = 0;  // the position of buffer_[0] in the stream
   std::size_t largest_ = 0;        // the most bytes in use since the size was last checked
   std::uint32_t messages_ = 0;     // how many were returned since then
+  bool has_shrunk_ = false;        // during this message
   std::string malformed_;
 };
 

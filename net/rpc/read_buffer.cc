@@ -33,8 +33,8 @@ SpareBuffers& spare_buffers() {
 }  // namespace
 
 // Prefers the buffer that was freed last, because it is most likely still in the processor's cache.
-ReadBuffer::ReadBuffer(std::size_t capacity) {
-  if (capacity >= kLargeBytes) {
+ReadBuffer::ReadBuffer(std::size_t capacity, bool may_reuse) {
+  if (may_reuse && capacity >= kLargeBytes) {
     SpareBuffers& spare = spare_buffers();
     const auto found = std::find_if(spare.all.rbegin(), spare.all.rend(),
                                     [&](const ReadBuffer& b) { return b.capacity() >= capacity; });

@@ -13,7 +13,8 @@ namespace coracle::net {
 class ReadBuffer {
  public:
   ReadBuffer() = default;
-  explicit ReadBuffer(std::size_t capacity);
+  // A buffer that is reused may be larger, and have its memory already.
+  explicit ReadBuffer(std::size_t capacity, bool may_reuse = true);
   ReadBuffer(ReadBuffer&& other) noexcept { *this = std::move(other); }
   ReadBuffer& operator=(ReadBuffer&& other) noexcept {
     std::swap(bytes_, other.bytes_);

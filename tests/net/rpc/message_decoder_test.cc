@@ -5,6 +5,7 @@
 #include <rapidcheck/gtest.h>
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 
 #include <coracle/runtime/random.h>
@@ -320,6 +321,33 @@ TEST(MessageDecoder, SurvivesWrongBytesInGoodMessages) {
     decode_all(decoder, lines);
     EXPECT_LE(decoder.memory(), 2U << 20U);
   }
+}
+
+// As when room is scarce, on a thread that has kept the buffers of larger messages.
+TEST(MessageDecoder, DoesNotCopyAMessageEachTimeThatItShrinks) {
+  constexpr std::size_t kLarger = std::size_t{3} << 20;
+  {
+    std::array used{ReadBuffer(kLarger), ReadBuffer(kLarger)};
+    for (ReadBuffer& each : used) each.touch(kLarger);
+  }
+  Bytes stream = from_hex("94 00 01 a161 91 c6 00100000");
+  stream.resize(stream.size() + (std::size_t{1} << 20));
+  MessageDecoder decoder;
+  RpcMessage message;
+  std::size_t copied = 0;
+  const std::byte* end = nullptr;
+  for (std::size_t at = 0; decoder.next(message) == Decoded::incomplete;) {
+    decoder.shrink();
+    const std::span<std::byte> space = decoder.space();
+    if (space.data() != end) copied += at;
+    const std::size_t part = std::min({std::size_t{8192}, space.size(), stream.size() - at});
+    std::memcpy(space.data(), stream.data() + at, part);
+    decoder.received(part);
+    end = space.data() + part;
+    at += part;
+  }
+  EXPECT_LT(copied, stream.size());
+  EXPECT_EQ(decoder.memory(), stream.size());
 }
 
 }  // namespace
