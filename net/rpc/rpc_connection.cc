@@ -120,7 +120,7 @@ bool RpcConnection::runs_too_much() const {
 // How much memory a call takes shows only when it is decoded.
 bool RpcConnection::may_decode(const RpcMessage& call) const {
   return server_.decoded_bytes_ <= server_.options_.running_bytes_max || is_trusted_ ||
-         call.params.size() <= HeldBytes::kFreeBytes;
+         !server_.takes_much(call);
 }
 
 void RpcConnection::add_decoded(std::size_t bytes) {

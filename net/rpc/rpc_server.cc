@@ -10,6 +10,11 @@
 #include <coracle/runtime/task_group.h>
 
 namespace coracle::net {
+namespace {
+
+constexpr std::size_t kMuchDecodedBytes = std::size_t{256} << 10;
+
+}  // namespace
 
 void RpcServer::add(std::string name, std::unique_ptr<RpcMethod> method, RpcGuard guard) {
   CORACLE_CHECK(!name.starts_with(kReservedPrefix),
@@ -82,8 +87,18 @@ std::optional<PooledBuffer> RpcServer::start(TaskGroup& group, RpcReply& reply,
   Unpacker params(message.params);
   params.accept_other_languages();
   params.limit_allocations(limits.decoded_bytes_max());
-  if (called.method->start(group, reply, params, why)) return std::nullopt;
-  return reply.with_fault(kBadParams, why);
+  if (!called.method->start(group, reply, params, why)) return reply.with_fault(kBadParams, why);
+  if (params.allocated() > kMuchDecodedBytes) {
+    called.expansion = params.allocated() / message.params.size();
+  }
+  return std::nullopt;
+}
+
+bool RpcServer::takes_much(const RpcMessage& call) {
+  if (call.params.size() > HeldBytes::kFreeBytes) return true;
+  const auto found = methods_.find(call.method);
+  return found != methods_.end() &&
+         found->second.choose(call.params).expansion * call.params.size() > kMuchDecodedBytes;
 }
 
 }  // namespace coracle::net

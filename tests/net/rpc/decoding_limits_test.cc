@@ -134,6 +134,26 @@ TEST(Decoding, LetsLargeListsOfManyClientsTakeTurns) {
   EXPECT_EQ(service.running_most, 2);
 }
 
+// Each call has less than 64 KiB on the wire.
+TEST(Decoding, LetsShortCallsThatTakeMuchMemoryTakeTurnsButNotOthers) {
+  ListService service({.running_bytes_max = 3'000'000});
+  const ListService::List list(60'000);  // 1.9 MB
+  const auto store = [&]() -> Task<> {
+    RpcClient client = co_await RpcClient::connect(service.at_b);
+    co_await client.call<std::size_t>("store", list);
+  };
+  const auto store_little = [&]() -> Task<> {
+    RpcClient client = co_await RpcClient::connect(service.at_b);
+    const ListService::List little(100, "key");
+    co_await sleep_for(500ms);
+    co_await with_timeout(1100ms, client.call<std::size_t>("store", little));
+  };
+  service.run_client([&]() -> Task<> {
+    co_await when_all(store(), store(), store(), store(), store(), store_little());
+  });
+  EXPECT_EQ(service.running_most, 3);
+}
+
 TEST(Decoding, UnderstandsNothingInOtherLanguages) {
   using namespace std::string_literals;
   ListService service({});
