@@ -12,6 +12,7 @@
 #pragma once
 
 #include <cstddef>
+#include <limits>
 #include <optional>
 #include <span>
 #include <vector>
@@ -31,14 +32,25 @@ template <net::Packable T>
   return SharedBytes(bytes);
 }
 
+// For bytes from a client, before they are proposed: one of them can become an element of any size.
+// Not for apply(), because sizes in memory differ between builds, and all servers must agree.
+//   Returns    the value that pack() was given; nullopt for any other bytes, and if the elements of
+//              its lists and maps would take more than `memory_max` bytes.
+template <class T>
+[[nodiscard]] std::optional<T> unpack_within(std::span<const std::byte> bytes,
+                                             std::size_t memory_max) {
+  net::Unpacker in(bytes);
+  in.limit_allocations(memory_max);
+  std::optional<T> value(std::in_place);
+  if (!net::unpack_value(in, *value) || !in.at_end()) return std::nullopt;
+  return value;
+}
+
 // Returns    the value that pack() was given; nullopt for any other bytes. Fields that a later
 //            version has added to it are skipped, so an earlier client can read newer results.
 template <class T>
 [[nodiscard]] std::optional<T> unpack(std::span<const std::byte> bytes) {
-  net::Unpacker in(bytes);
-  std::optional<T> value(std::in_place);
-  if (!net::unpack_value(in, *value) || !in.at_end()) return std::nullopt;
-  return value;
+  return unpack_within<T>(bytes, std::numeric_limits<std::size_t>::max());
 }
 
 // The same for a command, with all of its fields: a server that ignored a new one would do

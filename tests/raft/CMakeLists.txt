@@ -1,6 +1,7 @@
 coracle_test(raft_tests
   SOURCES
     client/known_servers_test.cc
+    client_codec_test.cc
     disk/disk_faults.cc
     disk/disk_log_read_test.cc
     disk/disk_log_test.cc

@@ -12,7 +12,7 @@ std::vector<Line> split_lines(std::string_view text) {
   std::string whole;
   for (std::size_t number = 1; std::getline(in, whole); ++number) {
     Line line{.number = number, .text = whole.substr(0, whole.find('#')), .words = {}};
-    line.text.erase(line.text.find_last_not_of(" \t\r") + 1);
+    line.text.erase(line.text.find_last_not_of(" \t") + 1);
     line.text.erase(0, line.text.find_first_not_of(" \t"));
     std::istringstream words(line.text);
     for (std::string word; words >> word;) line.words.push_back(word);
