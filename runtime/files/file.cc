@@ -35,20 +35,22 @@ Task<std::int64_t> perform(FileCall call) {
 
 constexpr std::uint64_t kLeastStep = std::uint64_t{64} << 10;
 
-// Waits before the first read, because a named pipe whose writer has not come yet looks empty.
+// Waits before the first read, because a named pipe whose writer has not come yet looks empty. But
+// not before later ones: if its writer had left before it was opened, only a read shows the end.
 Task<std::string> read_pipe(int descriptor, const std::string& path, std::size_t bytes_max) {
   Descriptor pipe = Descriptor::borrow(descriptor);
   std::string text;
   std::vector<char> part(kLeastStep);
-  for (;;) {
-    co_await pipe.readable();
+  for (bool must_wait = true;;) {
+    if (must_wait) co_await pipe.readable();
     const FileOutcome read =
         co_await FileOperation({.action = FileAction::read,
                                 .path = &path,
                                 .descriptor = descriptor,
                                 .into = std::as_writable_bytes(std::span(part)),
                                 .offset = kNoOffset});
-    if (read.result.error == EAGAIN) continue;
+    must_wait = read.result.error == EAGAIN;
+    if (must_wait) continue;
     if (read.result.error != 0) throw Error(read.result.error, "read", path);
     if (read.result.value == 0) co_return text;
     text.append(part.data(), static_cast<std::size_t>(read.result.value));

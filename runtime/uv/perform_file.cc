@@ -82,13 +82,19 @@ FileResult open_below(const std::string& directory, const std::string& path) {
     const int flags =
         O_CLOEXEC | O_NOFOLLOW | (is_last ? O_RDONLY | O_NONBLOCK : O_PATH | O_DIRECTORY);
     const int next = is_name ? retried([&] { return ::openat(folder, part.c_str(), flags); }) : -1;
-    const int error = is_name ? errno : ENOENT;
+    int error = is_name ? errno : ENOENT;
+    struct stat status{};
+    // A directory is no file, whether it may be listed or not.
+    if (next < 0 && error == EACCES &&
+        ::fstatat(folder, part.c_str(), &status, AT_SYMLINK_NOFOLLOW) == 0 &&
+        !S_ISREG(status.st_mode)) {
+      error = ENOENT;
+    }
     ::close(folder);
     if (next < 0) {
       const bool is_link = error == ELOOP || error == ENOTDIR;
       return FileResult::failed(is_link ? ENOENT : error);
     }
-    struct stat status{};
     if (is_last && ::fstat(next, &status) == 0 && S_ISREG(status.st_mode)) return judge(next);
     if (is_last) {
       ::close(next);

@@ -51,6 +51,34 @@ TEST(OrdinaryFiles, ANamedPipeWaitsForItsWriter) {
   run(main());
 }
 
+// As with `program <pipe`, which opens /dev/stdin when the writer has finished.
+TEST(OrdinaryFiles, ANamedPipeIsReadAfterItsWriterHasLeft) {
+  const TemporaryDirectory directory;
+  const std::string path = directory / "pipe";
+  ASSERT_EQ(mkfifo(path.c_str(), 0600), 0);
+  const int input = open(path.c_str(), O_RDONLY | O_NONBLOCK);
+  std::ofstream(path) << "color=red";
+  EXPECT_EQ(run(read_file("/dev/fd/" + std::to_string(input))), "color=red");
+  close(input);
+}
+
+TEST(OrdinaryFiles, ADirectoryThatMayNotBeListedIsNoFile) {
+  const TemporaryDirectory directory;
+  std::filesystem::create_directory(directory / "closed");
+  std::ofstream(directory / "secret") << "";
+  chmod(directory.path().c_str(), 0711);
+  chmod((directory / "closed").c_str(), 0111);
+  chmod((directory / "secret").c_str(), 0);
+  const auto open_both = [&] {
+    if (geteuid() == 0 && setuid(65534) != 0) _exit(2);  // root may do everything
+    const std::string closed = *run(error_of(File::open_below(directory.path(), "closed")));
+    const std::string secret = *run(error_of(File::open_below(directory.path(), "secret")));
+    _exit(closed.ends_with("No such file or directory") && secret.ends_with("denied") ? 0 : 1);
+  };
+  EXPECT_EXIT(open_both(), testing::ExitedWithCode(0), "");
+  chmod((directory / "closed").c_str(), 0700);
+}
+
 Task<> append_in_turns(std::string path) {
   co_await replace_file(path, "a");
   File one = co_await File::open(path, OpenMode::append);
