@@ -107,7 +107,7 @@ class PostgresConnection {
   Task<PostgresResult> run(std::string sql, std::vector<PostgresValue> values) {
     const Mutex::Guard turn = take_turn();
     if (!link_.is_usable()) {
-      if (is_working_) throw PostgresError("the connection was lost during the transaction");
+      if (is_working_) throw postgres_detail::lost_transaction();
       session_.check_after_loss(sql);
       if (postgres_detail::Session::resets(sql)) session_.start_over();
       co_await connect();
@@ -125,7 +125,7 @@ class PostgresConnection {
   // Never asks the server to stop: it may have committed, and only wait for a standby.
   Task<> commit() {
     const Mutex::Guard turn = take_turn();
-    if (!link_.is_usable()) throw PostgresError("the connection was lost during the transaction");
+    if (!link_.is_usable()) throw postgres_detail::lost_transaction();
     link_.send("commit", {});
     std::optional<PostgresResult> ended;
     try {

@@ -115,20 +115,17 @@ class Redis {
     }
     if (link_ != nullptr) {
       const std::shared_ptr<Link> lost = std::exchange(link_, nullptr);
-      settings_ = lost->session().settings();
+      lost_session_ = lost->session();
       spare_.clear();
-      if (lost->session().has_transaction()) {
+      if (lost_session_.has_transaction()) {
         throw RedisError("the connection was lost during the transaction", false);
       }
     }
-    std::vector<redis_detail::Words> settings = settings_;
-    if (redis_detail::setting_of(next) == "user") {  // the server may accept nothing else first
-      std::erase_if(settings,
-                    [](const auto& each) { return redis_detail::setting_of(each) == "user"; });
-      settings.insert(settings.begin(), next);
-    }
+    redis_detail::Session session = lost_session_;
+    // The server may accept nothing else first.
+    if (redis_detail::setting_of(next) == "user") session.set(next);
     try {
-      link_ = co_await connect(std::move(settings));
+      link_ = co_await connect(session.settings());
     } catch (const Error&) {
       ++failures_;
       last_failure_ = std::current_exception();
@@ -164,9 +161,9 @@ class Redis {
   const Duration patience_;
   Mutex connecting_;
   std::shared_ptr<Link> link_;
-  std::vector<std::shared_ptr<Link>> spare_;   // for commands that block
-  std::vector<redis_detail::Words> settings_;  // of the last connection that was lost
-  std::uint64_t failures_ = 0;                 // of attempts to connect
+  std::vector<std::shared_ptr<Link>> spare_;  // for commands that block
+  redis_detail::Session lost_session_;        // of the last connection that was lost
+  std::uint64_t failures_ = 0;                // of attempts to connect
   std::exception_ptr last_failure_;
 };
 

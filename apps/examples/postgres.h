@@ -1,5 +1,21 @@
 // The earlier place of <coracle/net/postgres.h>, with its names in the namespace coracle.
+// Programs may rely on what it has always included.
 #pragma once
+
+#include <array>
+#include <charconv>
+#include <concepts>
+#include <cstdlib>
+#include <map>
+#include <memory>
+#include <new>
+#include <optional>
+#include <sstream>
+#include <string>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+#include <vector>
 
 #include <coracle/net/postgres.h>
 #include <coracle/net/resolve.h>

@@ -1,5 +1,19 @@
 // The earlier place of <coracle/net/redis.h>, with its names in the namespace coracle.
+// Programs may rely on what it has always included.
 #pragma once
+
+#include <array>
+#include <charconv>
+#include <concepts>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <new>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
 
 #include <coracle/net/redis.h>
 #include <coracle/net/resolve.h>

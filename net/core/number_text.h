@@ -10,9 +10,11 @@
 
 namespace coracle::net {
 
-// A whole number has no exponent, so that it is accepted as an integer.
+// A whole number has no exponent, so that it is accepted as an integer. A char is a letter, unlike
+// std::int8_t and std::uint8_t.
 template <class Number>
 std::string number_as_text(Number value) {
+  if constexpr (std::is_same_v<Number, char>) return {value};
   if constexpr (std::is_floating_point_v<Number>) {
     const bool is_whole =
         value != 0 && std::abs(value) < Number{1e15F} && std::trunc(value) == value;

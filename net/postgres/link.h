@@ -38,8 +38,8 @@ class Link {
  public:
   // Connects to one address.
   //   Throws     PostgresError.
+  //   Requires   that it is closed.
   [[nodiscard]] Task<> open(Options options) {
-    close();
     std::vector<const char*> names;
     std::vector<const char*> values;
     for (const auto& [name, value] : options) {

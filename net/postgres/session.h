@@ -35,6 +35,10 @@ inline std::vector<std::string> first_words(std::string_view sql, std::size_t co
   return words;
 }
 
+inline PostgresError lost_transaction() {
+  return PostgresError("the connection was lost during the transaction");
+}
+
 class Session {
  public:
   // Whether a transaction was open when the server last answered.
@@ -51,7 +55,7 @@ class Session {
       return;
     }
     lost_during(sql);
-    throw PostgresError("the connection was lost during the transaction");
+    throw lost_transaction();
   }
   // `sql` has failed because of that.
   void lost_during(std::string_view sql) {

@@ -115,7 +115,6 @@ class Session {
   // What a new connection has to repeat, in this order.
   [[nodiscard]] const std::vector<Words>& settings() const { return settings_; }
 
- private:
   // A new user comes first: it may be the only one that may do the rest.
   void set(const Words& words) {
     std::erase_if(settings_,
@@ -123,6 +122,7 @@ class Session {
     settings_.insert(setting_of(words) == "user" ? settings_.begin() : settings_.end(), words);
   }
 
+ private:
   std::vector<Words> settings_;
   std::vector<Words> queued_;  // settings between MULTI and EXEC
   bool is_watching_ = false;

@@ -7,6 +7,8 @@
 #include "apps/examples/redis.h"
 using coracle::PostgresPool;
 using coracle::Redis;
+static_assert(sizeof(std::ostringstream) + sizeof(std::map<int, int>) + sizeof(std::deque<int>) > 0,
+              "the earlier headers included these");
 #else
 #include <coracle/net/postgres.h>
 #include <coracle/net/redis.h>

@@ -63,6 +63,20 @@ TEST_F(PostgresTest, EndsAStatementOfAFrozenServer) {
   }());
 }
 
+// libpq reads less than a record, and the rest waits in OpenSSL.
+TEST_F(PostgresTest, ReadsLargeTlsRecords) {
+  run([]() -> Task<> {
+    const std::string proxy = " port=" + from_environment("POSTGRES_TLS_PORT");
+    for (const int width : {1000, 6000, 6500, 8000}) {
+      PostgresConnection database(options("127.0.0.1") + proxy +
+                                  " sslmode=require gssencmode=disable channel_binding=disable");
+      const PostgresResult result = co_await with_timeout(
+          60s, database.query("select repeat('x', $1) from generate_series(1, 5)", width));
+      EXPECT_EQ(result.rows(), 5);
+    }
+  }());
+}
+
 TEST_F(PostgresTest, FindsThePromotedStandby) {
   run([]() -> Task<> {
     const std::string primary = from_environment("POSTGRES_PORT");

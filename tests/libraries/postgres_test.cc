@@ -69,6 +69,10 @@ TEST_F(PostgresTest, TakesNumbersAndOptionalValues) {
     EXPECT_EQ(row.at(0, "c"), "t");
     EXPECT_EQ(row.at(0, "d"), std::nullopt);
     EXPECT_EQ(row.at(0, "e"), "7");
+    const std::uint8_t small = 65;
+    const std::string joined =
+        co_await ask_postgres(database, "select $1::text || $2::text", 'A', small);
+    EXPECT_EQ(joined, "A65");
   }());
 }
 

@@ -15,6 +15,8 @@ import tempfile
 import threading
 import time
 
+import tls_proxy
+
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
 PASSWORD = "correct horse"
 # PostgreSQL refuses to run as root.
@@ -114,7 +116,8 @@ class Postgres(Server):
         self.standby = Postgres()
         self.standby.follow(self.port)
         return {"POSTGRES_FOLDER": self.folder, "POSTGRES_PORT": str(self.port),
-                "POSTGRES_STANDBY_PORT": str(self.standby.port)}
+                "POSTGRES_STANDBY_PORT": str(self.standby.port),
+                "POSTGRES_TLS_PORT": str(tls_proxy.start(self.folder, self.port))}
 
     def follow(self, port):
         """Runs as a standby, for the test that promotes it."""
