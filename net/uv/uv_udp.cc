@@ -341,8 +341,11 @@ class NewUdpSocket {
     expect(descriptor_ >= 0);
     if (is_ipv6) set(IPPROTO_IPV6, IPV6_V6ONLY, 1);
     // Otherwise the socket would receive every group that any process on the machine has joined.
-    if (is_ipv6) set(IPPROTO_IPV6, IPV6_MULTICAST_ALL, 0);
-    if (!is_ipv6) set(IPPROTO_IP, IP_MULTICAST_ALL, 0);
+    // Emulators such as qemu do not know the option, and UDP should work there all the same.
+    const int off = 0;
+    expect(setsockopt(descriptor_, is_ipv6 ? IPPROTO_IPV6 : IPPROTO_IP,
+                      is_ipv6 ? IPV6_MULTICAST_ALL : IP_MULTICAST_ALL, &off, sizeof(off)) == 0 ||
+           errno == ENOPROTOOPT);
     if (options.reuse_port) set(SOL_SOCKET, SO_REUSEPORT, 1);
     if (options.reuse_address) set(SOL_SOCKET, SO_REUSEADDR, 1);
     set_buffer(SO_RCVBUF, options.receive_buffer_bytes);
