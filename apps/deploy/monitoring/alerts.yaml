@@ -26,7 +26,7 @@ groups:
           summary: "{{ $labels.job }}: all servers have gone"
           description: >-
             Prometheus knew this cluster within the last day, and now has no targets for it. See
-            CoracleNoServers. The alert ends after a day, whether the cluster is back or not.
+            CoracleNoServers. The alert ends when the cluster is back, or after a day.
 
       # Pods that have gone are no targets any more, but the others still count them as voters.
       - alert: CoracleMajorityDown
