@@ -100,10 +100,15 @@ void LookupThreads::sweep() {
   asked_ = 0;
   sweep_after_ = kThreadsMax;
   questions_.remove_if([this](Question& question) {
-    std::erase_if(question.waiting, [](const Waiting& each) { return each.waiter.expired(); });
+    const bool is_wanted = question.forget_who_left();
     sweep_after_ += question.waiting.size();
-    return question.waiting.empty() && !question.begun;
+    return !is_wanted && !question.begun;
   });
+}
+
+bool LookupThreads::Question::forget_who_left() {
+  std::erase_if(waiting, [](const Waiting& each) { return each.waiter.expired(); });
+  return !waiting.empty();
 }
 
 void LookupThreads::start_thread() {
@@ -130,8 +135,7 @@ void LookupThreads::work() {
   for (;;) {
     const auto question = std::ranges::find(questions_, false, &Question::begun);
     if (question == questions_.end()) break;
-    std::erase_if(question->waiting, [](const Waiting& each) { return each.waiter.expired(); });
-    if (question->waiting.empty()) {
+    if (!question->forget_who_left()) {
       questions_.erase(question);
       continue;
     }

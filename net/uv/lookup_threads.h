@@ -58,6 +58,9 @@ class LookupThreads {
     std::string host;
     std::vector<Waiting> waiting{};
     bool begun = false;
+
+    // Returns    whether anybody still waits.
+    bool forget_who_left();
   };
 
   void sweep();

@@ -71,4 +71,9 @@ add_test(NAME apps:demo_page
     $<TARGET_FILE:coracle>)
 set_tests_properties(apps:demo_page PROPERTIES TIMEOUT 600)
 
-coracle_test_part(long:commands TESTS apps:names apps:status_pages apps:demo_page)
+add_test(NAME apps:serve_settings
+  COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/serve_settings_test.py
+    $<TARGET_FILE:coracle>)
+set_tests_properties(apps:serve_settings PROPERTIES TIMEOUT 600)
+
+coracle_test_part(long:commands TESTS apps:names apps:status_pages apps:demo_page apps:serve_settings)

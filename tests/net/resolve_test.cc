@@ -4,6 +4,7 @@
 
 #include <dlfcn.h>
 #include <gtest/gtest.h>
+#include <malloc.h>
 #include <netdb.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -272,6 +273,25 @@ TEST(Resolve, CanceledLookupsThatHaveNotBegunNeverDo) {
   in_loop([]() -> Task<> { co_await look_up_name("two.test"); });
   EXPECT_EQ(gate.entered() - entered_before, kThreads);
 }
+
+#if defined(__GLIBC__)  // which tells how much memory is in use
+TEST(Resolve, ForgetsCallersThatHaveGivenUpOnASilentName) {
+  in_loop([]() -> Task<> {
+    const auto in_use = [] { return mallinfo2().uordblks + mallinfo2().hblkhd; };
+    co_await cancel_slow_lookups(slow_names(1), 1);
+    const std::size_t before = in_use();
+    for (int i = 0; i < 20'000; ++i) {
+      co_await task_group([](TaskGroup& group) -> Task<> {
+        group.spawn("look up", look_up_name, "slow-0.test");
+        co_await yield();
+        group.cancel();
+      });
+    }
+    EXPECT_LT(in_use(), before + 500'000);
+  });
+  let_all_pass();
+}
+#endif
 
 // The new process does not have the thread that is looking up the name.
 TEST(Resolve, AsksAgainAfterAFork) {

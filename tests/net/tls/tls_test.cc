@@ -202,6 +202,7 @@ TEST(TlsStream, SaysWhatWasAgreed) {
     EXPECT_TRUE(pair.server.proves_name("member.test"));
     EXPECT_FALSE(pair.server.proves_name("client")) << "a subject is not a name";
     EXPECT_FALSE(pair.server.proves_name("other.test"));
+    EXPECT_FALSE(pair.server.proves_name(".test")) << "OpenSSL takes that for all subdomains";
     EXPECT_TRUE(pair.client.proves_name("db.test"));
     const TlsStream accepted(std::move(pair.server));
     EXPECT_EQ(accepted.protocol(), "http/1.1");
