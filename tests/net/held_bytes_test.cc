@@ -83,7 +83,7 @@ TEST(UnreadReplies, AreDroppedWhenTheirClientSendsGarbage) {
     std::vector<std::byte> requests;
     Packer out(requests);
     pack_request(out, 0, "leave", "a client");
-    for (std::uint32_t id = 1; id <= 32; ++id) pack_request(out, id, "late_zeros", 1'000'000);
+    for (std::uint32_t id = 1; id <= 32; ++id) pack_request(out, id, "late_zeros", 1'000'000, 32);
     TcpStream client = co_await TcpStream::connect(address);
     co_await client.write(requests);
     while (service.zeros < 32) co_await sleep_for(1ms);

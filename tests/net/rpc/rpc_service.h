@@ -60,7 +60,8 @@ class Service {
       ++zeros;
       return std::vector<std::byte>(size);
     });
-    server.handle("late_zeros", [this](std::size_t size) { return late_zeros(size); });
+    server.handle("late_zeros",
+                  [this](std::size_t size, int calls) { return late_zeros(size, calls); });
     server.handle("who", [](RpcPeer& peer, const std::string& greeting) {
       return greeting + " " + std::to_string(peer.number()) + " " + peer.name();
     });
@@ -98,8 +99,9 @@ class Service {
   }
 
   // By then all calls have begun.
-  Task<std::vector<std::byte>> late_zeros(std::size_t size) {
-    co_await sleep_for(5ms);
+  // Answers only when so many calls have begun.
+  Task<std::vector<std::byte>> late_zeros(std::size_t size, int calls) {
+    for (++late_calls_; late_calls_ < calls;) co_await sleep_for(1ms);
     ++zeros;
     co_return std::vector<std::byte>(size);
   }
@@ -110,6 +112,8 @@ class Service {
     if (how == "bug") throw std::out_of_range("no such key");
     co_return;
   }
+
+  int late_calls_ = 0;
 };
 
 // Waits until that many calls wait at gates.

@@ -100,10 +100,11 @@ TEST(Fairness, AFiberThatNeverWaitsGivesUpItsTurnAfter128Operations) {
   std::vector<int> seen;
   const auto main = [](std::vector<int>& turns) -> Task<> {
     int done = 0;
+    Loop::current().ignore_time();
     co_await task_group([&](TaskGroup& group) -> Task<> {
       group.spawn("busy", never_wait, std::ref(done));
       group.spawn("observer", note_turns, std::cref(done), std::ref(turns));
-      co_await sleep_for(1ms);
+      while (turns.size() < 3) co_await sleep_for(1ms);
       group.cancel();
     });
   };

@@ -19,6 +19,7 @@
 #include <coracle/runtime/task_group.h>
 #include "tests/runtime/failures.h"
 #include "tests/runtime/far_away.h"
+#include "tests/runtime/in_simulation.h"
 #include "tests/runtime/sweep.h"
 
 namespace coracle {
@@ -199,7 +200,7 @@ TEST(Timeouts, AnOwnDeadlineBesideAnOuterCancelPassesCanceledOn) {
       group.cancel();
     });
   };
-  run(main(inner));
+  in_simulation([&] { return main(inner); });  // a real loop may be late, and see only one of them
   EXPECT_EQ(inner, Ended::canceled);
 }
 
