@@ -209,9 +209,13 @@ function(coracle_test name)
   coracle_test_part(${test_PART} PROGRAMS ${name})
   coracle_test_part(long:slow PROGRAMS ${name})
   # A test that hangs fails, too. Suites named Long* run only in tests/long, and may take longer.
+  set(seconds 120)
+  if(CMAKE_CROSSCOMPILING_EMULATOR)
+    set(seconds 900)
+  endif()
   gtest_discover_tests(${name} TEST_PREFIX "${name}:" NO_PRETTY_VALUES TEST_FILTER "-Long*:*/Long*"
     TEST_LIST ${name}_short DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60
-    PROPERTIES TIMEOUT 120 LABELS ${test_PART} ${test_PROPERTIES})
+    PROPERTIES TIMEOUT ${seconds} LABELS ${test_PART} ${test_PROPERTIES})
   gtest_discover_tests(${name} TEST_PREFIX "${name}:" NO_PRETTY_VALUES TEST_FILTER "Long*:*/Long*"
     TEST_LIST ${name}_long DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60
     PROPERTIES TIMEOUT 3600 LABELS long:slow ${test_PROPERTIES})

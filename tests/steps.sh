@@ -29,6 +29,17 @@ one_check() {
   if "$@"; then echo "1 passed, 0 failed"; else echo "0 passed, 1 failed"; fi
 }
 
+# same_histories FOLDER [EMULATOR]: one seed, one history, with every compiler and processor.
+# Compares the hashes that this build prints with those of build/release.
+same_histories() {
+  local program=(tests/raft/raft_sim_tests --gtest_filter='Determinism.*')
+  "build/release/${program[@]}" | grep '^seed=' >"$logs/hashes.release"
+  "${@:2}" "$1/${program[@]}" | grep '^seed=' >"$logs/hashes.other"
+  [ "$(wc -l <"$logs/hashes.other")" -eq 50 ] && diff "$logs"/hashes.{release,other} && return
+  echo "the histories of $1 differ from those of build/release"
+  return 1
+}
+
 # Prints the totals, and ends the script.
 finish() {
   echo "all steps took $SECONDS s"
