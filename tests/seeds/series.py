@@ -82,10 +82,17 @@ def run_batch(program: pathlib.Path, series: Series, count: int, pages: pathlib.
     if count > 1:  # a single seed would get a page even if it passes
         command += ["--html", str(pages)]
     # In a session of its own: Ctrl-C must not reach the process of a seed, which would count as
-    # failed.
+    # failed. Signals wait until it has started, or nothing would end it.
+    mask = signal.pthread_sigmask(signal.SIG_BLOCK, (signal.SIGINT, signal.SIGTERM, signal.SIGHUP))
+
+    def allow_signals() -> None:
+        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+
     with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          encoding="utf-8", errors="replace", start_new_session=True) as process:
+                          encoding="utf-8", errors="replace", start_new_session=True,
+                          preexec_fn=allow_signals) as process:
         try:
+            allow_signals()
             said, _ = process.communicate()
         except KeyboardInterrupt:
             os.killpg(process.pid, signal.SIGKILL)
