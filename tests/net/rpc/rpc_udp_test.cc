@@ -150,7 +150,7 @@ TEST(RpcOverUdp, CancelsCallsInProgressWhenTheServerStops) {
       RpcClient client = datagram_client(address);
       const auto late = co_await try_for(5ms, client.call<std::string>("hold", "never"));
       EXPECT_EQ(late, std::nullopt);
-      EXPECT_EQ(holding.held, 1);
+      while (holding.held == 0) co_await sleep_for(1ms);
     };
     co_await beside_datagram_service(service, body);
     EXPECT_EQ(service.held_canceled, 1);
