@@ -34,8 +34,9 @@ class Process {
   // except the three standard streams and `passed_descriptors`. Blocks the loop until the program
   // is loaded, which takes about a millisecond. If this program ignores SIGCHLD, gives that its
   // default action, because the system would otherwise discard how the process ends.
-  //   Throws     Error `start PROGRAM: No such file or directory`, or if the system cannot create
-  //              a process.
+  //   Throws     Error `start PROGRAM: No such file or directory`; `Exec format error` for a
+  //              program that is built for another machine; or if the system cannot create a
+  //              process.
   //   Requires   a current loop.
   [[nodiscard]] static Process spawn(const ProcessOptions& options);
 

@@ -108,19 +108,33 @@ StringList environment_of(const ProcessOptions& options) {
   return StringList(std::move(environment));
 }
 
+// Returns    the first program of that name in a list of folders, or an empty text.
+std::string find_in(const std::string& list, const std::string& program) {
+  std::istringstream folders(list);
+  for (std::string folder; std::getline(folders, folder, ':');) {
+    std::string path = (folder.empty() ? "." : folder) + "/" + program;
+    struct stat file{};
+    const bool is_file = ::stat(path.c_str(), &file) == 0 && S_ISREG(file.st_mode);
+    if (is_file && ::access(path.c_str(), X_OK) == 0) return path;
+  }
+  return "";
+}
+
 // Returns    the file that a PATH in `environment` leads to, else the program as it was given.
 std::string program_of(const ProcessOptions& options) {
   if (options.program.find('/') != std::string::npos) return options.program;
   for (const auto& [name, value] : options.environment) {
-    std::istringstream folders(name == "PATH" ? value : "");
-    for (std::string folder; std::getline(folders, folder, ':');) {
-      std::string path = (folder.empty() ? "." : folder) + "/" + options.program;
-      struct stat file{};
-      const bool is_file = ::stat(path.c_str(), &file) == 0 && S_ISREG(file.st_mode);
-      if (is_file && ::access(path.c_str(), X_OK) == 0) return path;
-    }
+    std::string file = name == "PATH" ? find_in(value, options.program) : "";
+    if (!file.empty()) return file;
   }
   return options.program;
+}
+
+// Returns    the file that execvpe() tries first, or an empty text.
+std::string file_of(const std::string& program) {
+  if (program.find('/') != std::string::npos) return program;
+  const char* path = std::getenv("PATH");
+  return find_in(path == nullptr ? "" : path, program);
 }
 
 // Everything that the child needs, prepared before it starts. Until its program is loaded, it
@@ -128,6 +142,7 @@ std::string program_of(const ProcessOptions& options) {
 struct Plan {
   const ProcessOptions& options;
   std::string program;
+  std::string file = file_of(program);
   StringList arguments;
   StringList environment;
   std::array<Descriptor, 3> streams;  // the child's ends
@@ -176,6 +191,14 @@ void restore_signals() {
   ::sigprocmask(SIG_SETMASK, &none, nullptr);
 }
 
+// In the child: whether the first line has a zero byte, by which shells tell that it is no script.
+bool is_binary(const char* file) {
+  std::array<char, 128> start{};
+  const ssize_t count = ::read(::open(file, O_RDONLY | O_CLOEXEC), start.data(), start.size());
+  const std::string_view text(start.data(), count < 0 ? 0 : static_cast<std::size_t>(count));
+  return text.find('\0') < text.find('\n');
+}
+
 // In the child: everything up to the exec.
 //   Returns    only if something failed; errno says what.
 void become_program(const Plan& plan) {
@@ -197,6 +220,10 @@ void become_program(const Plan& plan) {
   for (const int passed : options.passed_descriptors) {
     if (::fcntl(passed, F_SETFD, 0) != 0) return;
   }
+  // execvpe() passes whatever the kernel cannot start to the shell. That is right for a script
+  // without `#!`, but not for a program for another machine.
+  ::execve(plan.file.c_str(), plan.arguments.pointers(), plan.environment.pointers());
+  if (errno == ENOEXEC && is_binary(plan.file.c_str())) return;
   ::execvpe(plan.program.c_str(), plan.arguments.pointers(), plan.environment.pointers());
 }
 

@@ -15,6 +15,7 @@
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
+#include <fstream>
 #include <optional>
 #include <span>
 #include <sstream>
@@ -158,6 +159,28 @@ TEST(Process, SaysWhyItCannotStart) {
   }());
   setenv("PATH", path.c_str(), 1);
   EXPECT_FALSE(has_children());
+}
+
+// The C library would pass both files to the shell, which runs whatever their bytes spell.
+TEST(Process, RefusesAProgramForAnotherMachineButRunsAScriptWithoutInterpreter) {
+  const TemporaryDirectory directory;
+  std::ofstream(directory / "coracle-foreign")
+      << "\177ELF" << std::string(60, '\0') << "\necho ran\n";
+  std::ofstream(directory / "coracle-script") << "echo ran; exit\n" << '\0';
+  for (const char* name : {"coracle-foreign", "coracle-script"}) {
+    std::filesystem::permissions(directory / name, std::filesystem::perms::owner_all);
+  }
+  const std::string path = std::getenv("PATH");
+  setenv("PATH", (path + ":" + directory.path()).c_str(), 1);
+  run([](std::string own) -> Task<> {
+    for (const std::string& folder : {own, std::string()}) {
+      const std::string said = co_await error_of(start(folder + "coracle-foreign"));
+      EXPECT_EQ(said, "start " + folder + "coracle-foreign: Exec format error");
+      const std::string output = co_await output_of(ProcessOptions(folder + "coracle-script"));
+      EXPECT_EQ(output, "ran\n");
+    }
+  }(directory / ""));
+  setenv("PATH", path.c_str(), 1);
 }
 
 TEST(Process, CarriesMoreThanAPipeHoldsBothWays) {
