@@ -131,9 +131,11 @@ TEST(Serve, AHandlerThatOwnsSomethingIsNamedFirst) {
     TcpListener listener = TcpListener::listen(Address::loopback(0));
     TcpStream client = co_await TcpStream::connect(listener.local_address());
     const auto handler = [greeting](TcpStream peer) -> Task<> { co_await peer.write(*greeting); };
-    co_await try_for(20ms, serve(listener, handler));
-    const std::string text = co_await read_to_end(client);
-    EXPECT_EQ(text, "welcome");
+    const auto read = [&]() -> Task<> {
+      const std::string text = co_await read_to_end(client);
+      EXPECT_EQ(text, "welcome");
+    };
+    co_await when_any(serve(listener, handler), read());
   });
   EXPECT_EQ(greeting.use_count(), 1);
 }
@@ -165,7 +167,7 @@ TEST(Serve, ThrowsCanceledAtItsEnd) {
   });
 }
 
-// What happens to a handler that works for `work` if its server is canceled after 10 ms.
+// What happens to a handler that works for `work` if its server is canceled once it has begun.
 struct Drained {
   bool finished = false;
   bool canceled = false;
@@ -174,7 +176,9 @@ struct Drained {
 
 Drained drain(Duration work, Duration drain) {
   Drained result;
+  Event begun;
   const auto handler = [&](TcpStream) -> Task<> {
+    begun.set();
     try {
       co_await sleep_for(work);
       result.finished = true;
@@ -188,7 +192,7 @@ Drained drain(Duration work, Duration drain) {
     const TcpStream client = co_await TcpStream::connect(listener.local_address());
     const TimePoint begin = now();
     const ServeOptions options{.drain = drain};
-    co_await try_for(10ms, serve(listener, handler, options));
+    co_await when_any(serve(listener, handler, options), begun.wait());
     result.took = now() - begin;
   });
   return result;
@@ -210,15 +214,17 @@ TEST(Serve, LetsItsHandlersDrain) {
 TEST(Serve, CancelsAHandlerThatDrainsForTooLong) {
   const Drained handler = drain(/*work=*/10s, /*drain=*/50ms);
   EXPECT_TRUE(handler.canceled);
-  EXPECT_GE(handler.took, 60ms);
+  EXPECT_GE(handler.took, 50ms);
   EXPECT_LT(handler.took, 5s);
 }
 
 // A connection that waits for its next request must not use up the time to drain.
 TEST(Serve, TellsHandlersThatItStops) {
   int ended = 0;
+  Event begun;
   const auto handler = [&](TcpStream peer, Event& stopping) -> Task<> {
     EXPECT_FALSE(stopping.is_set());
+    begun.set();
     std::array<std::byte, 1> buffer{};
     co_await when_any(peer.read(buffer), stopping.wait());
     ++ended;
@@ -228,7 +234,7 @@ TEST(Serve, TellsHandlersThatItStops) {
     const TcpStream idle = co_await TcpStream::connect(listener.local_address());
     const ServeOptions options{.drain = 1h};
     const TimePoint begin = now();
-    co_await try_for(10ms, serve(listener, handler, options));
+    co_await when_any(serve(listener, handler, options), begun.wait());
     EXPECT_LT(now() - begin, 5s);
   });
   EXPECT_EQ(ended, 1);
