@@ -95,8 +95,8 @@ class UnixListener final : public Listener {
 
   // Binds and listens; does not wait. Replaces a stale socket file that a killed process has left.
   // (If several servers do this at the same time, one of them gets the path. A lock on the
-  // directory makes them take turns; the call blocks for at most 20 ms to get it.) Anything else at
-  // this path is left alone, and a server that is running there does not notice the check. If a
+  // directory makes them take turns; the call blocks for up to a second to get it.) Anything else
+  // at this path is left alone, and a server that is running there does not notice the check. If a
   // service manager listens there for us, takes its socket (service_manager.h).
   //   Throws     Error: `listen /run/a.sock: Address already in use`, `Permission denied`,
   //              `No such file or directory`, `File name too long`.

@@ -19,6 +19,9 @@
 namespace coracle::net::uv {
 namespace {
 
+constexpr std::chrono::milliseconds kShortWait{20};
+constexpr std::chrono::milliseconds kStartWait{1000};
+
 // Identifies a file independently of its name.
 struct FileIdentity {
   dev_t device;
@@ -46,14 +49,14 @@ std::string absolute_path_of(const std::string& path) {
 // releases the lock when the process dies. If we may not read the directory, there is no lock.
 class DirectoryTurn {
  public:
-  explicit DirectoryTurn(const std::string& path) {
+  DirectoryTurn(const std::string& path, std::chrono::milliseconds wait_max) {
     const std::string directory =
         std::filesystem::path(absolute_path_of(path)).parent_path().string();
     descriptor_ = open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (descriptor_ < 0) return;
     for (int i = 0; flock(descriptor_, LOCK_EX | LOCK_NB) != 0; ++i) {
       if (errno != EWOULDBLOCK) return;  // not on this file system
-      is_ours_ = i < kTries;
+      is_ours_ = i < wait_max.count();
       if (!is_ours_) return;
       std::this_thread::sleep_for(std::chrono::milliseconds(1));
     }
@@ -64,13 +67,11 @@ class DirectoryTurn {
     if (descriptor_ >= 0) close(descriptor_);
   }
 
-  // Returns    false if another process has held the lock for too long. (Any process that may read
-  //            the directory can do that, and must not block our loop for more than a moment.)
+  // Returns    false if another process has held the lock for `wait_max`. (Any process that may
+  //            read the directory can do that.)
   [[nodiscard]] bool is_ours() const { return is_ours_; }
 
  private:
-  static constexpr int kTries = 20;
-
   int descriptor_;
   bool is_ours_ = true;
 };
@@ -104,7 +105,9 @@ void bind_file(NewSocket& socket, const std::string& path, const UnixListenOptio
   const SocketAddress system = to_system(path);
   int error = socket.try_bind(system);
   if (error == EADDRINUSE) {
-    const DirectoryTurn turn(path);
+    // A server cannot start unless its stale file is replaced, so that is worth a long wait: many
+    // processes lock a directory such as /tmp, and any of them may be preempted meanwhile.
+    const DirectoryTurn turn(path, is_dead_socket(path) ? kStartWait : kShortWait);
     if (turn.is_ours()) remove_if_dead(path);
     error = socket.try_bind(system);  // its owner, too, may have removed it meanwhile
   }
@@ -148,7 +151,7 @@ struct UnixPlace {
   void remove_file() {
     const std::optional<FileIdentity> file = std::exchange(own_file, std::nullopt);
     if (!file) return;
-    const DirectoryTurn turn(full_path);
+    const DirectoryTurn turn(full_path, kShortWait);
     if (socket_file_at(full_path) != file || !turn.is_ours()) return;
     const bool fits = unix_path_error(full_path) == 0;
     if (is_dead_socket(fits ? full_path : path)) unlink(full_path.c_str());

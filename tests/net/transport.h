@@ -14,6 +14,7 @@
 #include <coracle/runtime/combinators.h>
 #include "tests/net/tcp_pair.h"
 #include "tests/net/tls/certificates.h"
+#include "tests/runtime/temporary_directory.h"
 
 namespace coracle::net {
 
@@ -35,9 +36,9 @@ inline std::string name_of_transport(const testing::TestParamInfo<Transport>& in
 
 // A path that does not exist, different each time.
 inline std::string new_socket_path() {
+  static const TemporaryDirectory directory;  // listeners lock it, so other tests must not share it
   static int count = 0;
-  return testing::TempDir() + "coracle_" + std::to_string(getpid()) + "_" +
-         std::to_string(++count) + ".sock";
+  return directory / (std::to_string(getpid()) + "_" + std::to_string(++count) + ".sock");
 }
 
 inline Listener listen_over(Transport transport, int backlog = 1024) {

@@ -130,8 +130,8 @@ TEST(Unix, AStaleFileIsReplaced) {
   });
 }
 
-// Anyone who may read the directory can lock it. That must not block our loop.
-TEST(Unix, ALockedDirectoryHoldsUpNobody) {
+// Anyone who may read the directory can lock it. That must not block our loop for ever.
+TEST(Unix, GivesUpOnADirectoryThatStaysLocked) {
   in_loop([]() -> Task<> {
     const std::string directory = new_socket_path();
     fs::create_directory(directory);
@@ -143,6 +143,22 @@ TEST(Unix, ALockedDirectoryHoldsUpNobody) {
     close(lock);
     EXPECT_EQ(error_of_listening(path), "");
     fs::remove_all(directory);
+    co_return;
+  });
+}
+
+TEST(Unix, ReplacesAStaleFileAfterAnotherProcessWasSlowToUnlockTheDirectory) {
+  const TemporaryDirectory directory;
+  const std::string path = directory / "a.sock";
+  leave_stale_file(path);
+  in_loop([&]() -> Task<> {
+    const int lock = open(directory.path().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    EXPECT_EQ(flock(lock, LOCK_SH), 0);
+    const std::jthread holder([lock] {
+      std::this_thread::sleep_for(60ms);
+      close(lock);
+    });
+    EXPECT_EQ(error_of_listening(path), "");
     co_return;
   });
 }
