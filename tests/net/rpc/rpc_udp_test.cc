@@ -64,6 +64,7 @@ TEST(RpcOverUdp, TellsAMethodWhoCallsAndWhenThatIsOver) {
     auto text = co_await client.call<std::string>("who", "I am");
     EXPECT_EQ(text, "I am 1 " + name);
     co_await client.call("leave", "one");
+    while (service.notes.empty()) co_await sleep_for(1ms);  // the reply may arrive first
     EXPECT_EQ(service.notes, std::vector<std::string>{"end of one"});
     text = co_await client.call<std::string>("who", "I am");
     EXPECT_EQ(text, "I am 3 " + name) << "each call must count as a separate caller";
@@ -103,7 +104,7 @@ TEST(RpcOverUdp, AnswersConcurrentCallsInTheOrderInWhichTheyEnd) {
       group.spawn("b", hold, "b");
       co_await until_held(service, 2);
       service.gates["b"].set();
-      co_await until_held(service, 1);
+      while (ended.empty()) co_await sleep_for(1ms);
       service.gates["a"].set();
     });
     EXPECT_EQ(ended, (std::vector<std::string>{"b", "a"}));

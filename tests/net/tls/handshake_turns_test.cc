@@ -38,9 +38,21 @@ std::string names_of(const std::vector<Seen>& steps) {
   return names;
 }
 
+// The number of turns depends on how long steps take, so only the test may move the clock.
+void run_on_clock(Duration& time, Task<> main) {
+  auto clock = std::make_unique<StandingClock>(time);
+  clock->on_poll = [](TimePoint, bool) {};
+  LoopDriver driver(std::move(clock), /*seed=*/1, {});
+  driver.start(std::move(main));
+  while (driver.step()) {
+  }
+  driver.finish();
+}
+
 TEST(HandshakeTurns, GoToThoseThatHaveBegunAndThenToTheNewest) {
   std::vector<Seen> steps;
-  run([](std::vector<Seen>& seen) -> Task<> {
+  Duration time = 1h;
+  run_on_clock(time, [](std::vector<Seen>& seen) -> Task<> {
     HandshakeTurns turns;
     co_await task_group([&](TaskGroup& group) -> Task<> {
       const HandshakeTurns::Turn held = co_await turns.take(Step::answer);
@@ -61,7 +73,8 @@ TEST(HandshakeTurns, GoToThoseThatHaveBegunAndThenToTheNewest) {
 TEST(HandshakeTurns, ArePassedOnByThoseThatGiveUp) {
   for (const bool has_noticed : {true, false}) {
     std::vector<Seen> steps;
-    run([](std::vector<Seen>& seen, bool waits) -> Task<> {
+    Duration time = 1h;
+    run_on_clock(time, [](std::vector<Seen>& seen, bool waits) -> Task<> {
       HandshakeTurns turns;
       co_await task_group([&](TaskGroup& group) -> Task<> {
         std::optional<HandshakeTurns::Turn> held(co_await turns.take(Step::answer));
@@ -104,13 +117,7 @@ Duration time_of_steps_on_a_busy_loop() {
       busy.cancel();
     });
   };
-  auto clock = std::make_unique<StandingClock>(time);
-  clock->on_poll = [](TimePoint, bool) {};
-  LoopDriver driver(std::move(clock), /*seed=*/1, {});
-  driver.start(main());
-  while (driver.step()) {
-  }
-  driver.finish();
+  run_on_clock(time, main());
   return time - 1h;
 }
 
