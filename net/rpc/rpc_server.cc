@@ -67,7 +67,10 @@ Task<> RpcServer::serve_datagrams(UdpSocket socket) {
 
 std::optional<PooledBuffer> RpcServer::start(TaskGroup& group, RpcReply& reply,
                                              const RpcMessage& message) {
-  const auto found = methods_.find(message.method);
+  if (last_called_ == methods_.end() || last_called_->first != message.method) {
+    last_called_ = methods_.find(message.method);
+  }
+  const auto found = last_called_;
   if (found == methods_.end()) {
     return reply.with_fault(kUnknownMethod, "there is no method " + quote(message.method));
   }
