@@ -1,6 +1,6 @@
 # find_package(Coracle) provides Coracle::runtime, Coracle::net, Coracle::raft and the other
-# libraries that README.md lists. COMPONENTS may list the ones that a project uses. If one of their
-# dependencies is missing, the error names the Debian package to install.
+# libraries that docs/guide/install.md lists. COMPONENTS may list the ones that a project uses. If
+# one of their dependencies is missing, the error names the Debian package to install.
 set(Coracle_missing "")
 find_package(Threads QUIET)
 find_package(spdlog 1.10 QUIET)

@@ -20,10 +20,10 @@ function(coracle_install_headers)
   endforeach()
 endfunction()
 
-# Makes the headers of compat/headers.txt, which include those that have moved, in `include`.
+# Makes the headers of cmake/moved_headers.txt, which include those that have moved, in `include`.
 function(coracle_forward_headers root include)
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${root}/compat/headers.txt)
-  file(STRINGS ${root}/compat/headers.txt lines REGEX "^[^#]")
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${root}/cmake/moved_headers.txt)
+  file(STRINGS ${root}/cmake/moved_headers.txt lines REGEX "^[^#]")
   foreach(line IN LISTS lines)
     string(REPLACE " " ";" line ${line})
     list(GET line 0 earlier)

@@ -1,5 +1,5 @@
 # The packages through which users find our libraries: for CMake, pkg-config and Debian. For their
-# use see cmake/README.md. The version is that of project() in the root's CMakeLists.txt.
+# use see docs/guide/install.md. The version is that of project() in the root's CMakeLists.txt.
 include(CMakePackageConfigHelpers)
 include(GNUInstallDirs)
 

@@ -87,7 +87,7 @@ using HttpResponseHook = std::function<void(const HttpRequest& request, HttpResp
 //
 // The requests of one connection are answered one after the other, those of different connections
 // at the same time. What the server answers itself:
-//   400  the request is malformed, or ambiguous: see "Bad input" in http.md
+//   400  the request is malformed, or ambiguous: see "Bad input" in docs/guide/http.md
 //   204  OPTIONS, for a page without a handler for it: Allow lists the methods that it has
 //   404  there is no such page            405  there is, but not with this method (see Allow)
 //   408  413  414  431                    a limit of HttpServerOptions

@@ -10,8 +10,8 @@
 //
 // Services keep plain numbers (runtime/core/tally.h if several threads use them) and histograms
 // (runtime/histogram.h), which cost next to nothing; they become text only when somebody asks.
-// raft/metrics.md lists all metrics of Coracle. https://prometheus.io/docs/practices/naming/ says
-// how to name your own.
+// docs/reference/metrics.md lists all metrics of Coracle.
+// https://prometheus.io/docs/practices/naming/ says how to name your own.
 #pragma once
 
 #include <concepts>

@@ -1,4 +1,5 @@
-// PostgreSQL, with its client library libpq. Link Coracle::postgres. databases.md is the guide.
+// PostgreSQL, with its client library libpq. Link Coracle::postgres. docs/guide/databases.md is the
+// guide.
 //
 //   net::PostgresPool database("host=db.example.com dbname=shop user=shop password=...");
 //   const net::PostgresResult found =

@@ -1,5 +1,5 @@
-// Redis and Valkey, with the client library hiredis. Link Coracle::redis. databases.md is the
-// guide.
+// Redis and Valkey, with the client library hiredis. Link Coracle::redis. docs/guide/databases.md
+// is the guide.
 //
 //   net::Redis redis("localhost", 6379);
 //   co_await redis.command("SET", "greeting", text);

@@ -3,7 +3,7 @@
 //   net::Metrics metrics;              // net/metrics.h
 //   raft::add_metrics(metrics, node);
 //
-// metrics.md lists them.
+// docs/reference/metrics.md lists them.
 #pragma once
 
 #include <coracle/net/metrics.h>

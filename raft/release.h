@@ -1,7 +1,7 @@
 // The rules that a cluster works by. They may differ from release to release, so the cluster's log
 // says which ones hold: its configuration names a release, and all servers change to the next one
-// at the same entry, once every member knows it. UPGRADING.md shows what operators see of this, and
-// upgrades.md how a service changes its own rules.
+// at the same entry, once every member knows it. docs/operate/upgrade.md shows what operators see
+// of this, and docs/guide/versioning-your-service.md how a service changes its own rules.
 #pragma once
 
 #include <algorithm>
@@ -13,8 +13,8 @@
 namespace coracle::raft {
 
 // Counts the releases of Coracle that changed what is stored, sent or decided together; the table
-// in UPGRADING.md has their versions. The same program works by the rules of each, as old logs must
-// open: `if (release.number >= 1)`.
+// in docs/operate/upgrade.md has their versions. The same program works by the rules of each, as
+// old logs must open: `if (release.number >= 1)`.
 inline constexpr std::uint64_t kNewestRelease = 3;
 
 // The rules of Coracle, and those of the service.

@@ -1,5 +1,5 @@
 // Restores a cluster: from a backup, or from the directory of a server whose cluster has lost its
-// majority. restoring.md shows how operators use this.
+// majority. docs/operate/restore.md shows how operators use this.
 //
 // One server is enough. It founds a new cluster together with the other members, which start with
 // empty directories and get the data from it. Several servers may be restored, too, but all of them

@@ -65,7 +65,7 @@ class StateMachine {
   //   Borrows    `in` until it returns.
   [[nodiscard]] virtual Task<> restore(SnapshotReader& in);
 
-  // ---- Upgrades (upgrades.md) ----
+  // ---- Upgrades (docs/guide/versioning-your-service.md) ----
   // Returns    the newest version of its rules that this program knows. When you change what a
   //            command does, or what a snapshot looks like, return the next number, and keep the
   //            earlier rules for commands of a lower Command::behaviour. The cluster goes on to it

@@ -1,5 +1,5 @@
-// Descriptor: waiting for a file descriptor, to run another library on this loop. libraries.md
-// explains how.
+// Descriptor: waiting for a file descriptor, to run another library on this loop.
+// docs/guide/c-libraries.md explains how.
 //
 //   Descriptor socket = Descriptor::borrow(PQsocket(connection));
 //   while (PQisBusy(connection)) {

@@ -343,9 +343,10 @@ TEST(Tree, LetsTestFilesBeCompiledTogether) {
   EXPECT_GT(programs, 10U);
 }
 
-// Rule numbers that comments and scripts cite, such as V8, must be explained in raft/rules.md.
+// Rule numbers that comments and scripts cite, such as V8, must be explained in
+// docs/internals/raft-rules.md.
 TEST(Tree, ExplainsTheRulesThatItCites) {
-  const std::string rules = read(fs::path(TIDY_ROOT) / "raft/rules.md");
+  const std::string rules = read(fs::path(TIDY_ROOT) / "docs/internals/raft-rules.md");
   const std::regex cited("(?:\\(|; |, |// |: )([ABCDHKLMNPRSTV][0-9]{1,2})(?=[,;:.)]|$)");
   std::size_t count = 0;
   for (const std::string_view folder : {"raft", "tests/raft"}) {
@@ -359,7 +360,8 @@ TEST(Tree, ExplainsTheRulesThatItCites) {
           const std::string rule = (*found)[1];
           const bool is_explained = rules.find("#### " + rule + "\n") != rules.npos ||
                                     rules.find("| " + rule + " ") != rules.npos;
-          EXPECT_TRUE(is_explained) << entry.path() << ": raft/rules.md does not explain " << rule;
+          EXPECT_TRUE(is_explained)
+              << entry.path() << ": docs/internals/raft-rules.md does not explain " << rule;
           ++count;
         }
       }
@@ -374,14 +376,15 @@ TEST(Tree, FindsTheFunctionsThatRulesName) {
   for (const Source& source : read_tree()) {
     if (source.in("raft") || source.in("runtime")) code += source.code();
   }
-  std::istringstream rules(read(fs::path(TIDY_ROOT) / "raft/rules.md"));
+  std::istringstream rules(read(fs::path(TIDY_ROOT) / "docs/internals/raft-rules.md"));
   const std::regex function("`(?:[A-Za-z]+::)?([a-z_]+)`");
   std::size_t count = 0;
   for (std::string line; std::getline(rules, line);) {
     if (!line.starts_with("→ ")) continue;
     for (std::sregex_iterator found(line.begin(), line.end(), function), end; found != end;
          ++found) {
-      EXPECT_NE(code.find((*found)[1].str() + "("), code.npos) << "raft/rules.md: " << line;
+      EXPECT_NE(code.find((*found)[1].str() + "("), code.npos)
+          << "docs/internals/raft-rules.md: " << line;
       ++count;
     }
   }

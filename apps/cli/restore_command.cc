@@ -122,7 +122,7 @@ void add_restore(Flags& program) {
       .hidden();
   command.explain(
       "Run it on one machine, and start the other servers with empty directories: they get the\n"
-      "data from this one. raft/restoring.md shows each step.\n"
+      "data from this one. docs/operate/restore.md shows each step.\n"
       "Exit codes: 0 done; 1 not done, and there is no new directory.");
   run_when_chosen(command, flags, restore);
 }

@@ -121,7 +121,8 @@ void add_serve(Flags& program) {
   command
       .add("--keep-release", flags->keep_release,
            "Keeps the cluster from going on to a later release, so that all of its servers can go "
-           "back to an earlier program: see UPGRADING.md. One server with this option is enough")
+           "back to an earlier program: see docs/operate/upgrade.md. One server with this option "
+           "is enough")
       .between(1, raft::kNewestRelease);
   flags->tls.add_to(command);
   command
@@ -147,7 +148,7 @@ void add_serve(Flags& program) {
       "change who belongs to it: `coracle add` and `coracle remove` do. Its addresses are tried\n"
       "before those that the cluster has recorded.\n"
       "Exit code 78: the server must not run on this data, and restarting it does not help. The\n"
-      "error message says why; \"Lost disk\" in raft/operations.md says what to do.");
+      "error message says why; \"Lost disk\" in docs/operate/cluster.md says what to do.");
   command.on_chosen([flags] {
     if (flags->cluster) {
       std::cerr << "coracle: --cluster is ignored, because a cluster now chooses its own number\n";

@@ -27,7 +27,7 @@ using raft::status_of;
 [[nodiscard]] std::string describe_all(const ServerStatus& status);
 
 // Returns    one line about its log and its snapshot, one for each member if it leads, one about
-//            the members that a new cluster still waits for, and one about releases (UPGRADING.md).
+//            the members that a new cluster still waits for, and one about releases.
 [[nodiscard]] std::string describe_log(const ServerStatus& status);
 
 // Asks one server for its status.

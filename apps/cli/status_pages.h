@@ -1,12 +1,12 @@
 // The pages of `coracle serve --http`, for Prometheus, Kubernetes and people.
 //
-//   /          shows the cluster in the browser (apps/page/README.md)
-//   /metrics   raft/metrics.md explains them    /healthz   200 as long as the server runs
+//   /          shows the cluster in the browser (docs/internals/web-ui.md)
+//   /metrics   docs/reference/metrics.md explains them    /healthz   200 as long as the server runs
 //   /status    JSON                             /readyz    200 if it can answer a read, else 503
 //   /tasks     what its tasks wait for
 //
 // A new page also belongs into the links of `/` (kOthers in status_pages.cc), the help of `--http`
-// (serve_command.cc), raft/operations.md, tests/apps/status_pages_test.py, and PAGES in
+// (serve_command.cc), docs/operate/cluster.md, tests/apps/status_pages_test.py, and PAGES in
 // tests/releases/surface.py.
 #pragma once
 

@@ -1,5 +1,5 @@
-// What the page knows about a cluster: the result of all records up to some moment. README.md lists
-// the records.
+// What the page knows about a cluster: the result of all records up to some moment.
+// docs/internals/web-ui.md lists the records.
 
 import { milliseconds, nameOf, reasonOf } from './words.js';
 

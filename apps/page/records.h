@@ -1,4 +1,5 @@
-// Writes what the page shows: JSON objects, one at a time. README.md explains each of them.
+// Writes what the page shows: JSON objects, one at a time. docs/internals/web-ui.md explains each
+// of them.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,5 @@
-// The release that the cluster works by, and what keeps it from the next one: see UPGRADING.md.
+// The release that the cluster works by, and what keeps it from the next one: see
+// docs/operate/upgrade.md.
 import { list, namesOf } from './words.js';
 
 const newest = (cluster, field) => Math.max(0, ...cluster.members().map((server) => server[field]));

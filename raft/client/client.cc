@@ -397,7 +397,7 @@ class Client::Core {
     } else if (fault.code == kNotLeader) {
       answer +=
           " (it knows of no leader: do most servers run? Start them; if they are lost for good, "
-          "see raft/restoring.md)";
+          "see docs/operate/restore.md)";
     }
     using enum Operation::Reason;
     if (fault.code == kNotLeader) {

@@ -186,7 +186,7 @@ ReadHardState read_hard_state(std::span<const std::byte> file, ServerId self) {
     for (const std::string& damage : result.repairs) result.refusal += "; " + damage;
     result.refusal +=
         ". Without it this server could vote twice in a term: leave this server off (see \"Lost "
-        "disk\" in raft/operations.md)";
+        "disk\" in docs/operate/cluster.md)";
     return result;
   }
   result.record = *newest;

@@ -60,7 +60,7 @@ Task<HardStateFile> HardStateFile::open_path(std::string path, ServerId self,
     throw MustNotRun(
         path,
         "hard_state is missing, but there is a log. Without it this server could vote twice in a "
-        "term: leave this server off (see \"Lost disk\" in raft/operations.md)");
+        "term: leave this server off (see \"Lost disk\" in docs/operate/cluster.md)");
   }
   co_await sync_names_above(path);
   while (new_directory == 0) new_directory = rng().next();

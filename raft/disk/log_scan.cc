@@ -10,10 +10,10 @@ namespace {
 
 constexpr std::string_view kForget =
     ". Without it this server could forget what it has acknowledged: leave this server off (see "
-    "\"Lost disk\" in raft/operations.md)";
+    "\"Lost disk\" in docs/operate/cluster.md)";
 constexpr std::string_view kVoteTwice =
     ". With it this server could vote twice in a term: leave this server off (see \"Lost disk\" in "
-    "raft/operations.md)";
+    "docs/operate/cluster.md)";
 
 }  // namespace
 

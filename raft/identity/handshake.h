@@ -1,6 +1,6 @@
 // The `hello` on each connection, and all that follows from it: how a server gets its first
 // configuration, whom it accepts as a member, and whether it may take part itself.
-// identity/README.md has the rules. (D8, D12, M8, M9, M11, M13, N3)
+// docs/internals/identity.md has the rules. (D8, D12, M8, M9, M11, M13, N3)
 //
 // About itself, a server believes only the replies of members at the addresses that it dials. So a
 // caller that merely reaches its port can neither stop it nor give it a configuration.

@@ -1,5 +1,5 @@
 // Whether a server may take part in its cluster: what members object, and whether it must end.
-// identity/README.md has the rules. (D8, D12, M11)
+// docs/internals/identity.md has the rules. (D8, D12, M11)
 #pragma once
 
 #include <map>

@@ -1,5 +1,6 @@
 // Rehearses the upgrade of a replicated service: simulated machines run its earlier program, and
-// get the new one while clients use the service and servers crash. ../upgrades.md shows it.
+// get the new one while clients use the service and servers crash.
+// docs/guide/versioning-your-service.md shows it.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,5 @@
 // Cancellation scopes. Internal to task_group.h, timeout.h and shielded.h, which document their
-// use. The rules are in runtime/cancellation.md.
+// use. The rules are in docs/guide/cancellation.md.
 #pragma once
 
 #include <cstdint>

@@ -26,7 +26,7 @@ void TaskHandle::drop_unbegun() noexcept {
   if (frame->parent != nullptr) [[unlikely]] {
     CORACLE_CHECK(!frame->handle.done(),
                   "an operand of &&, || or ?: that is not needed must not be awaited, but g++ does "
-                  "it: use an `if` instead (runtime/cancellation.md)");
+                  "it: use an `if` instead (docs/guide/cancellation.md)");
     CORACLE_CHECK(frame->parent == nullptr,
                   "a task that has started must end before it is destroyed");
   }

@@ -187,7 +187,7 @@ std::unique_ptr<WatchedDescriptor> SimBackEnd::watch_descriptor(int /*number*/,
   fail_check(
       "a Descriptor belongs to a real loop",
       "the simulator has no file descriptors: use a stand-in for the library that needs one, "
-      "as runtime/libraries.md explains");
+      "as docs/guide/c-libraries.md explains");
 }
 
 std::string SimBackEnd::program_path() { return "/bin/" + host().name(); }

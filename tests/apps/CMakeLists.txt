@@ -59,7 +59,8 @@ add_test(NAME apps:names
   COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/names_test.py $<TARGET_FILE:coracle>)
 set_tests_properties(apps:names PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 300)
 
-# The pages of `coracle serve --http`, and whether raft/metrics.md lists what they contain.
+# The pages of `coracle serve --http`, and whether docs/reference/metrics.md lists what they
+# contain.
 add_test(NAME apps:status_pages
   COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/status_pages_test.py
     $<TARGET_FILE:coracle>)

@@ -102,8 +102,8 @@ class Cluster:
 
 
 def documented_metrics():
-    """Returns the kind and the labels of each metric in the tables of raft/metrics.md."""
-    with open(os.path.join(ROOT, "raft", "metrics.md"), encoding="utf-8") as page:
+    """Returns the kind and the labels of each metric in the tables of docs/reference/metrics.md."""
+    with open(os.path.join(ROOT, "docs", "reference", "metrics.md"), encoding="utf-8") as page:
         rows = re.findall(r"^\| `(\w+)` \| (\w+) \|([^|]*)\|", page.read(), re.MULTILINE)
     return {name: (kind, set(re.findall(r"`(\w+)`", labels))) for name, kind, labels in rows}
 

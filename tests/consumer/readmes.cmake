@@ -1,9 +1,8 @@
 # CORACLE_READMES are pages; user_program() makes a program from a source.
-# Each C++ block with a main() is a program that a reader may copy: <folder>_readme_<n>.
+# Each C++ block with a main() is a program that a reader may copy: <page>_<n>.
 set(all 0)
 foreach(page IN LISTS CORACLE_READMES)
-  get_filename_component(folder ${page} DIRECTORY)
-  get_filename_component(folder ${folder} NAME)
+  get_filename_component(name ${page} NAME_WE)
   set(programs 0)
   file(READ ${page} rest)
   while(TRUE)
@@ -20,7 +19,7 @@ foreach(page IN LISTS CORACLE_READMES)
     if(block MATCHES "int main\\(")
       math(EXPR programs "${programs} + 1")
       math(EXPR all "${all} + 1")
-      set(program ${folder}_readme_${programs})
+      set(program ${name}_${programs})
       file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/${program}.cc "${block}")
       user_program(${program} ${CMAKE_CURRENT_BINARY_DIR}/${program}.cc raft_sim)
     endif()

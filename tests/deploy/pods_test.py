@@ -166,7 +166,7 @@ class PodsTest(unittest.TestCase):
         self.pods.await_ready(2)
 
     def test_backup_is_restored(self):
-        """The steps of "Restore a backup" in apps/deploy/README.md."""
+        """The steps of "Restore a backup" in docs/operate/deploy.md."""
         self.found_cluster(0, 1, 2)
         self.pods.coracle("set", "x", "1")
         backup = os.path.join(self.pods.directory.name, "monday.snapshot")

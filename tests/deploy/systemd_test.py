@@ -103,7 +103,7 @@ def set_options(text):
 class SystemdTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        """The steps of README.md."""
+        """The steps of docs/operate/deploy.md."""
         with open("/etc/hosts", "w", encoding="ascii") as hosts:
             hosts.write("".join(f"127.0.0.{each} db{each}.example\n" for each in (1, 2, 3)))
             hosts.write("127.0.0.1 localhost\n")

@@ -2,8 +2,8 @@
 # the page. One program and one test for each page.
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 
-# coracle_guide(http net/http.md USES http json): the page, from the root of the tree, and the
-# libraries that only this page uses. RECORDED: the page of a release, from the folder in which
+# coracle_guide(http docs/guide/http.md USES http json): the page, from the root of the tree, and
+# the libraries that only this page uses. RECORDED: the page of a release, from the folder in which
 # the releases are unpacked. DEPENDS: its archive, because unpacked files keep their old time.
 function(coracle_guide name page)
   cmake_parse_arguments(PARSE_ARGV 2 guide "" "RECORDED" "DEPENDS;USES")
@@ -41,20 +41,20 @@ function(coracle_guide name page)
 endfunction()
 
 coracle_guide(root README.md)
-coracle_guide(runtime runtime/README.md)
-coracle_guide(runtime_internals runtime/internals.md)
-coracle_guide(cancellation runtime/cancellation.md)
-coracle_guide(libraries runtime/libraries.md)
-coracle_guide(net net/README.md USES metrics tls)
-coracle_guide(http net/http.md USES http json)
-coracle_guide(raft raft/README.md)
-coracle_guide(upgrades raft/upgrades.md)
+coracle_guide(runtime docs/guide/runtime.md)
+coracle_guide(runtime_internals docs/internals/runtime.md)
+coracle_guide(cancellation docs/guide/cancellation.md)
+coracle_guide(libraries docs/guide/c-libraries.md)
+coracle_guide(net docs/guide/networking.md USES metrics tls)
+coracle_guide(http docs/guide/http.md USES http json)
+coracle_guide(raft docs/guide/raft.md)
+coracle_guide(upgrades docs/guide/versioning-your-service.md)
 
-# The commands for operators work on the service of raft/README.md.
+# The commands for operators work on the service of docs/guide/raft.md.
 set(service_test ${CMAKE_CURRENT_SOURCE_DIR}/service_test.py)
 add_custom_command(OUTPUT service.h VERBATIM
   COMMAND /usr/bin/python3 -B ${service_test} --extract service.h
-  DEPENDS ${PROJECT_SOURCE_DIR}/raft/README.md ${service_test})
+  DEPENDS ${PROJECT_SOURCE_DIR}/docs/guide/raft.md ${service_test})
 coracle_app(guide_service SOURCES service.cc ${CMAKE_CURRENT_BINARY_DIR}/service.h
   USES raft_sim)
 target_include_directories(guide_service PRIVATE ${PROJECT_BINARY_DIR})

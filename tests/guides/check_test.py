@@ -72,10 +72,9 @@ class Tree(unittest.TestCase):
         here = pathlib.Path(__file__).resolve().parent
         root = here.parents[1]
         listed = (here / "CMakeLists.txt").read_text(encoding="utf-8")
-        for folder in (".", "runtime", "net"):
-            for path in sorted((root / folder).glob("*.md")):
-                if "```cpp" in path.read_text(encoding="utf-8"):
-                    self.assertRegex(listed, re.escape(f" {path.relative_to(root)}") + "[ )]")
+        for path in [*root.glob("*.md"), *root.glob("docs/**/*.md")]:
+            if "```cpp" in path.read_text(encoding="utf-8"):
+                self.assertRegex(listed, re.escape(f" {path.relative_to(root)}") + "[ )]")
 
 
 class Source(unittest.TestCase):

@@ -1,5 +1,5 @@
 """Checks what the pages and comments refer to: links lead to a page and a heading that exist, files
-that are named exist, and each rule of raft/rules.md is named by a test."""
+that are named exist, and each rule of docs/internals/raft-rules.md is named by a test."""
 
 import os
 import pathlib
@@ -7,7 +7,7 @@ import re
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-FOLDERS = ("apps", "bench", "cmake", "net", "raft", "runtime", "tests")
+FOLDERS = ("apps", "bench", "cmake", "docs", "net", "raft", "runtime", "tests")
 NOT_OURS = "tests/mutants/"  # patches, and a list of results
 # Files that exist only in examples, in other packages, or after a build.
 ELSEWHERE = {"build/release/install_manifest.txt", "gtest/gtest.h", "linux/prctl.h",
@@ -100,9 +100,9 @@ class Checks(unittest.TestCase):
     def test_links(self):
         page = "# One `two`: three\n[a](#one-two-three) [b](#four)\n```cpp\n[](int x) {}\n```\n"
         self.assertEqual(list(broken_links("README.md", page)), [(2, "#four")])
-        page = "[a](net/README.md#echo) [b](none.md)\n[c](net/README.md#none) [d](https://a.b/c)"
+        page = "[a](README.md#limits) [b](none.md)\n[c](README.md#none) [d](https://a.b/c)"
         self.assertEqual(list(broken_links("README.md", page)),
-                         [(1, "none.md"), (2, "net/README.md#none")])
+                         [(1, "none.md"), (2, "README.md#none")])
 
     def test_files(self):
         named = "core/tcp.cc, <coracle/net/tcp.h>, NAME/measure.py, fuzz/NAME_fuzz.cc, a/b.h"
@@ -138,7 +138,7 @@ class Tree(unittest.TestCase):
         tests = "\n".join(comment for path in our_files(*COMMENT)
                           if path.startswith(("tests/", "raft/lessons/"))
                           for _, comment in comments(path))
-        self.assertEqual(rules_without_a_test(read("raft/rules.md"), tests), [])
+        self.assertEqual(rules_without_a_test(read("docs/internals/raft-rules.md"), tests), [])
 
 
 if __name__ == "__main__":

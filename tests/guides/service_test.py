@@ -1,4 +1,4 @@
-"""Every command for operators, against the service of raft/README.md with real processes.
+"""Every command for operators, against the service of docs/guide/raft.md with real processes.
 
 usage: service_test.py CORACLE SERVICE
        service_test.py --extract HEADER     writes the first program of that page
@@ -18,7 +18,7 @@ import msgpack
 
 import page
 
-GUIDE = pathlib.Path(__file__).resolve().parents[2] / "raft/README.md"
+GUIDE = pathlib.Path(__file__).resolve().parents[2] / "docs/guide/raft.md"
 PATIENCE_SECONDS = 120
 
 

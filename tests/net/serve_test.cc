@@ -140,7 +140,7 @@ TEST(Serve, AHandlerThatOwnsSomethingIsNamedFirst) {
   EXPECT_EQ(greeting.use_count(), 1);
 }
 
-// The example from net/README.md.
+// The example from docs/guide/networking.md.
 Task<> greet(TcpStream peer) {
   BufferedReader reader(peer);
   while (const auto name = co_await with_timeout(10s, reader.read_line())) {

@@ -1,4 +1,4 @@
-// The table of limits in raft/operations.md, compared with the constants.
+// The table of limits in docs/operate/cluster.md, compared with the constants.
 #include <gtest/gtest.h>
 
 #include <cstdint>

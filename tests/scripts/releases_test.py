@@ -1,4 +1,4 @@
-"""The table of releases in UPGRADING.md, as tests/releases/lookup reads it."""
+"""The table of releases in docs/operate/upgrade.md, as tests/releases/lookup reads it."""
 
 import pathlib
 import subprocess

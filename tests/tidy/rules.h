@@ -33,7 +33,7 @@ using Findings = std::vector<Finding>;
 [[nodiscard]] Findings check_awaited_braces(const Source& source);
 
 // No operand of &&, || or ?: awaits, except where g++ evaluates it only if it is needed; and no do
-// loop awaits in its condition. runtime/cancellation.md has the table.
+// loop awaits in its condition. docs/guide/cancellation.md has the table.
 [[nodiscard]] Findings check_awaited_operands(const Source& source);
 
 // A header begins with a comment that says what it provides, and has #pragma once.

@@ -1,5 +1,5 @@
-// What browsers are told about a cluster: records (apps/page/README.md), which a browser gets once,
-// also if it comes later and they are still worth knowing.
+// What browsers are told about a cluster: records (docs/internals/web-ui.md), which a browser gets
+// once, also if it comes later and they are still worth knowing.
 #pragma once
 
 #include <array>

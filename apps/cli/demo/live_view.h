@@ -1,4 +1,4 @@
-// Watches a cluster, and tells browsers what happens (apps/page/README.md).
+// Watches a cluster, and tells browsers what happens (docs/internals/web-ui.md).
 //
 //   LiveView view;
 //   view.follow(1, address);                     // and the others

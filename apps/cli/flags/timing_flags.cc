@@ -3,9 +3,10 @@
 namespace coracle::app {
 
 void TimingFlags::add_to(Flags& command) {
-  command.add("--election-timeout", election_timeout_,
-              "Election timeout: a follower that hears no leader for this long starts an election. "
-              "The first in line waits for the lower end of this range: see raft/timeouts.md");
+  command.add(
+      "--election-timeout", election_timeout_,
+      "Election timeout: a follower that hears no leader for this long starts an election. "
+      "The first in line waits for the lower end of this range: see docs/operate/timeouts.md");
   command.add("--heartbeat", heartbeat_,
               "Heartbeat interval: how often the leader contacts the followers");
   command

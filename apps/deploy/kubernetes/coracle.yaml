@@ -1,5 +1,5 @@
-# A cluster of three servers. README.md, "Kubernetes", says what to prepare, and how to upgrade,
-# grow and repair it. To delete it with all its data:
+# A cluster of three servers. docs/operate/deploy.md, "Kubernetes", says what to prepare, and how to
+# upgrade, grow and repair it. To delete it with all its data:
 #   kubectl delete -f apps/deploy/kubernetes/coracle.yaml
 #   kubectl delete pvc --selector app.kubernetes.io/name=coracle
 

@@ -40,7 +40,8 @@ groups:
           description: >-
             The cluster answers no reads and no writes. Nothing that was acknowledged is lost while
             the disks are intact. Start the missing servers; their logs say why they ended. If most
-            disks are lost, see raft/restoring.md, and start no server with an empty directory before.
+            disks are lost, see docs/operate/restore.md, and start no server with an empty directory
+            before.
 
       - alert: CoracleNoLeader
         expr: max by (job) (coracle_raft_role{role="leader"}) == 0
@@ -221,7 +222,7 @@ groups:
           summary: "{{ $labels.instance }}: certificate expires in {{ $value | humanizeDuration }}"
           description: >-
             After that, the other servers and all clients refuse this one. Renew the certificates as
-            raft/operations.md says. Running servers use the new files by themselves.
+            docs/operate/cluster.md says. Running servers use the new files by themselves.
 
       # A server ends when its disk does not store what it must, and then counts from 0 again.
       - alert: CoracleRestarts
@@ -243,5 +244,5 @@ groups:
           summary: "{{ $labels.instance }}: the disk has refused to read or to write"
           description: >-
             The server's log has the reason. If the disk is full, the server waits for space: see
-            "Full disk" in raft/operations.md. After any other error, replace the disk, and then the
-            server (`coracle replace`).
+            "Full disk" in docs/operate/cluster.md. After any other error, replace the disk, and
+            then the server (`coracle replace`).
