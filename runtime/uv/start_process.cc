@@ -192,9 +192,13 @@ void restore_signals() {
 }
 
 // In the child: whether the first line has a zero byte, by which shells tell that it is no script.
-bool is_binary(const char* file) {
+// All descriptors below `limit`, which is in force, may still be in use.
+bool is_binary(const char* file, const rlimit& limit) {
+  const rlimit most{.rlim_cur = limit.rlim_max, .rlim_max = limit.rlim_max};
+  ::setrlimit(RLIMIT_NOFILE, &most);
   std::array<char, 128> start{};
   const ssize_t count = ::read(::open(file, O_RDONLY | O_CLOEXEC), start.data(), start.size());
+  ::setrlimit(RLIMIT_NOFILE, &limit);
   const std::string_view text(start.data(), count < 0 ? 0 : static_cast<std::size_t>(count));
   return text.find('\0') < text.find('\n');
 }
@@ -223,7 +227,7 @@ void become_program(const Plan& plan) {
   // execvpe() passes whatever the kernel cannot start to the shell. That is right for a script
   // without `#!`, but not for a program for another machine.
   ::execve(plan.file.c_str(), plan.arguments.pointers(), plan.environment.pointers());
-  if (errno == ENOEXEC && is_binary(plan.file.c_str())) return;
+  if (errno == ENOEXEC && is_binary(plan.file.c_str(), plan.descriptors)) return;
   ::execvpe(plan.program.c_str(), plan.arguments.pointers(), plan.environment.pointers());
 }
 

@@ -172,7 +172,13 @@ TEST(Process, RefusesAProgramForAnotherMachineButRunsAScriptWithoutInterpreter) 
   }
   const std::string path = std::getenv("PATH");
   setenv("PATH", (path + ":" + directory.path()).c_str(), 1);
+  rlimit before{};
+  getrlimit(RLIMIT_NOFILE, &before);
+  const rlimit low{.rlim_cur = 64, .rlim_max = before.rlim_max};  // the children's limit
+  ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &low), 0);
   run([](std::string own) -> Task<> {
+    std::vector<std::ifstream> busy;
+    for (int i = 0; i < 64; ++i) busy.emplace_back("/dev/null");
     for (const std::string& folder : {own, std::string()}) {
       const std::string said = co_await error_of(start(folder + "coracle-foreign"));
       EXPECT_EQ(said, "start " + folder + "coracle-foreign: Exec format error");
@@ -180,6 +186,7 @@ TEST(Process, RefusesAProgramForAnotherMachineButRunsAScriptWithoutInterpreter) 
       EXPECT_EQ(output, "ran\n");
     }
   }(directory / ""));
+  setrlimit(RLIMIT_NOFILE, &before);
   setenv("PATH", path.c_str(), 1);
 }
 
