@@ -37,6 +37,9 @@ coracle_test(tidy_test OPTIMIZED PART tree
     tidy_test.cc)
 target_compile_definitions(tidy_test PRIVATE TIDY_ROOT="${PROJECT_SOURCE_DIR}")
 
+add_library(stalls MODULE EXCLUDE_FROM_ALL stalls/stalls.cc)  # for stalls/run
+target_compile_features(stalls PRIVATE cxx_std_20)
+
 # fuzz/ is a separate project, which fuzz/run builds.
 
 include(consumer/cases.cmake)

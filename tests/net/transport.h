@@ -1,6 +1,7 @@
 // The kinds of connections over which the tests of streams run. All give the same guarantees.
 #pragma once
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cstdint>
@@ -37,6 +38,7 @@ inline std::string name_of_transport(const testing::TestParamInfo<Transport>& in
 // A path that does not exist, different each time.
 inline std::string new_socket_path() {
   static const TemporaryDirectory directory;  // listeners lock it, so other tests must not share it
+  chmod(directory.path().c_str(), 0755);      // some tests act as another user
   static int count = 0;
   return directory / (std::to_string(getpid()) + "_" + std::to_string(++count) + ".sock");
 }
