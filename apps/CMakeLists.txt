@@ -86,6 +86,7 @@ add_library(coracle_commands STATIC
   cli/backup_command.cc
   cli/certificates_command.cc
   cli/demo_command.cc
+  cli/delete_command.cc
   cli/dump_command.cc
   cli/flags/membership_flags.cc
   cli/flags/servers_flags.cc
@@ -103,7 +104,8 @@ add_library(coracle_commands STATIC
   cli/ten_steps.cc
   cli/ten_steps_command.cc
   cli/transfer_command.cc
-  cli/whole_file.cc)
+  cli/whole_file.cc
+  cli/write_key.cc)
 coracle_compile_options(coracle_commands)
 target_compile_options(coracle_commands PRIVATE $<$<CONFIG:Release>:-O1>)
 coracle_use(coracle_commands demo tls)

@@ -275,6 +275,8 @@ std::optional<int> Flags::parse(int argc, const char* const* argv) {
     return std::nullopt;
   } catch (const CLI::ParseError& error) {
     return finish_output(app_->exit(error));
+  } catch (const MissingFlag& missing) {
+    return finish_output(app_->exit(CLI::RequiredError(missing.what())));
   } catch (const FlagError& error) {
     return finish_output(app_->exit(CLI::ValidationError(error.what())));
   }

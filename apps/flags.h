@@ -54,6 +54,12 @@ class FlagError final : public std::runtime_error {
       : std::runtime_error(name + ": " + what) {}
 };
 
+// None of several alternative options was set. parse() treats it like a missing required option.
+class MissingFlag final : public std::runtime_error {
+ public:
+  explicit MissingFlag(const std::string& names) : std::runtime_error(names) {}
+};
+
 // The options of a program, or of one of its commands. A copy refers to the same options.
 class Flags {
  public:
@@ -75,7 +81,7 @@ class Flags {
   Flags add_command(const std::string& name, const std::string& about);
 
   // Sets the function that runs when this command is chosen. `action` returns the program's exit
-  // code, and may throw FlagError.
+  // code, and may throw FlagError or MissingFlag.
   void on_chosen(std::function<int()> action);
 
   // Adds `--version`, which prints this line.
@@ -88,7 +94,7 @@ class Flags {
   // in the command line.
   //   Returns    an exit code if the program should exit now; that of finish_output()
   //              (standard_output.h) if what it or the command has printed was lost.
-  //   Throws     whatever the command's action throws, except FlagError.
+  //   Throws     whatever the command's action throws, except FlagError and MissingFlag.
   [[nodiscard]] std::optional<int> parse(int argc, const char* const* argv);
 
  private:

@@ -1,27 +1,46 @@
 // `coracle backup`: saves the state of a running cluster to a file.
 #include <spdlog/fmt/fmt.h>
 
+#include <cstdio>
 #include <memory>
 #include <string>
-#include <utility>
+#include <vector>
 
 #include <coracle/raft/client_backup.h>
+#include <coracle/runtime/error.h>
 #include "apps/cli/commands.h"
-#include "apps/cli/flags/members_flag.h"
+#include "apps/cli/flags/servers_flags.h"
 #include "apps/cli/flags/tls_flag.h"
+#include "apps/cli/server_status.h"
 
 namespace coracle::app {
 namespace {
 
 struct BackupFlags {
   std::string file;
-  std::string server;
+  ServerListFlags servers{"--server"};
   Duration timeout = std::chrono::seconds(10);
   TlsFlag tls;
 };
 
+// Returns the first server that can answer a read. The last server is not asked: if it cannot, the
+// backup itself says why.
+Task<net::HostPort> choose_source(const BackupFlags& flags) {
+  const std::vector<net::HostPort> servers = flags.servers.addresses();
+  const net::Encryption* const encryption = flags.tls.encryption();
+  for (std::size_t i = 0; i + 1 < servers.size(); ++i) {
+    try {
+      co_await ask_if_ready(servers[i], flags.timeout, encryption);
+      co_return servers[i];
+    } catch (const Error& error) {
+      fmt::print(stderr, "coracle: trying the next server: {}\n", error.what());
+    }
+  }
+  co_return servers.back();
+}
+
 Task<> back_up(const BackupFlags& flags) {
-  const net::HostPort server = host_port_of("--server", flags.server);
+  const net::HostPort server = co_await choose_source(flags);
   const raft::BackupInfo backup =
       co_await raft::download_backup(server, flags.file, flags.timeout, flags.tls.encryption());
   fmt::print("{}: {} bytes, with all entries up to {}\n", flags.file, backup.bytes,
@@ -34,7 +53,8 @@ void add_backup(Flags& program) {
   Flags command = program.add_command("backup", "Saves the state of a running cluster to a file");
   const auto flags = std::make_shared<BackupFlags>();
   command.add("file", flags->file, "File to write").required();
-  command.add("--server", flags->server, "HOST:PORT of any server of the cluster").required();
+  flags->servers.add_to(command,
+                        "Servers of the cluster; the first that is ready makes the backup");
   command.add("--timeout", flags->timeout, "How long to wait for each answer");
   flags->tls.add_to(command);
   command.explain(

@@ -132,7 +132,7 @@ void add_certificates(Flags& program) {
       "DNS names and IP addresses where browsers and Prometheus reach the servers (--http)");
   command.add("--days", flags->days, "How long the certificates are valid").between(1, 3650);
   command.explain(
-      "The first run also makes the authority that issues all certificates of this cluster:\n"
+      "The first run also makes the CA that issues all certificates of this cluster:\n"
       "ca.crt and ca.key. Each name gets a folder of its own: copy it to that machine, and start\n"
       "`coracle serve --tls FOLDER` or any client with it. To renew, run the same command again,\n"
       "and copy the folders again: running servers use the new files within a second.");

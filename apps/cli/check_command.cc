@@ -1,4 +1,4 @@
-// `coracle check`: whether a history of map operations is linearizable.
+// `coracle check`: whether a history of key-value operations is linearizable.
 #include <spdlog/fmt/fmt.h>
 
 #include <memory>
@@ -42,8 +42,8 @@ int check(const std::string& file) {
 }  // namespace
 
 void add_check(Flags& program) {
-  Flags command =
-      program.add_command("check", "Checks whether a history of map operations is linearizable");
+  Flags command = program.add_command(
+      "check", "Checks whether a history of key-value operations is linearizable");
   const auto file = std::make_shared<std::string>();
   command.add("FILE", *file, "The history, as JSON lines").required();
   command.on_chosen([file] { return check(*file); });

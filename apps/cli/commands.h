@@ -48,6 +48,7 @@ void add_serve(Flags& program);
 void add_demo(Flags& program);
 void add_get(Flags& program);
 void add_set(Flags& program);
+void add_delete(Flags& program);
 void add_dump(Flags& program);
 void add_members(Flags& program);
 void add_add(Flags& program);

@@ -1,4 +1,4 @@
-// `coracle dump`: prints the replicated map.
+// `coracle dump`: prints the key-value store.
 #include <spdlog/fmt/fmt.h>
 
 #include <memory>
@@ -31,7 +31,7 @@ Task<> dump(const DumpFlags& flags) {
 }  // namespace
 
 void add_dump(Flags& program) {
-  Flags command = program.add_command("dump", "Prints the replicated map");
+  Flags command = program.add_command("dump", "Prints the key-value store");
   const auto flags = std::make_shared<DumpFlags>();
   command.add("--local", flags->local,
               "Prints the first server's own copy, which may be out of date");
@@ -39,7 +39,7 @@ void add_dump(Flags& program) {
   flags->add_to(command);
   run_when_chosen(command, flags, dump);
   command.explain(
-      "A large map is read in pages, one after the other. If clients write in the meantime, the\n"
+      "A large store is read in pages, one after the other. If clients write in the meantime, the\n"
       "output may include a write but miss an earlier one.\n"
       "Exit codes: 0 done; 1 no leader answered in time.");
 }

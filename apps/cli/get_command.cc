@@ -1,4 +1,4 @@
-// `coracle get`: reads a key of the replicated map.
+// `coracle get`: reads a key of the key-value store.
 #include <spdlog/fmt/fmt.h>
 
 #include <memory>
@@ -31,7 +31,7 @@ Task<int> get(const GetFlags& flags) {
 }  // namespace
 
 void add_get(Flags& program) {
-  Flags command = program.add_command("get", "Reads a key of the replicated map");
+  Flags command = program.add_command("get", "Reads a key of the key-value store");
   const auto flags = std::make_shared<GetFlags>();
   command.add("key", flags->key, "Key to read").required();
   flags->add_to(command);

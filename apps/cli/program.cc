@@ -22,6 +22,7 @@ int parse_and_run(int argc, char** argv, void (*add_simulations)(Flags&)) try {
   add_serve(program);
   add_get(program);
   add_set(program);
+  add_delete(program);
   add_dump(program);
   add_status(program);
   add_members(program);

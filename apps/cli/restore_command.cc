@@ -103,7 +103,7 @@ Task<> restore(const RestoreFlags& flags) {
 
 void add_restore(Flags& program) {
   Flags command = program.add_command(
-      "restore", "Begins a new cluster with a backup, or with the directory of an old server");
+      "restore", "Bootstraps a new cluster from a backup, or from the directory of an old server");
   const auto flags = std::make_shared<RestoreFlags>();
   command
       .add("directory", flags->directory, "Data directory to make; it must not exist, or be empty")

@@ -120,9 +120,9 @@ void add_serve(Flags& program) {
   command.add("--cluster", flags->cluster, "Ignored: earlier releases needed it").hidden();
   command
       .add("--keep-release", flags->keep_release,
-           "Keeps the cluster from going on to a later release, so that all of its servers can go "
-           "back to an earlier program: see docs/operate/upgrade.md. One server with this option "
-           "is enough")
+           "Pins the cluster version: a rolling upgrade is not finalized beyond it, so that all "
+           "servers can still be downgraded (docs/operate/upgrade.md). One server with this "
+           "option is enough")
       .between(1, raft::kNewestRelease);
   flags->tls.add_to(command);
   command

@@ -51,7 +51,7 @@ void add_ten_steps(Flags& program) {
     return run_command(run_ten_steps(*timing));
   });
   command.explain(
-      "Runs up to three servers of a replicated map on this machine, in a temporary directory.\n"
+      "Runs up to three servers of the key-value store on this machine, in a temporary directory.\n"
       "Exit codes: 0 all steps passed; 1 a step failed.");
 }
 

@@ -25,7 +25,7 @@ Task<> transfer_leadership(const MemberFlags& flags) {
 }  // namespace
 
 void add_transfer(Flags& program) {
-  Flags command = program.add_command("transfer", "Has another server take over from the leader");
+  Flags command = program.add_command("transfer", "Transfers leadership to another server");
   const auto flags = std::make_shared<MemberFlags>();
   command.add("id", flags->id, "Which one (default: the one with the most up-to-date log)");
   flags->add_to(command);

@@ -88,6 +88,9 @@ TEST(Interrupted, CommandsEndByTheirSignal) {
            {"transfer", "--servers", at},
            {"get", "x", "--servers", at},
            {"set", "x", "1", "--servers", at},  // it has not sent the write
+           {"delete", "x", "--servers", at},
+           {"status", "--servers", at + "," + at, "--timeout", "1m"},
+           {"backup", directory / "backup", "--servers", at + "," + at},
            {"dump", "--servers", at},
            {"dump", "--local", "--servers", at},
            {"status", at, "--timeout", "1m"},

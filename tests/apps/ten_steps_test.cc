@@ -21,6 +21,7 @@
 #include <coracle/runtime/task_group.h>
 #include "apps/cli/map/map_messages.h"
 #include "tests/apps/program.h"
+#include "tests/runtime/temporary_directory.h"
 
 namespace coracle {
 namespace {
@@ -99,6 +100,40 @@ TEST_F(MapCommands, WriteAndRead) {
   expect({"set", "x", "6", "--if-absent"}, 1, "x was not changed: it is 5\n");
   expect({"get", "x"}, 0, "5\n");
   expect({"dump"}, 0, "\"two words\"=\"a=b\"\nx=5\n");
+}
+
+TEST_F(MapCommands, Delete) {
+  expect({"set", "x", "1"}, 0, "x=1 (was absent)\n");
+  expect({"set", "y", ""}, 0, "y=\"\" (was absent)\n");
+  expect({"delete", "x"}, 0, "x deleted (was 1)\n");
+  expect({"delete", "x"}, 0, "x deleted (was absent)\n");
+  expect({"dump"}, 0, "y=\"\"\n");
+}
+
+TEST_F(MapCommands, StatusAndBackupGoOnAfterAServerThatIsDown) {
+  expect({"set", "x", "1"}, 0, "x=1 (was absent)\n");
+  const std::regex all_three("node=1 role=[^]*node=2 role=[^]*node=3 role=");
+  const Ended up = ask({"status"});
+  EXPECT_EQ(up.status, 0);
+  EXPECT_TRUE(std::regex_search(up.printed, all_three)) << up.printed;
+
+  const std::string first = servers_.substr(0, servers_.find(','));
+  servers_ = "127.0.0.1:1," + servers_;
+  const Ended down = ask({"status"});
+  EXPECT_EQ(down.status, 1);
+  EXPECT_TRUE(std::regex_search(down.printed, all_three)) << down.printed;
+  EXPECT_NE(down.printed.find("127.0.0.1:1: "), std::string::npos) << down.printed;
+  EXPECT_EQ(ask({"status", "--check"}).status, 1);
+  EXPECT_EQ(ask({"status", first}).status, 0) << "the single server wins";
+
+  const TemporaryDirectory directory;
+  const Ended saved = ask({"backup", directory / "backup"});
+  EXPECT_EQ(saved.status, 0) << saved.printed;
+  EXPECT_FALSE(contents_of(directory / "backup").empty());
+
+  constexpr int kMissingOption = 106;
+  EXPECT_EQ(coracle({"status"}).status, kMissingOption);
+  EXPECT_EQ(coracle({"backup", directory / "other"}).status, kMissingOption);
 }
 
 TEST_F(MapCommands, ListAndChangeTheMembers) {

@@ -5,17 +5,13 @@
 #include "apps/cli/flags/members_flag.h"
 
 namespace coracle::app {
+namespace {
 
-void ServersFlags::add_to(Flags& command) {
-  command
-      .add("--servers", servers, "Addresses of some or all servers of the cluster: HOST:PORT,...")
-      .environment("CORACLE_SERVERS")
-      .required();
-  command.add("--timeout", timeout, "How long to keep trying");
-  tls.add_to(command);
+Flag add_servers_flag(Flags& command, std::vector<std::string>& servers, const std::string& help) {
+  return command.add("--servers", servers, help + ": HOST:PORT,...").environment("CORACLE_SERVERS");
 }
 
-std::vector<net::HostPort> ServersFlags::addresses() const {
+std::vector<net::HostPort> addresses_of(const std::vector<std::string>& servers) {
   std::vector<net::HostPort> addresses;
   for (const std::string& server : servers) {
     addresses.push_back(host_port_of("--servers", server));
@@ -23,12 +19,33 @@ std::vector<net::HostPort> ServersFlags::addresses() const {
   return addresses;
 }
 
+}  // namespace
+
+void ServersFlags::add_to(Flags& command) {
+  add_servers_flag(command, servers, "Addresses of some or all servers of the cluster").required();
+  command.add("--timeout", timeout, "How long to keep trying");
+  tls.add_to(command);
+}
+
+std::vector<net::HostPort> ServersFlags::addresses() const { return addresses_of(servers); }
+
 raft::ClientOptions ServersFlags::options() const {
   raft::ClientOptions options;
   options.timeout = timeout;
   options.attempt_timeout = std::min(timeout, options.attempt_timeout);
   options.encryption = tls.encryption();
   return options;
+}
+
+void ServerListFlags::add_to(Flags& command, const std::string& help) {
+  command.add(single_name_, single_, "HOST:PORT of a single server, instead of --servers");
+  add_servers_flag(command, servers_, help);
+}
+
+std::vector<net::HostPort> ServerListFlags::addresses() const {
+  if (single_) return {host_port_of(single_name_, *single_)};
+  if (servers_.empty()) throw MissingFlag(single_name_ + " or --servers");
+  return addresses_of(servers_);
 }
 
 }  // namespace coracle::app

@@ -21,7 +21,8 @@ net::TlsOptions files_in(const std::string& folder) {
 void TlsFlag::add_to(Flags& command) {
   command
       .add("--tls", folder_,
-           "Encrypts all connections. A folder with ca.crt, tls.crt and tls.key, as made by "
+           "Encrypts all connections, with mutual TLS. A folder with ca.crt, tls.crt and tls.key, "
+           "as made by "
            "`coracle "
            "certificates`")
       .environment("CORACLE_TLS");

@@ -1,0 +1,31 @@
+// `coracle delete`: deletes a key of the key-value store.
+#include <memory>
+#include <string>
+
+#include "apps/cli/commands.h"
+#include "apps/cli/flags/servers_flags.h"
+#include "apps/cli/write_key.h"
+
+namespace coracle::app {
+namespace {
+
+struct DeleteFlags : ServersFlags {
+  std::string key;
+};
+
+Task<int> delete_key(const DeleteFlags& flags) {
+  return write_key(flags, {.kind = raft::MapCommand::Kind::remove, .key = flags.key});
+}
+
+}  // namespace
+
+void add_delete(Flags& program) {
+  Flags command = program.add_command("delete", "Deletes a key of the key-value store");
+  const auto flags = std::make_shared<DeleteFlags>();
+  command.add("key", flags->key, "Key to delete; it is no error if there is none").required();
+  flags->add_to(command);
+  run_when_chosen(command, flags, delete_key);
+  command.explain(std::string(kWriteExplanation));
+}
+
+}  // namespace coracle::app

@@ -1,0 +1,25 @@
+// What `coracle set` and `coracle delete` share: one write, and the exit code for its outcome.
+#pragma once
+
+#include <string_view>
+
+#include <coracle/raft/replicated_map.h>
+#include <coracle/runtime/task.h>
+#include "apps/cli/flags/servers_flags.h"
+
+namespace coracle::app {
+
+// For the help of these commands.
+inline constexpr std::string_view kWriteExplanation =
+    "The write never takes effect more than once, even if it has to be sent several times.\n"
+    "Exit codes: 0 done; 1 not done; 2 unknown: it may have taken effect, or may still do so.\n"
+    "That is also the exit code of a command that was interrupted after it had sent the write.";
+
+// Applies the command to the key-value store, and prints what it has changed.
+//   Returns    the exit code.
+//   Throws     Error when the write has no effect, and never will.
+//   Canceled   throws if the write has not been sent; else returns the code for "unknown".
+//   Borrows    `flags` until it returns.
+[[nodiscard]] Task<int> write_key(const ServersFlags& flags, raft::MapCommand command);
+
+}  // namespace coracle::app
