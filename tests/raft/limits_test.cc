@@ -1,4 +1,5 @@
-// The table of limits in docs/operate/cluster.md, compared with the constants.
+// The tables of docs/reference/limits.md, compared with the constants: all rows whose limit is a
+// bare number or size, followed by one name.
 #include <gtest/gtest.h>
 
 #include <cstdint>
