@@ -1,4 +1,4 @@
-// Writes a simulated run as the records that the page replays (docs/internals/recorder.md).
+// Writes a simulated run as the records that the page replays (docs/internals/web-ui.md).
 //
 //   Recorder recorder(write_line);
 //   raft::sim::ScenarioRun run(&recorder);
