@@ -69,6 +69,7 @@ coracle_library(net
     core/listener_core.h
     core/handshake_turns.h
     core/number_text.h
+    core/serve_handler.h
     core/silent_clients.h
     core/stream_core.h
     core/tcp_core.h

@@ -1,4 +1,4 @@
-// Runs one task per connection, and stops a server in an orderly way.
+// Runs one task per connection, with graceful shutdown.
 //
 //   net::TcpListener listener = net::TcpListener::listen(address);
 //   co_await net::serve(listener, [](net::TcpStream peer) -> Task<> { ... });
@@ -6,11 +6,11 @@
 
 #include <concepts>
 #include <cstddef>
-#include <functional>
 #include <limits>
 #include <type_traits>
 #include <utility>
 
+#include <coracle/net/core/serve_handler.h>
 #include <coracle/net/encryption.h>
 #include <coracle/net/listener.h>
 #include <coracle/net/stream.h>
@@ -53,45 +53,6 @@ concept ConnectionHandler =
     std::is_invocable_r_v<Task<>, std::decay_t<Handler>&, typename ListenerType::Connection> ||
     std::is_invocable_r_v<Task<>, std::decay_t<Handler>&, typename ListenerType::Connection,
                           Event&>;
-
-namespace serve_detail {
-
-class Handler {
- public:
-  virtual Task<> handle(Stream stream, Event& stopping) = 0;
-
- protected:
-  ~Handler() = default;
-};
-
-template <class Connection, class Function>
-class HandlerOf final : public Handler {
- public:
-  explicit HandlerOf(Function function) : function_(std::move(function)) {}
-  Task<> handle(Stream stream, Event& stopping) override {
-    if constexpr (std::is_invocable_v<Function&, Connection, Event&>) {
-      return std::invoke(function_, Connection(std::move(stream)), stopping);
-    } else {
-      return std::invoke(function_, Connection(std::move(stream)));
-    }
-  }
-
- private:
-  Function function_;
-};
-
-[[nodiscard]] Task<> serve_with(Listener& listener, Handler& handler, ServeOptions options);
-
-// Keeps the handler: a coroutine lambda must live as long as its coroutines.
-template <class Connection, class Function>
-struct Keep {
-  static Task<> and_serve(Listener& listener, Function function, ServeOptions options) {
-    HandlerOf<Connection, Function> handler(std::move(function));
-    co_await serve_with(listener, handler, options);
-  }
-};
-
-}  // namespace serve_detail
 
 // Accepts connections, and runs `handler(stream)` for each in its own task, named after the peer
 // (`10.0.0.7:51234`), until it is canceled. Whatever a handler throws ends only its connection, and

@@ -46,6 +46,7 @@ coracle_library(raft
     node/must_not_run.cc
     node/node.cc
     node/proposal_errors.cc
+    node/server.cc
     node/snapshot_sender.cc
     node/snapshots.cc
     node/statistics.cc
@@ -91,6 +92,7 @@ coracle_library(raft
     transport/wire.cc
   HEADERS
     client.h
+    client/call.h
     client_backup.h
     client_codec.h
     client_service.h
@@ -106,6 +108,7 @@ coracle_library(raft
     disk/segment_files.h
     disk/snapshot_file.h
     disk/snapshot_folder.h
+    disk_options.h
     disk_storage.h
     events.h
     explain.h
@@ -124,6 +127,7 @@ coracle_library(raft
     node/core.h
     node/forwarding.h
     node/members.h
+    node/server.h
     node/snapshot_sender.h
     node/snapshots.h
     node/transfer.h
@@ -135,6 +139,7 @@ coracle_library(raft
     restore.h
     rpc_transport.h
     server_status.h
+    session.h
     shared_bytes.h
     snapshot.h
     state/configuration.h

@@ -95,6 +95,7 @@ coracle_library(runtime
     core/stall_watch.h
     core/tally.h
     core/task_handle.h
+    core/task_promise.h
     core/time_slice.h
     core/timer_heap.h
     core/wait_list.h
@@ -130,7 +131,9 @@ coracle_library(runtime
     task.h
     task_group.h
     tasks/awaited.h
+    tasks/branches.h
     tasks/spawned.h
+    tasks/timeout_scope.h
     ticker.h
     time.h
     timeout.h

@@ -14,6 +14,7 @@
 #include <coracle/raft/disk/hard_state.h>
 #include <coracle/raft/disk/log_scan.h>
 #include <coracle/raft/disk/segment_files.h>
+#include <coracle/raft/disk_options.h>
 #include <coracle/raft/release.h>
 #include <coracle/raft/state/configurations.h>
 #include <coracle/raft/state/term_runs.h>
@@ -25,13 +26,6 @@
 #include <coracle/runtime/task.h>
 
 namespace coracle::raft {
-
-struct DiskLogOptions {
-  // Reserved for each segment before it is used. A larger batch gets a segment of its own size.
-  std::size_t segment_bytes = std::size_t{16} << 20;
-  // Has no effect: the log has the format of its cluster's release. See Options::keep_release.
-  std::uint64_t release = kNewestRelease;
-};
 
 // Belongs to one loop, and to the process that holds the lock of the server's directory.
 class DiskLog {

@@ -1,11 +1,11 @@
 // A candidate wins the election, hears that another server has won, or times out and tries again.
 // (Raft §5.2)
-#include <coracle/raft/node.h>
+#include <coracle/raft/node/server.h>
 #include <coracle/runtime/wall_time.h>
 
 namespace coracle::raft {
 
-Task<> Node::stand_for_election() {
+Task<> Node::Server::stand_for_election() {
   const bool lasts = co_await while_it_lasts(
       gather<RequestVote>(&State::compose_request_vote, &State::election_won));
   if (!lasts) co_return;  // another leader or a newer term was heard

@@ -22,7 +22,7 @@ namespace coracle::raft {
 
 class NodeCore {
  public:
-  // `on_change` is Node::state_changed(). The other parameters are those of Node.
+  // `on_change` is Node::Server::state_changed(). The other parameters are those of Node.
   NodeCore(Storage& storage_of_node, const Addresses& members, Transport& transport_of_node,
            StateMachine& machine, const Options& options, EventSink observer,
            TimeoutSource timeouts, std::function<void()> on_change);

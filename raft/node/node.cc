@@ -1,384 +1,66 @@
 #include <coracle/raft/node.h>
 
-#include <algorithm>
-#include <chrono>
-#include <exception>
-#include <functional>
+#include <memory>
+#include <string>
 #include <utility>
 
-#include <coracle/raft/must_not_run.h>
-#include <coracle/runtime/core/loop.h>
-#include <coracle/runtime/core/scope_guard.h>
-#include <coracle/runtime/log.h>
-#include <coracle/runtime/random.h>
-#include <coracle/runtime/shielded.h>
-#include <coracle/runtime/sleep.h>
+#include <coracle/raft/node/server.h>
 
 namespace coracle::raft {
 
 Node::Node(Storage& storage, const Addresses& members, Transport& transport, StateMachine& machine,
            const Options& options, EventSink observer, TimeoutSource timeouts)
-    : core_(storage, members, transport, machine, options, std::move(observer), std::move(timeouts),
-            [this] { state_changed(); }),
-      members_(core_, members, hand_over_, clients_) {
-  for (const Member& member : state_.members().members) {
-    const auto given = members.find(member.id);
-    if (given == members.end() || given->second == member.address) continue;
-    log_info("node={} event=uses_other_address member={} recorded={} used={}",
-             state_.identity().self, member.id, member.address, given->second);
-  }
-}
+    : server_(std::make_unique<Server>(storage, members, transport, machine, options,
+                                       std::move(observer), std::move(timeouts))) {}
 
-Task<> Node::run() {
-  const ScopeGuard at_end([this] { end(); });
-  for (const std::string& damage : core_.storage.repairs()) {
-    log_warn("node={} event=cured_damage what=\"{}\"", state_.identity().self, damage);
-  }
-  members_.update_peers();
-  if (!state_.dismissal().empty()) throw MustNotRun(core_.storage.name(), state_.dismissal());
-  co_await task_group([this](TaskGroup& outer) -> Task<> {
-    outer.spawn("await_cancellation", &Node::await_cancellation, this);
-    co_await shielded(Duration::max(), take_part());
-  });
-  co_await yield();  // throws Canceled
-}
+Node::~Node() = default;
 
-Task<> Node::await_cancellation() {
-  const ScopeGuard at_end([this] { canceled_.set(); });
-  coracle::Event never;
-  co_await never.wait();
-}
-
-// Shielded, because a server that is told to stop still needs all of these tasks for a moment.
-Task<> Node::take_part() {
-  co_await task_group([this](TaskGroup& node) -> Task<> {
-    tasks_ = &node;
-    node.spawn("disk", &Node::write_changes, this);
-    node.spawn("disk_space", &Node::keep_space, this);
-    node.spawn("dismissal", &Node::await_dismissal, this);
-    if (core_.transport.introduce_again()) {
-      state_.handshake().count_checkpoints();
-      node.spawn("checkpoints", &Node::keep_checkpoints, this);
-    }
-    node.spawn("roles", &Node::run_roles, this);
-    node.spawn("apply", &Node::apply_committed, this);
-    node.spawn("write_snapshots", &Snapshots::write_all, &snapshots_);
-    node.spawn("send_snapshots", &SnapshotSender::run, &snapshot_sender_);
-    node.spawn("read_for_followers", &EntryReader::run, &reader_);
-    node.spawn("forward_reads", &Forwarding::forward_reads, &clients_.leader());
-    node.spawn("forward_commands", &Forwarding::forward_commands, &clients_.leader());
-    node.spawn("transport", &Transport::run, &core_.transport, std::ref<MessageHandler>(*this));
-    node.spawn("watchdog", &Watchdog::run, &core_.watchdog);
-    co_await canceled_.wait();
-    co_await hand_over_.leave();
-    node.cancel();
-  });
-}
-
-void Node::end() {
-  core_.ended = true;
-  clients_.end();
-  snapshots_.end();
-  core_.leader_changed.notify_all();
-}
-
-// Waits until the dismissal is stored, so that the next start ends here, too.
-Task<> Node::await_dismissal() {
-  while (state_.dismissal().empty()) co_await core_.changed.wait();
-  co_await core_.durable(state_.last_change());
-  throw MustNotRun(core_.storage.name(), state_.dismissal());
-}
-
-// (D8) A checkpoint is announced once it is durable: no restart may lack one that members know.
-Task<> Node::keep_checkpoints() {
-  for (;;) {
-    if (!state_.needs_checkpoint()) {
-      co_await checkpoint_needed_.wait_until(deadline_after(now(), kCheckpointEvery));
-    }
-    if (!state_.begin_checkpoint(now())) continue;
-    core_.unsaved.notify_one();
-    co_await core_.durable(state_.last_change());
-    state_.handshake().end_checkpoint();
-    core_.transport.introduce_again();
-  }
-}
-
-Task<> Node::run_roles() {
-  for (;;) {
-    switch (state_.role()) {
-      case Role::follower: co_await follow(); break;               // §5.2 wait for silence
-      case Role::candidate: co_await stand_for_election(); break;  // §5.2 ask, and count
-      case Role::leader: co_await lead(); break;                   // §5.3 heartbeats, and the log
-    }
-  }
-}
-
-Task<bool> Node::while_it_lasts(Task<> task) {
-  const ScopeGuard at_end([this] { role_ = nullptr; });
-  role_epoch_ = state_.epoch();
-  const Epoch epoch = role_epoch_;
-  co_await task_group([&](TaskGroup& role) -> Task<> {
-    role_ = &role;
-    co_await std::move(task);
-  });
-  co_return state_.still(epoch);
-}
-
-Task<bool> Node::changed_before(Deadline deadline) {
-  const TimePoint due = (state_.*deadline)();
-  const bool changed = co_await core_.changed.wait_until(due);
-  if (changed) co_return true;
-  constexpr Duration kOnePass = std::chrono::milliseconds(1);
-  const bool stalled = now() - due > state_.options().timing.heartbeat;
-  // Tasks that handle what has arrived may have to give way to this one.
-  const TimePoint latest = deadline_after(now(), state_.options().timing.heartbeat);
-  for (bool waits = stalled; waits;) {
-    co_await sleep_for(kOnePass);
-    if ((state_.*deadline)() != due) co_return true;  // another stall may have passed the new one
-    waits = Loop::current().has_ready() && now() < latest;
-  }
-  co_return (state_.*deadline)() > now();
-}
-
-void Node::state_changed() {
-  if (role_ != nullptr && !state_.still(role_epoch_)) role_->cancel();
-  members_.update_peers();
-  if (state_.has_changes()) core_.unsaved.notify_one();
-  if (state_.commit_index() > state_.applied_index()) core_.committed.notify_one();
-  if (state_.read_round_began()) core_.read_round.notify_all();
-  if (state_.lacks_entries_for_followers()) snapshot_sender_.is_needed();
-  if (state_.needs_checkpoint()) checkpoint_needed_.notify_one();
-  core_.to_send.notify_all();
-  core_.read_confirmed.notify_all();
-  core_.room.notify_all();
-  core_.changed.notify_all();
-  core_.statistics.follow(state_);
-}
-
-// ---- Durable before sent ----
-
-// Changes that accumulate during one write go into the next.
-Task<> Node::write_changes() {
-  for (;;) {
-    while (!state_.has_changes()) co_await core_.unsaved.wait();
-    const std::vector<Change> changes = state_.take_changes();
-    const TimePoint began = now();
-    co_await core_.storage.write(changes);
-    const TimePoint ended = now();
-    core_.statistics.write_seconds.observe(ended - began);
-    state_.wrote_in(ended - began);
-    core_.watchdog.wrote();
-    state_.durable_up_to(changes.back().number, ended);
-    core_.became_durable.notify_all();
-    has_written_.set();
-    state_changed();
-  }
-}
-
-// Reserves space after each write, once a minute, and more often while space is short. It does so
-// beside the writes: to make or delete a large file takes long, and a leader that stores nothing
-// meanwhile could be deposed.
-Task<> Node::keep_space() {
-  for (;;) {
-    has_written_.reset();
-    {
-      const Watchdog::Wait wait(core_.watchdog, "the disk to reserve space");
-      co_await core_.storage.reserve();
-    }
-    const Space space = core_.storage.space();
-    if (space != state_.space()) {
-      if (state_.space() == Space::enough) {
-        log_error(
-            "node={} event=disk_is_full advice=\"free space or enlarge the file system: a leader "
-            "with a full disk refuses writes\"",
-            state_.identity().self);
-      } else if (space == Space::enough) {
-        log_info("node={} event=disk_has_space_again", state_.identity().self);
-      }
-      state_.set_space(space);
-      state_changed();
-    }
-    const Duration pause =
-        space == Space::enough ? std::chrono::minutes(1) : state_.options().timing.timeout_max;
-    co_await has_written_.wait_until(deadline_after(now(), pause));
-  }
-}
-
-// ---- Applying (§5.3) ----
-
-Task<> Node::apply_committed() {
-  snapshots_.schedule();
-  co_await snapshots_.restore();
-  for (;;) {
-    if (state_.applied_index() < state_.log().beginning().index) {
-      co_await snapshots_.restore();
-      continue;  // the leader may have sent another one in the meantime
-    }
-    if (snapshots_.is_due()) {
-      co_await snapshots_.take_image();
-      continue;
-    }
-    if (state_.applied_index() == state_.commit_index()) {
-      co_await core_.committed.wait();
-      continue;
-    }
-    const std::vector<Entry> entries = co_await committed_entries();
-    const TimePoint began = now();
-    std::span<const Entry> rest = entries;
-    // A snapshot may have replaced them in the meantime, also while they were being read.
-    while (!rest.empty() && state_.applied_index() >= state_.log().beginning().index) {
-      const std::size_t count = Applier::first_part(state_.applied_index() + 1, rest);
-      co_await apply_next(rest.first(count));
-      rest = rest.subspan(count);
-    }
-    if (rest.size() == entries.size()) continue;
-    core_.apply_time = now() - began;
-    core_.statistics.apply_seconds.observe(core_.apply_time);
-  }
-}
-
-Task<> Node::apply_next(std::span<const Entry> entries) {
-  const LogIndex first = state_.applied_index() + 1;
-  const Release release = state_.configurations().at(first - 1).release;
-  const Watchdog::Call call(core_.watchdog, "apply");
-  const std::vector<Applied> applied = co_await core_.applier.apply(first, entries, release);
-  core_.statistics.applied_entries += entries.size();
-  state_.applied_up_to(first + entries.size() - 1);
-  snapshots_.applied(bytes_of(entries));
-  for (std::size_t i = 0; i < applied.size(); ++i) {
-    const Outcome outcome = applied[i].expired ? Outcome::expired : Outcome::applied;
-    state_.proposals().complete(first + i, outcome, applied[i].result);
-  }
-  core_.applied.notify_all();
-  core_.room.notify_all();
-  if (state_.hands_over()) core_.changed.notify_all();  // it waits for these results
-}
-
-// Returns the next entries to apply, from memory or from the disk. It may wait, because committed
-// entries never change; but a snapshot of the leader may replace them.
-Task<std::vector<Entry>> Node::committed_entries() {
-  constexpr std::size_t kBytesMax = std::size_t{256} << 10;
-  const LogIndex first = state_.applied_index() + 1;
-  const LogIndex last = state_.commit_index();
-  if (first >= state_.log().first_cached()) {
-    co_return state_.log().entries(first, last, kBytesMax);
-  }
-  const LogIndex forgotten = std::min(last, state_.log().first_cached() - 1);
-  const Watchdog::Wait wait(core_.watchdog, "the disk to read the log");
-  co_return co_await core_.storage.read(first, forgotten, kBytesMax);
-}
-
-// ---- Handlers ----
-
-Task<std::optional<AnyReply>> Node::answer_any(RequestRef request) {
-  return std::visit([this](const auto* each) { return handle(*each); }, request);
-}
-
-Task<std::optional<AnyReply>> Node::handle(const InstallSnapshot& request) {
-  return snapshots_.answer(request);
-}
-
-Task<std::optional<AnyReply>> Node::handle(const Propose& request) {
-  return clients_.answer(request);
-}
-
-Task<std::optional<AnyReply>> Node::handle(const ReadIndex& request) {
-  return clients_.answer(request);
-}
-
-template <class Request>
-Task<std::optional<AnyReply>> Node::handle(const Request& request) {
-  Reply<typename Request::Reply> reply = state_.handle(request, now());
-  state_changed();
-  if (!reply) co_return std::nullopt;
-  co_await core_.durable(reply->durable_first);
-  co_return std::move(reply->message);
-}
-
-Task<std::optional<HelloReply>> Node::answer(const Hello& request) {
-  Reply<HelloReply> reply = state_.handle(request, now());
-  state_changed();
-  if (!reply) co_return std::nullopt;
-  co_await core_.durable(reply->durable_first);
-  co_return std::move(reply->message);
-}
-
-Hello Node::make_hello(ServerId peer) { return state_.compose_hello(peer); }
-
-Task<Meeting> Node::handle_hello_reply(const Hello& request, const HelloReply& reply) {
-  const Meeting meeting = state_.handle(request, reply, now());
-  state_changed();
-  if (meeting == Meeting::accepted) co_await core_.durable(state_.known_change());
-  co_return meeting;
-}
-
-void Node::connection_ended(ServerId peer) { state_.connection_ended(peer); }
-
-void Node::entries_unreadable(ServerId peer) {
-  state_.entries_unreadable(peer, now());
-  state_changed();
-}
-
-void Node::transfer_progresses(ServerId peer) {
-  state_.transfer_progresses(peer, now());
-  state_changed();
-}
-
-void Node::connection_refused(ServerId peer) {
-  state_.connection_refused(peer, now());
-  state_changed();
-}
-
-std::string Node::why_ignored(const RequestHeader& header) const {
-  const MessageFault fault = state_.fault_of(header);
-  if (fault == MessageFault::none && !state_.handshake().verdict().takes_part()) {
-    return "the receiver does not take part: see its status";
-  }
-  if (fault == MessageFault::none && state_.is_outdated(header.from)) {
-    return "this program is too old: the cluster works by " + to_string(state_.release());
-  }
-  return fault == MessageFault::none ? "" : std::string(to_string(fault));
-}
-
-// ---- Status and events ----
+Task<> Node::run() { return server_->run(); }
 
 Task<> Node::await_leader_after(Term term, TimePoint deadline) {
-  while (!core_.ended && !core_.stops && (state_.term() <= term || state_.leader() == kNobody)) {
-    if (now() >= deadline) co_return;
-    co_await core_.leader_changed.wait_until(deadline);
-  }
+  return server_->await_leader_after(term, deadline);
 }
 
-Status Node::status() const {
-  Status status{.id = state_.identity().self,
-                .role = state_.role_name(),
-                .term = state_.term(),
-                .leader = state_.leader(),
-                .vote = state_.vote(),
-                .commit_index = state_.commit_index(),
-                .applied_index = state_.applied_index(),
-                .last_index = state_.log().last().index,
-                .first_index = state_.log().beginning().index + 1,
-                .awaited_members = state_.awaited_members(),
-                .founding_problem = state_.founding_problem(),
-                .release = state_.release(),
-                .known_release = state_.knows(),
-                .objection = state_.handshake().verdict().objection(),
-                .state_machine = state_.handshake().version().state_machine_of(state_.members())};
-  const SnapshotFolder* const folder = snapshots();
-  if (folder != nullptr && !folder->kept().empty()) {
-    status.snapshot_index = folder->kept().back().header.position.index;
-    status.snapshot_bytes = folder->kept().back().bytes;
-  }
-  if (state_.role() != Role::leader) return status;
-  status.release_waits_for = state_.release_waits_for(now());
-  for (const ServerId peer : state_.peers()) {
-    status.members.push_back({.id = peer,
-                              .matched_index = state_.progress(peer).matched(),
-                              .silent = now() - state_.last_answer(peer),
-                              .knows = state_.release_known_by(peer)});
-  }
-  return status;
+Status Node::status() const { return server_->status(); }
+
+Task<SharedBytes> Node::propose(SharedBytes command) {
+  return server_->clients_.propose(std::move(command));
 }
+
+Task<SharedBytes> Node::propose(SharedBytes command, SessionCommand in_session) {
+  return server_->clients_.propose(std::move(command), in_session);
+}
+
+Task<SessionId> Node::open_session(Duration idle_max) {
+  return server_->clients_.open_session(idle_max);
+}
+
+Task<> Node::keep_session(SessionId session) { return server_->clients_.keep_session(session); }
+
+Task<> Node::close_session(SessionId session) { return server_->clients_.close_session(session); }
+
+Task<> Node::read_barrier() { return server_->clients_.read_barrier(); }
+
+Task<> Node::local_read_barrier() { return server_->clients_.local_read_barrier(); }
+
+Task<ServerId> Node::transfer_leadership(ServerId to) { return server_->hand_over_.transfer(to); }
+
+Task<> Node::add_server(ServerId id, std::string address) {
+  return server_->members_.add(id, std::move(address));
+}
+
+Task<> Node::remove_server(ServerId id) { return server_->members_.remove(id); }
+
+Task<Snapshot> Node::take_snapshot() { return server_->snapshots_.take(); }
+
+const SnapshotFolder* Node::snapshots() const { return server_->core_.storage.snapshots(); }
+
+const State& Node::state() const { return server_->state_; }
+
+const Sessions& Node::sessions() const { return server_->core_.applier.sessions(); }
+
+const Statistics& Node::statistics() const { return server_->core_.statistics; }
+
+std::size_t Node::pending_bytes() const { return server_->clients_.pending_bytes(); }
 
 }  // namespace coracle::raft

@@ -6,7 +6,7 @@
 #include <type_traits>
 #include <utility>
 
-#include <coracle/raft/node.h>
+#include <coracle/raft/node/server.h>
 #include <coracle/runtime/backoff.h>
 #include <coracle/runtime/sleep.h>
 
@@ -20,7 +20,7 @@ constexpr Duration kFirstPause = std::chrono::milliseconds(1);
 }  // namespace
 
 template <class Request>
-struct Node::Question {
+struct Node::Server::Question {
   explicit Question(Outgoing<Request> composed) : request(std::move(composed)) {}
 
   const Outgoing<Request> request;
@@ -32,10 +32,10 @@ struct Node::Question {
 // Even after a majority has refused, the server waits for its deadline: else it would keep starting
 // new rounds.
 template <class Request>
-Task<> Node::gather(Compose<Request> compose, bool (State::*won)() const) {
+Task<> Node::Server::gather(Compose<Request> compose, bool (State::*won)() const) {
   co_await task_group([&](TaskGroup& round) -> Task<> {
     for (const ServerId voter : state_.voting_peers()) {
-      round.spawn("ask_voter", &Node::ask_voter<Request>, this, compose, voter);
+      round.spawn("ask_voter", &Server::ask_voter<Request>, this, compose, voter);
     }
     while (!(state_.*won)()) {
       const bool changed = co_await changed_before(&State::election_deadline);
@@ -46,7 +46,7 @@ Task<> Node::gather(Compose<Request> compose, bool (State::*won)() const) {
 }
 
 template <class Request>
-Task<> Node::ask_voter(Compose<Request> compose, ServerId voter) {
+Task<> Node::Server::ask_voter(Compose<Request> compose, ServerId voter) {
   const Options& options = state_.options();
   for (Duration pause{}; state_.still(role_epoch_);) {
     const auto question = std::make_shared<Question<Request>>((state_.*compose)(voter));
@@ -60,13 +60,13 @@ Task<> Node::ask_voter(Compose<Request> compose, ServerId voter) {
 }
 
 template <class Request>
-Task<> Node::ask(std::shared_ptr<Question<Request>> question) {
+Task<> Node::Server::ask(std::shared_ptr<Question<Request>> question) {
   co_await core_.durable(question->request.durable_first);
   const ServerId voter = question->request.message.header.to;
   while (!question->answered.is_set()) {
     const bool connected = co_await core_.transport.connected(voter, kNever);
     if (!connected || question->answered.is_set()) co_return;
-    tasks_->spawn("ask_once", &Node::ask_once<Request>, this, question);
+    tasks_->spawn("ask_once", &Server::ask_once<Request>, this, question);
     co_await question->answered.wait_until(
         deadline_after(now(), state_.options().timing.heartbeat));
   }
@@ -75,7 +75,7 @@ Task<> Node::ask(std::shared_ptr<Question<Request>> question) {
 // A task of the node, not of the round: a reply that comes too late to count still shows how long
 // the next round must last. (C10)
 template <class Request>
-Task<> Node::ask_once(std::shared_ptr<Question<Request>> question) {
+Task<> Node::Server::ask_once(std::shared_ptr<Question<Request>> question) {
   const Outgoing<Request>& request = question->request;
   if (!state_.still(request.epoch)) co_return;
   const TimePoint sent = now();
@@ -102,7 +102,7 @@ Task<> Node::ask_once(std::shared_ptr<Question<Request>> question) {
   state_changed();
 }
 
-template Task<> Node::gather(Compose<PreVote> compose, bool (State::*won)() const);
-template Task<> Node::gather(Compose<RequestVote> compose, bool (State::*won)() const);
+template Task<> Node::Server::gather(Compose<PreVote> compose, bool (State::*won)() const);
+template Task<> Node::Server::gather(Compose<RequestVote> compose, bool (State::*won)() const);
 
 }  // namespace coracle::raft

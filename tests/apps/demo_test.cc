@@ -217,7 +217,7 @@ TEST(Demo, ShowsTheTasksOfAServer) {
   Demo demo;
   demo.wait_leader();
   demo.ask("tasks 2", "^main \\(");
-  demo.expect("at .*node.cc:[0-9]+");
+  demo.expect("at .*server.cc:[0-9]+");
 }
 
 // A leader that is stopped, told to hand over, or removed is replaced at once.

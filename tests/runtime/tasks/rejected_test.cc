@@ -106,6 +106,12 @@ Task<> i() { co_await when_all(take(Local()), take(Local())); }
   EXPECT_TRUE(compiled.accepted) << compiled.output;
 }
 
+TEST(Rejected, SpawningATaskGetsOneErrorThatSaysWhatToWrite) {
+  const std::string said = compile(R"(void f(TaskGroup& g) { g.spawn("c", child("x")); })").output;
+  EXPECT_NE(said.find("write spawn(name, f, 1)"), said.npos) << said;
+  EXPECT_EQ(said.find("error: "), said.rfind("error: ")) << said;
+}
+
 struct Fault {
   std::string what;
   std::string code;

@@ -1,0 +1,91 @@
+// An operation of a Client, with its arguments and its result. Internal to client.h.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <tuple>
+#include <type_traits>
+#include <utility>
+#include <variant>
+
+#include <coracle/net/rpc_client.h>
+#include <coracle/raft/session.h>
+#include <coracle/runtime/task.h>
+
+namespace coracle::raft {
+
+class Client;
+
+namespace client_detail {
+
+// One operation, which may be sent several times.
+class Call {
+ public:
+  Call() = default;
+  Call(const Call&) = default;
+  Call& operator=(const Call&) = delete;
+  virtual ~Call() = default;
+
+  // Sends it once, and keeps its result.
+  [[nodiscard]] virtual Task<> send(net::RpcClient& server, const SessionCommand& once) = 0;
+  [[nodiscard]] virtual bool is_read() const { return false; }
+};
+
+enum class CallKind : std::uint8_t {
+  read,
+  write,         // sends the SessionCommand, too
+  service,       // a method of ClientService
+  service_read,  // one that any server can answer
+};
+
+template <class Result, CallKind kind, class... Args>
+class CallOf final : public Call {
+ public:
+  explicit CallOf(std::string method, Args... args)
+      : method_(std::move(method)), args_(std::move(args)...) {}
+
+  Task<> send(net::RpcClient& server, const SessionCommand& once) override {
+    if constexpr (std::is_void_v<Result>) {
+      co_await call(server, once);
+      result_.emplace();
+    } else {
+      result_.emplace(co_await call(server, once));
+    }
+  }
+
+  [[nodiscard]] bool is_read() const override {
+    return kind == CallKind::read || kind == CallKind::service_read;
+  }
+
+  Result take() {
+    if constexpr (!std::is_void_v<Result>) return *std::move(result_);
+  }
+
+  // Carries out `call`, and returns its result.
+  //   Borrows    `client` until it returns.
+  static Task<Result> run(Client& client, CallOf call, std::string operation);
+
+ private:
+  Task<Result> call(net::RpcClient& server, const SessionCommand& once) {
+    return std::apply(
+        [&](const Args&... args) {
+          if constexpr (kind == CallKind::write) {
+            return server.call<Result>(method_, args..., once);
+          } else if constexpr (kind == CallKind::service || kind == CallKind::service_read) {
+            return server.call_reserved<Result>(method_, args...);
+          } else {
+            return server.call<Result>(method_, args...);
+          }
+        },
+        args_);
+  }
+
+  std::string method_;
+  std::tuple<Args...> args_;
+  std::optional<std::conditional_t<std::is_void_v<Result>, std::monostate, Result>> result_;
+};
+
+}  // namespace client_detail
+
+}  // namespace coracle::raft

@@ -1,0 +1,148 @@
+// The members and tasks of a Node.
+//
+// State (state/state.h) has all the rules and never waits; the coroutines in node/ wait, and then
+// call it. The three roles are in follower.cc, candidate.cc and leader.cc. Clients, snapshots,
+// changes of members and hand-overs are classes of their own there.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <vector>
+
+#include <coracle/raft/disk/entry_reader.h>
+#include <coracle/raft/node.h>
+#include <coracle/raft/node/clients.h>
+#include <coracle/raft/node/core.h>
+#include <coracle/raft/node/members.h>
+#include <coracle/raft/node/snapshot_sender.h>
+#include <coracle/raft/node/snapshots.h>
+#include <coracle/raft/node/transfer.h>
+#include <coracle/raft/state/state.h>
+#include <coracle/raft/transport.h>
+#include <coracle/runtime/condition.h>
+#include <coracle/runtime/event.h>
+#include <coracle/runtime/task.h>
+#include <coracle/runtime/task_group.h>
+
+namespace coracle::raft {
+
+class Node::Server final : private MessageHandler {
+ public:
+  // See Node.
+  Server(Storage& storage, const Addresses& members, Transport& transport, StateMachine& machine,
+         const Options& options, EventSink observer, TimeoutSource timeouts);
+  [[nodiscard]] Task<> run();
+  [[nodiscard]] Task<> await_leader_after(Term term, TimePoint deadline);
+  [[nodiscard]] Status status() const;
+
+ private:
+  friend class Node;
+
+  // ---- Roles ----
+  // Each runs while its epoch lasts, and ends with at most one call that changes the epoch.
+  Task<> run_roles();
+  Task<> follow();              // follower.cc
+  Task<> stand_for_election();  // candidate.cc
+  Task<> lead();                // leader.cc
+
+  Task<> await_silence();
+  Task<> keep_followers();
+  Task<> serve_follower(ServerId follower);
+  Task<> send_heartbeats(ServerId follower);
+  Task<> send_heartbeat(Outgoing<AppendEntries> request);
+  Task<> send_commits(ServerId follower);
+  Task<> send_entries(ServerId follower);
+  Task<Outgoing<AppendEntries>> next_entries(ServerId follower);
+  Task<> send_batch(Outgoing<AppendEntries> request);
+
+  // ---- Waiting ----
+  // Runs `task` until it ends or the current epoch does. If the epoch ends first, cancels the task
+  // at once and joins it.
+  //   Returns    whether the epoch is still the same.
+  Task<bool> while_it_lasts(Task<> task);
+
+  // Waits until State changes, or until the deadline has passed and all input that had arrived by
+  // then has been handled. So a server that was paused does not mistake its own pause for the
+  // silence of others. (C3, C8)
+  //   Returns    true for a change, false for the deadline.
+  using Deadline = TimePoint (State::*)() const;
+  Task<bool> changed_before(Deadline deadline);
+
+  // ---- Rounds of votes and pre-votes (voting_round.cc) ----
+  template <class Request>
+  using Compose = Outgoing<Request> (State::*)(ServerId voter);
+  // Asks all voters until the round is won, or its time is up.
+  template <class Request>
+  Task<> gather(Compose<Request> compose, bool (State::*won)() const);
+  template <class Request>
+  Task<> ask_voter(Compose<Request> compose, ServerId voter);
+  // Sends a request to a voter once it may be sent, repeats it until the voter answers, and hands
+  // the answer to State. (K8, V11)
+  template <class Request>
+  struct Question;
+  template <class Request>
+  Task<> ask(std::shared_ptr<Question<Request>> question);
+  template <class Request>
+  Task<> ask_once(std::shared_ptr<Question<Request>> question);
+
+  // The one place that wakes tasks when State may have changed: it ends the role if its epoch is
+  // over, and tells everyone who waits for a change.
+  void state_changed();
+
+  // ---- The node's own tasks ----
+  Task<> take_part();
+  Task<> await_cancellation();
+  Task<> await_dismissal();  // ends the node when it learns that it must not run
+  Task<> keep_checkpoints();
+  Task<> write_changes();
+  Task<> keep_space();
+  Task<> apply_committed();
+  Task<> apply_next(std::span<const Entry> entries);
+  Task<std::vector<Entry>> committed_entries();
+  void end();
+
+  // ---- Handlers: one State function, then at most one wait for durability ----
+  Task<std::optional<AnyReply>> answer_any(RequestRef request) override;
+  template <class Request>
+  Task<std::optional<AnyReply>> handle(const Request& request);
+  Task<std::optional<AnyReply>> handle(const InstallSnapshot& request);
+  Task<std::optional<AnyReply>> handle(const Propose& request);    // also waits for the results
+  Task<std::optional<AnyReply>> handle(const ReadIndex& request);  // also waits for its read round
+  Task<std::optional<HelloReply>> answer(const Hello& request) override;
+  Hello make_hello(ServerId peer) override;
+  [[nodiscard]] bool announces_restart(const Hello& request) const override {
+    return state_.announces_restart(request);
+  }
+  [[nodiscard]] std::optional<HelloReply> refuse_copy(const Hello& request) override {
+    return state_.refuse_copy(request, now());
+  }
+  [[nodiscard]] PeerAddresses own_addresses() const override { return members_.own_addresses(); }
+  Task<Meeting> handle_hello_reply(const Hello& request, const HelloReply& reply) override;
+  void connection_ended(ServerId peer) override;
+  void connection_refused(ServerId peer) override;
+  void entries_unreadable(ServerId peer) override;
+  void transfer_progresses(ServerId peer) override;
+  [[nodiscard]] std::string why_ignored(const RequestHeader& header) const override;
+
+  NodeCore core_;
+  State& state_ = core_.state;
+  EntryReader reader_{core_.storage};
+  Clients clients_{core_};
+  Snapshots snapshots_{core_};
+  SnapshotSender snapshot_sender_{core_, snapshots_};
+  HandOver hand_over_{core_};
+  MemberChanges members_;
+
+  std::set<ServerId> served_;   // as leader: the followers that get heartbeats and entries
+  TaskGroup* tasks_ = nullptr;  // of the node, while it runs
+  TaskGroup* role_ = nullptr;   // the scope of the running role
+  Epoch role_epoch_{};          // the epoch for which it runs
+  coracle::Event canceled_;     // the node was told to stop
+  Condition checkpoint_needed_;
+  coracle::Event has_written_;  // since keep_space() last began to reserve space
+};
+
+}  // namespace coracle::raft
