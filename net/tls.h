@@ -5,8 +5,8 @@
 //   co_await net::serve(listener, handle, {.encryption = &tls});
 //
 //   const net::Tls tls({.authorities = "ca.crt"});
-//   net::Stream stream = co_await tls.connect(co_await net::TcpStream::connect(where),
-//   "db.example");
+//   net::TcpStream plain = co_await net::TcpStream::connect(where);
+//   net::Stream stream = co_await tls.connect(std::move(plain), "db.example");
 #pragma once
 
 #include <cstddef>
@@ -74,7 +74,8 @@ struct TlsOptions {
   // for old servers: the certificates of clients have common names, too. (RFC 9110, section 4.3.4)
   bool accepts_common_name = false;
   // With `clients_need_certificates`: how many handshakes a server has begun at a time, at least 1.
-  // In a crowd, these end before their clients give up. One that takes 250 ms no longer counts.
+  // Under a connection storm, this lets admitted handshakes finish before their clients time out.
+  // A handshake frees its slot after 250 ms.
   std::size_t handshakes_max = 32;
   // Refuses TLS 1.2. So does a machine whose openssl.cnf says `MinProtocol = TLSv1.3`.
   bool needs_tls_1_3 = false;

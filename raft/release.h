@@ -31,8 +31,8 @@ struct Release {
   friend bool operator==(const Release&, const Release&) = default;
 };
 
-// What a server knows that does not say what it knows: programs began to do so after this release.
-// Its logs and messages do not name it either.
+// The version that is assumed for a peer that reports none (0.1). Its logs and messages do not name
+// a version either.
 inline constexpr Release kUnnamedRelease{.number = 1, .behaviour = 1};
 
 // Returns    whether configurations of this release name the state machine. (U6)

@@ -74,10 +74,9 @@ class StateMachine {
   [[nodiscard]] virtual std::uint64_t newest_behaviour() const { return 1; }
 
   // Returns    a name for your service that never changes, of at most 255 bytes. The cluster
-  // records
-  //            it, also in snapshots and backups, and a server with another name can neither join
-  //            nor start on that data. Empty, the default, is a name like any other, except that a
-  //            later version may replace it, if it also raises newest_behaviour().
+  //            records it, also in snapshots and backups, and a server with another name can
+  //            neither join nor start on that data. Empty, the default, is a name like any other,
+  //            except that a later version may replace it, if it also raises newest_behaviour().
   [[nodiscard]] virtual std::string state_machine_name() const { return {}; }
 };
 

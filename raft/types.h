@@ -11,7 +11,7 @@ namespace coracle::raft {
 
 using Term = std::uint64_t;       // 0 before the first election
 using LogIndex = std::uint64_t;   // the first entry has index 1; 0 is before it
-using ServerId = std::uint64_t;   // never 0, never reused
+using ServerId = std::uint64_t;   // never 0; only a replacement reuses an id (M8)
 using ClusterId = std::uint64_t;  // a random number, drawn when a cluster is founded; 0 before
 using RequestId = std::uint64_t;  // unique among the requests of one incarnation
 

@@ -377,7 +377,7 @@ TEST(Tree, FindsTheFunctionsThatRulesName) {
     if (source.in("raft") || source.in("runtime")) code += source.code();
   }
   std::istringstream rules(read(fs::path(TIDY_ROOT) / "docs/internals/raft-rules.md"));
-  const std::regex function("`(?:[A-Za-z]+::)?([a-z_]+)`");
+  const std::regex function("`(?:[A-Za-z]+::)*([a-z_]+)`");
   std::size_t count = 0;
   for (std::string line; std::getline(rules, line);) {
     if (!line.starts_with("→ ")) continue;

@@ -6,7 +6,7 @@
 //   /tasks     what its tasks wait for
 //
 // A new page also belongs into the links of `/` (kOthers in status_pages.cc), the help of `--http`
-// (serve_command.cc), docs/operate/cluster.md, tests/apps/status_pages_test.py, and PAGES in
+// (serve_command.cc), docs/operate/monitoring.md, tests/apps/status_pages_test.py, and PAGES in
 // tests/releases/surface.py.
 #pragma once
 

@@ -1,4 +1,4 @@
-// The page as one HTML document (docs/internals/web-ui.md in this folder).
+// The page as one HTML document (docs/internals/web-ui.md).
 #pragma once
 
 #include <string>

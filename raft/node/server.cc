@@ -366,7 +366,7 @@ Status Node::Server::status() const {
                 .known_release = state_.knows(),
                 .objection = state_.handshake().verdict().objection(),
                 .state_machine = state_.handshake().version().state_machine_of(state_.members())};
-  const SnapshotFolder* const folder = snapshots();
+  const SnapshotFolder* const folder = core_.storage.snapshots();
   if (folder != nullptr && !folder->kept().empty()) {
     status.snapshot_index = folder->kept().back().header.position.index;
     status.snapshot_bytes = folder->kept().back().bytes;

@@ -34,8 +34,7 @@ struct UpgradeRehearsal {
 // power, some are stopped in order, and some go back to the earlier program for a while. Links are
 // slow, and sometimes cut.
 //   Throws     std::runtime_error, which names the seed, when `use` throws or does not return
-//   within
-//              a minute of simulated time, or when a server ends by itself.
+//              within a minute of simulated time, or when a server ends by itself.
 void rehearse_upgrade(const UpgradeRehearsal& rehearsal, std::uint64_t seed);
 
 }  // namespace coracle::raft::sim

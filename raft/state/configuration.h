@@ -10,7 +10,7 @@
 namespace coracle::raft {
 
 // Voters elect leaders and commit entries; learners only receive the log. May be empty: a server
-// whose configuration is empty still votes. (V9)
+// whose configuration is empty grants no votes. (V9)
 class Configuration {
  public:
   Configuration() = default;

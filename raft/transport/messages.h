@@ -333,8 +333,8 @@ struct AppendEntriesReply {
   LogPosition durable{};  // the last durable entry now, whether it matches or not (A10)
   LogPosition conflict{};        // if the previous entry is missing: where to look next (A7)
   std::uint64_t read_round = 0;  // that of the request
-  bool is_full =
-      false;  // the disk is: it takes entries in progress, but the leader should add none
+  // The follower's disk is full. It stores entries in flight; the leader must accept no commands.
+  bool is_full = false;
   std::optional<Fitness> fitness{};
 
   static auto fields(auto& self) {

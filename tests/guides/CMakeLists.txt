@@ -47,6 +47,7 @@ coracle_guide(cancellation docs/guide/cancellation.md)
 coracle_guide(libraries docs/guide/c-libraries.md)
 coracle_guide(net docs/guide/networking.md USES metrics tls)
 coracle_guide(http docs/guide/http.md USES http json)
+coracle_guide(simulation docs/guide/simulation.md)
 coracle_guide(raft docs/guide/raft.md)
 coracle_guide(upgrades docs/guide/versioning-your-service.md)
 
@@ -70,3 +71,18 @@ add_test(NAME guides:checker COMMAND Python3::Interpreter -B -m unittest check_t
 add_test(NAME guides:references COMMAND Python3::Interpreter -B -m unittest references_test
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
 set_tests_properties(guides:checker guides:references PROPERTIES TIMEOUT 60)
+
+# Pages about the program `coracle`.
+add_test(NAME guides:cli COMMAND Python3::Interpreter -B ${PROJECT_SOURCE_DIR}/docs/tools/cli.py
+  --check $<TARGET_FILE:coracle>)
+add_test(NAME guides:getting_started COMMAND Python3::Interpreter -B
+  ${CMAKE_CURRENT_SOURCE_DIR}/getting_started_test.py ${PROJECT_BINARY_DIR})
+set_tests_properties(guides:cli guides:getting_started PROPERTIES TIMEOUT 120 RESOURCE_LOCK guides)
+coracle_test_part(long:guides PROGRAMS coracle TESTS guides:cli guides:getting_started)
+add_test(NAME guides:wire_protocol COMMAND /usr/bin/python3 -B
+  ${CMAKE_CURRENT_SOURCE_DIR}/wire_protocol_test.py $<TARGET_FILE:coracle>)
+set_tests_properties(guides:wire_protocol PROPERTIES TIMEOUT 600)
+coracle_test_part(long:guides PROGRAMS coracle TESTS guides:wire_protocol)
+add_test(NAME guides:log_events COMMAND Python3::Interpreter -B -m unittest log_events_test
+  WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+set_tests_properties(guides:log_events PROPERTIES TIMEOUT 60)

@@ -68,7 +68,7 @@ coracle_test(raft_tests
     transport/wire_test.cc
   USES raft_metrics raft_sim rapidcheck)
 target_compile_definitions(raft_tests PRIVATE
-  RAFT_OPERATIONS="${PROJECT_SOURCE_DIR}/docs/operate/cluster.md")
+  RAFT_OPERATIONS="${PROJECT_SOURCE_DIR}/docs/reference/limits.md")
 
 coracle_test(raft_sqlite_test PART long:system SOURCES map/sqlite_test.cc USES raft sqlite)
 
