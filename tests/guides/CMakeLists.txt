@@ -86,3 +86,11 @@ coracle_test_part(long:guides PROGRAMS coracle TESTS guides:wire_protocol)
 add_test(NAME guides:log_events COMMAND Python3::Interpreter -B -m unittest log_events_test
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
 set_tests_properties(guides:log_events PROPERTIES TIMEOUT 60)
+
+# These need Doxygen.
+foreach(page api options)
+  add_test(NAME guides:${page} COMMAND Python3::Interpreter -B -m unittest ${page}_test
+    WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+  set_tests_properties(guides:${page} PROPERTIES TIMEOUT 300 RESOURCE_LOCK doxygen)
+endforeach()
+coracle_test_part(long:guides TESTS guides:api guides:options)
