@@ -2,7 +2,10 @@
 
 NAME is a folder of bench/, whose measure.py has a function `main`.
 """
+import dataclasses
 import importlib
+import json
+import os
 import shlex
 import signal
 import subprocess
@@ -10,7 +13,7 @@ import sys
 from types import FrameType
 from typing import NoReturn
 
-from bench import processes, table
+from bench import processes, record, table
 
 INTERRUPTED = 130  # the status of a shell's command after Ctrl-C
 
@@ -38,6 +41,9 @@ def main(name: str, options: list[str]) -> None:
         sys.exit(INTERRUPTED)
     if missing := table.what_is_missing():
         sys.exit(f"bench: {name} failed: {missing}")
+    if path := os.environ.get(record.PATH_VARIABLE):
+        with open(path, "w", encoding="utf-8") as file:
+            json.dump(dataclasses.asdict(record.current), file)
 
 
 if __name__ == "__main__":

@@ -4,17 +4,30 @@ A BENCHMARK is a name, and may have options: `echo --tls`. The options after `--
 them. If one fails, the others still run; several end with the line `N passed, N failed`. No process
 and no temporary file of a benchmark outlives it, also after Ctrl-C. A second Ctrl-C does not wait
 for the benchmark to clean up.
+
+Before the `--`, `--all` keeps the results and writes a page of them, and `--page` and `--continue`
+are those of bench/run. `--check` only reports why such a run would be refused.
 """
+import argparse
 import ctypes
+import json
 import os
+import pathlib
 import signal
 import subprocess
 import sys
 import tempfile
 import time
 
+from bench import machine, record, report
 from bench.driver import INTERRUPTED
+from bench.record import Record
+from bench.results import Results, Run, Source
 
+DRAFT = pathlib.Path("build/bench/benchmarks.md")
+PAGE, PAGE_PICTURES = pathlib.Path("docs/benchmarks.md"), pathlib.Path("bench")
+CONTINUE = "`bench/run --page --continue` runs only the benchmarks that have no result yet"
+REFUSED = 2  # the status after wrong options
 SHORT_RUN_MAX = 600  # seconds, with --quick: each takes less than a minute, but machines are busy
 CLEANUP_MAX = 20  # seconds, for a driver that stops its servers
 END_MAX = 5  # seconds, for a process that a driver has left behind
@@ -22,12 +35,14 @@ SIGNALS = {signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGALRM, signal.
 PR_SET_CHILD_SUBREAPER = 36  # from linux/prctl.h
 
 
-def run(benchmark: str, options: list[str]) -> int:
-    """Returns the status with which the benchmark has ended."""
+def run(benchmark: str, options: list[str]) -> tuple[int, Record | None]:
+    """Returns the status with which the benchmark has ended, and its record if it has passed."""
     with tempfile.TemporaryDirectory(prefix="coracle-bench-") as folder:
+        recorded = pathlib.Path(folder, "record.json")
         driver = subprocess.Popen(
             [sys.executable, "-m", "bench.driver", *benchmark.split(), *options],
-            env=os.environ | {"TMPDIR": folder}, stdin=subprocess.DEVNULL,
+            env=os.environ | {"TMPDIR": folder, record.PATH_VARIABLE: str(recorded)},
+            stdin=subprocess.DEVNULL,
             start_new_session=True,  # Ctrl-C reaches it through this process
             preexec_fn=lambda: signal.pthread_sigmask(signal.SIG_SETMASK, []))
         heard = await_end(driver, SHORT_RUN_MAX if "--quick" in options else 0)
@@ -35,11 +50,12 @@ def run(benchmark: str, options: list[str]) -> int:
             os.killpg(driver.pid, signal.SIGINT)
             await_end(driver, CLEANUP_MAX)
         end_leftovers()
+        if not heard and driver.returncode == 0 and recorded.exists():
+            return 0, Record(**json.loads(recorded.read_text(encoding="utf-8")))
     if heard == signal.SIGALRM:
-        print(f"bench: {benchmark} failed: it did not end within {SHORT_RUN_MAX} s",
-              file=sys.stderr)
-        return 1
-    return INTERRUPTED if heard else driver.returncode
+        say(f"{benchmark} failed: it did not end within {SHORT_RUN_MAX} s")
+        return 1, None
+    return INTERRUPTED if heard else driver.returncode, None
 
 
 def await_end(driver: subprocess.Popen[bytes], seconds: int) -> int | None:
@@ -85,26 +101,111 @@ def running_children() -> list[int]:
     return found
 
 
-def main(words: list[str]) -> int:
+def measure(benchmark: str, options: list[str]) -> tuple[int, Record | None]:
+    """Like `run`, and reports the progress."""
+    began = time.monotonic()
+    say(f"measuring {benchmark}")
+    status, recorded = run(benchmark, options)
+    if status != INTERRUPTED:
+        say(f"{benchmark} took {time.monotonic() - began:.0f} s")
+    return status, recorded
+
+
+def run_some(benchmarks: list[str], options: list[str]) -> int:
     """Returns the status of the only benchmark, or 1 if any of several has failed."""
-    benchmarks, options = words[:words.index("--")], words[words.index("--") + 1:]
-    signal.pthread_sigmask(signal.SIG_BLOCK, SIGNALS)
-    ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
-    statuses = []
+    failed = []
     for benchmark in benchmarks:
-        began = time.monotonic()
-        print(f"bench: measuring {benchmark}", file=sys.stderr)
-        statuses.append(run(benchmark, options))
-        if statuses[-1] == INTERRUPTED:
+        status, _ = measure(benchmark, options)
+        if status == INTERRUPTED or len(benchmarks) == 1:
+            return status
+        if status != 0:
+            failed.append(benchmark)
+    return count(benchmarks, failed)
+
+
+def run_all(chosen: argparse.Namespace, options: list[str]) -> int:
+    """Like `run_some`, but keeps each result, and writes the page."""
+    this_run = Run(Source.detect(), machine.describe(), "--quick" in options)
+    results = Results(this_run)
+    if not chosen.continues:
+        results.start_over()
+    for benchmark in chosen.benchmarks:
+        if results.find(benchmark):
+            say(f"{benchmark} already has a result")
+            continue
+        status, recorded = measure(benchmark, options)
+        if status == INTERRUPTED:
+            if chosen.page:
+                say(CONTINUE)
             return INTERRUPTED
-        print(f"bench: {benchmark} took {time.monotonic() - began:.0f} s", file=sys.stderr)
-    if len(benchmarks) == 1:
-        return statuses[0]
-    failed = [benchmark for benchmark, status in zip(benchmarks, statuses) if status != 0]
+        # Drivers and some sources are read during the run, so a later result may be of other code.
+        if not this_run.is_quick and not this_run.source.is_dirty and (
+                Source.detect() != this_run.source):
+            say(f"stopped, because the working tree changed while {benchmark} ran. Restore commit "
+                f"{this_run.source.commit}; then {CONTINUE}")
+            return 1
+        if recorded:
+            results.keep(benchmark, recorded)
+
+    found = {benchmark: results.find(benchmark) for benchmark in chosen.benchmarks}
+    failed = [benchmark for benchmark, result in found.items() if not result]
+    report.write(DRAFT, DRAFT.parent, this_run, found)
+    say(f"wrote {DRAFT}")
+    if chosen.page and failed:
+        say(f"{PAGE} is unchanged, because a benchmark failed; {CONTINUE}")
+    elif chosen.page:
+        report.write(PAGE, PAGE_PICTURES, this_run, found)
+        say(f"wrote {PAGE}")
+    return count(chosen.benchmarks, failed)
+
+
+def count(benchmarks: list[str], failed: list[str]) -> int:
     if failed:
-        print(f"bench: failed: {', '.join(failed)}", file=sys.stderr)
+        say(f"failed: {', '.join(failed)}")
     print(f"{len(benchmarks) - len(failed)} passed, {len(failed)} failed")
     return 1 if failed else 0
+
+
+def why_refused(chosen: argparse.Namespace, options: list[str]) -> str | None:
+    """Finds what would otherwise spoil the page only after hours."""
+    if chosen.continues and not chosen.page:
+        return "--continue needs --page"
+    for path in map(report.method_path, chosen.benchmarks if chosen.all else []):
+        if not path.exists():
+            return f"each benchmark must describe its method, but {path} is missing"
+    if not chosen.page:
+        return None
+    if not chosen.all:
+        return "--page runs all benchmarks, so it takes no name of a benchmark"
+    if "--quick" in options:
+        return "--page cannot be combined with --quick, whose figures are not results"
+    source = Source.detect()
+    if not source.commit:
+        return "--page needs a Git repository, because the page names the commit"
+    if source.is_dirty:
+        return "--page needs a clean working tree: commit or remove what `git status` lists"
+    return None
+
+
+def say(message: str) -> None:
+    print(f"bench: {message}", file=sys.stderr)
+
+
+def main(words: list[str]) -> int:
+    parser = argparse.ArgumentParser(prog="bench.runner")
+    for flag in ("--all", "--page", "--check"):
+        parser.add_argument(flag, action="store_true")
+    parser.add_argument("--continue", dest="continues", action="store_true")
+    parser.add_argument("benchmarks", nargs="+")
+    chosen, options = parser.parse_args(words[:words.index("--")]), words[words.index("--") + 1:]
+    if reason := why_refused(chosen, options):
+        say(reason)
+        return REFUSED
+    if chosen.check:
+        return 0
+    signal.pthread_sigmask(signal.SIG_BLOCK, SIGNALS)
+    ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+    return run_all(chosen, options) if chosen.all else run_some(chosen.benchmarks, options)
 
 
 if __name__ == "__main__":

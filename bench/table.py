@@ -2,6 +2,13 @@
 import csv
 import math
 import os
+import re
+from collections.abc import Sequence
+
+from bench import record
+
+# The headings of columns with the project's own targets, which only the terminal shows.
+TARGET = re.compile(r"(required|target|reached)\b")
 
 _figures: dict[str, int] = {}  # how many measured figures each printed table has, by its title
 
@@ -19,25 +26,32 @@ def text(value):
     return str(value)
 
 
-def show(title, headings, rows):
-    """Prints the table in Markdown, ready to paste into a README."""
+def show(title: str, headings: Sequence[str], rows: Sequence[Sequence[object]],
+         targets: str = "") -> None:
+    """Prints the table, and records it for the page of results, without the columns of targets.
+
+    The title states the conditions. `targets` is a remark that only the terminal shows.
+    """
+    _figures[title] = sum(isinstance(value, float) and math.isfinite(value)
+                          for row in rows for value in row)
+    remark = f" ({targets})" if targets else ""
+    print(f"\n{title}{remark}\n\n{markdown(headings, rows)}\n", flush=True)
+    public = [i for i, heading in enumerate(headings) if not TARGET.match(heading)]
+    record.current.tables.append((title, markdown([headings[i] for i in public],
+                                                  [[row[i] for i in public] for row in rows])))
+
+
+def markdown(headings: Sequence[str], rows: Sequence[Sequence[object]]) -> str:
     cells = [[text(value) for value in row] for row in rows]
     numeric = [any(isinstance(row[i], (int, float)) for row in rows) for i in range(len(headings))]
     widths = [max(len(row[i]) for row in [list(headings)] + cells) for i in range(len(headings))]
 
-    def line(row):
+    def line(row: Sequence[str]) -> str:
         padded = (cell.rjust(w) if n else cell.ljust(w) for cell, w, n in zip(row, widths, numeric))
         return "| " + " | ".join(padded) + " |"
 
-    _figures[title] = sum(isinstance(value, float) and math.isfinite(value)
-                          for row in rows for value in row)
-    print(f"\n{title}\n")
-    print(line(headings))
     rules = ("-" * (w + 1) + (":" if n else "-") for w, n in zip(widths, numeric))
-    print("|" + "|".join(rules) + "|")
-    for row in cells:
-        print(line(row))
-    print(flush=True)
+    return "\n".join([line(headings), "|" + "|".join(rules) + "|", *map(line, cells)])
 
 
 def what_is_missing() -> str | None:

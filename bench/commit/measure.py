@@ -17,7 +17,7 @@ import tempfile
 import time
 from collections.abc import Iterator
 
-from bench import options, processes, table
+from bench import options, processes, record, table
 from bench.commit import peers
 from bench.rounds import ratios
 from bench.servers import free_ports
@@ -160,7 +160,7 @@ def measure_round(chosen, figures, found):
 def main():
     chosen = parse()
     if "unsynced" in chosen.storage and not os.path.isdir(IN_MEMORY):
-        print(f"this machine has no {IN_MEMORY}, so the `unsynced` rows are left out")
+        record.leave_out("the unsynced rows", f"this machine has no {IN_MEMORY}")
         chosen.storage.remove("unsynced")
     compared = [name for name, clients in PEERS.items()
                 if name in chosen.peers and clients in chosen.clients and "disk" in chosen.storage]
@@ -181,12 +181,14 @@ def main():
         raw += [[storage, clients, in_flight, number] + list(figure.values())
                 for number, figure in enumerate(rounds)]
     keys = list(next(iter(figures.values()))[0])
-    table.show(f"Three servers on this machine's {os.cpu_count()} cores, entries of 64 bytes; "
-               f"medians of {chosen.rounds} rounds", HEADINGS, rows)
+    table.show(f"Commits of three servers that share {os.cpu_count()} cores and one disk, entries "
+               f"of 64 bytes; medians of {chosen.rounds} rounds of {chosen.seconds:g} s",
+               HEADINGS, rows)
     table.save(os.path.join(chosen.out, "commit.csv"), HEADINGS, rows)
     table.save(os.path.join(chosen.out, "commit_rounds.csv"),
                ["storage", "clients", "in flight", "round"] + keys, raw)
     if comparison := list(compare(figures)):
-        table.show("Commits per second on the same disk, compared with peers", COMPARISON,
-                   comparison)
+        table.show("Commits per second on the same disk, compared with peers; three servers that "
+                   "sync each write, entries of 64 bytes; Coracle's ratio to the peer in the same "
+                   f"round, medians of {chosen.rounds} rounds", COMPARISON, comparison)
         table.save(os.path.join(chosen.out, "commit_peers.csv"), COMPARISON, comparison)

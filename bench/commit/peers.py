@@ -10,10 +10,9 @@ import select
 import shutil
 import struct
 import subprocess
-import sys
 from collections.abc import Callable
 
-from bench import processes, projects
+from bench import processes, projects, record
 from bench.failover import clusters, network
 from bench.failover.clusters import PATIENCE
 from bench.servers import free_ports
@@ -41,6 +40,7 @@ def find_libraft(binaries: str) -> Peer | None:
         return None
     folder = os.path.join(binaries, "libraft")
     projects.build("bench/commit/libraft", folder)
+    record.version("libraft", "pkg-config", "--modversion", "raft")
     return functools.partial(measure_libraft, os.path.join(folder, "libraft_server"))
 
 
@@ -71,7 +71,10 @@ def find_etcd() -> Peer | None:
     if not shutil.which("h2load"):
         return None
     folder = clusters.find_etcd()
-    return functools.partial(measure_etcd, folder) if folder else None
+    if not folder:
+        return None
+    record.version("h2load", "h2load", "--version")
+    return functools.partial(measure_etcd, folder)
 
 
 def put_request(key: bytes, value: bytes) -> bytes:
@@ -129,5 +132,5 @@ def find(names: list[str], binaries: str) -> dict[str, Peer]:
         if peer:
             found[name] = peer
         else:
-            print(f"bench: skipping {name}, which is not installed", file=sys.stderr)
+            record.leave_out(name, "it is not installed")
     return found

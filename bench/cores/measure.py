@@ -77,7 +77,7 @@ def main():
         keys = list(rounds[chosen.loops[0]][0])
         groups.append((f"{connections} connections",
                        [(f"{row[2]} loops", row[4]) for row in mine]))
-    table.show(f"Echo on several loops over loopback, with the load generator on the same "
+    table.show(f"Echo on several event loops over loopback, with the load generator on the same "
                f"{os.cpu_count()} cores; requests/s relative to {chosen.loops[0]} loop in the "
                f"same round, medians of {chosen.rounds} rounds", HEADINGS, rows)
     table.save(os.path.join(chosen.out, "cores.csv"), HEADINGS, rows)

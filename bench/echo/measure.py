@@ -12,7 +12,7 @@ import statistics
 import subprocess
 import tempfile
 
-from bench import chart, options, table
+from bench import chart, options, record, table
 from bench.echo.server import Server, load, per_request
 from bench.rounds import ratios, take_turns
 
@@ -109,7 +109,7 @@ def count(chosen, servers, tls, name):
     generator = os.path.join(chosen.binaries, "echo_load")
     preload = os.path.join(chosen.binaries, "libcount_allocations.so")
     if not shutil.which("strace"):
-        print("strace is not installed, so system calls and allocations are not counted")
+        record.leave_out("the counts of system calls and allocations", "strace is not installed")
         return
     runs = (200, 1_200) if chosen.quick else (2_000, 12_000)
     results = {who: per_request(path, preload, generator, 64, 64, tls, runs)
@@ -119,7 +119,8 @@ def count(chosen, servers, tls, name):
     headings = ["server", "allocations"] + names
     rows = [[who, round(heap, 4)] + [round(calls.get(name, 0.0), 4) for name in names]
             for who, (calls, heap) in results.items()]
-    table.show("Counted per request in steady state (64 B, 64 connections)", headings, rows)
+    table.show("Heap allocations and system calls per request in steady state; 64 bytes, 64 "
+               f"connections{' with TLS' if tls else ''}", headings, rows)
     table.save(os.path.join(chosen.out, f"{name}_counts.csv"), headings, rows)
 
 
@@ -137,7 +138,8 @@ def beside_busy_task(chosen: argparse.Namespace, servers: dict[str, str]) -> Non
     headings = ["server", "p50 ms", "p99 ms"]
     rows = [[who] + [statistics.median(figure[key] for figure in figures) / 1000
                      for key in ("p50_us", "p99_us")] for who, figures in rounds.items()]
-    table.show("One client beside a task that computes in steps of 5 ms", headings, rows)
+    table.show("Latency of one client with 64 bytes, beside a task that computes in steps of 5 ms; "
+               f"medians of {chosen.rounds} rounds", headings, rows)
     table.save(os.path.join(chosen.out, "echo_busy.csv"), headings, rows)
 
 
@@ -157,8 +159,9 @@ def measure_all(chosen, tls):
         keys = list(next(iter(rounds.values()))[0])
         print(f"{size} B, {connections} connections: " + ", ".join(
             f"{row[2]} {row[7]:.2f}" for row in rows[-len(servers):]), flush=True)
-    table.show(f"Echo {'with TLS ' if tls else ''}on one thread over loopback; CPU ratio to raw "
-               f"{YARDSTICK} in the same round, medians of {chosen.rounds} rounds", HEADINGS, rows)
+    table.show(f"Echo {'with mutual TLS 1.3 ' if tls else ''}on one thread over loopback, one "
+               f"request in flight per connection; CPU ratio to raw {YARDSTICK} in the same round, "
+               f"medians of {chosen.rounds} rounds", HEADINGS, rows)
     table.save(os.path.join(chosen.out, f"{name}.csv"), HEADINGS, rows)
     table.save(os.path.join(chosen.out, f"{name}_rounds.csv"),
                ["bytes", "connections", "server", "round"] + keys, raw)

@@ -91,7 +91,8 @@ def main():
                   f"model {expected:.1f} ms", flush=True)
             columns = list(trials[0])
     table.show("Time without a leader (ms): from the moment the leader falls silent until all "
-               "others have received the new leader's heartbeat", HEADINGS, rows)
+               "others have received the new leader's heartbeat; plain Raft, real servers over "
+               f"loopback, up to {chosen.clusters} clusters at a time", HEADINGS, rows)
     print("\n".join(missed) if missed else "Every mean is close enough to the model.")
     table.save(os.path.join(chosen.out, "election.csv"), HEADINGS, rows)
     table.save(os.path.join(chosen.out, "election_trials.csv"),

@@ -10,11 +10,12 @@ distributed time with a mean of 3.4 ms. Clocks run up to 100 ppm fast or slow.
 
 The other setups change one thing each: see SETUPS.
 """
+import argparse
 import concurrent.futures
 import os
 import subprocess
 
-from bench import options, table
+from bench import options, record, table
 from bench.election import paper
 from bench.election.statistics import summarize
 from bench.election_sim import figure
@@ -71,11 +72,17 @@ def run_trials(chosen, setup, name):
         return [time for part in parts for time in part]
 
 
+def trials_in_words(chosen: argparse.Namespace) -> str:
+    fewer = [f"{trials_of(chosen, name):,} for {name}" for name in chosen.ranges
+             if trials_of(chosen, name) < chosen.trials]
+    return f"{chosen.trials:,} trials per timeout" + (f" ({', '.join(fewer)})" if fewer else "")
+
+
 def off(measured, theirs):
     return f"{measured / theirs - 1:+.1%}"
 
 
-def show_paper(rows):
+def show_paper(chosen, rows):
     """Compares the results with the paper, and lists those that deviate too much."""
     shown, missed = [], []
     for name, told in rows:
@@ -87,7 +94,8 @@ def show_paper(rows):
             if name not in NO_MUST and abs(told[column] / theirs[column] - 1) > most:
                 missed.append(f"missed: {name} ms: {column} differs from the paper by "
                               f"{off(told[column], theirs[column])}; at most {most:.0%} is allowed")
-    table.show("Figure 16: time without a leader (ms), ours compared with the paper's",
+    table.show("Figure 16: time without a leader (ms), ours compared with the paper's; five "
+               f"simulated servers with plain Raft, {trials_in_words(chosen)}",
                ["timeout ms", "", *SHOWN], shown)
     print("\n".join(missed) if missed else
           "Every median is within 5% of the paper's, and every third quartile within 10%.")
@@ -108,12 +116,13 @@ def main():
                 curves[name] = times
             print(f"{setup}, {name} ms: median {summaries[setup, name]['p50']:.1f} ms", flush=True)
     if "paper" in chosen.setups:
-        show_paper([(name, summaries["paper", name]) for name in chosen.ranges])
+        show_paper(chosen, [(name, summaries["paper", name]) for name in chosen.ranges])
     others = [[setup, name, *(summaries[setup, name][column] for column in SHOWN)]
               for setup in chosen.setups if setup != "paper"
               for name in chosen.ranges if (setup, name) in summaries]
     if others:
-        table.show("The same with one change each (ms)", ["setup", "timeout ms", *SHOWN], others)
+        table.show(f"The same with one change each (ms), {chosen.trials:,} trials per row",
+                   ["setup", "timeout ms", *SHOWN], others)
         for setup in chosen.setups:
             print(f"{setup}: {SETUPS[setup]}")
     table.save(os.path.join(chosen.out, "election_sim.csv"), ["setup", "timeout ms", *SHOWN],
@@ -122,4 +131,6 @@ def main():
     table.save(os.path.join(chosen.out, "election_sim_trials.csv"),
                ["setup", "timeout ms", "elapsed ms"], raw)
     if curves:
-        figure.draw(os.path.join(chosen.out, "figure_16.svg"), curves)
+        path = os.path.join(chosen.out, "figure_16.svg")
+        figure.draw(path, curves)
+        record.picture(path, "Time without a leader: Coracle as lines, the paper as points")

@@ -9,7 +9,7 @@ import sys
 import time
 from datetime import datetime
 
-from bench import debian, processes
+from bench import debian, processes, record
 from bench.servers import free_ports
 
 PATIENCE = 60  # seconds
@@ -20,6 +20,8 @@ SIGNALS = {"kill -9": signal.SIGKILL, "SIGTERM": signal.SIGTERM, "SIGSTOP": sign
 def find_etcd() -> str | None:
     """The folder with etcd and etcdctl; None if they cannot be installed."""
     folder: str | None = debian.find(["etcd", "etcdctl"], ["etcd-server", "etcd-client"])
+    if folder:
+        record.version("etcd", os.path.join(folder, "etcd"), "--version")
     return folder
 
 

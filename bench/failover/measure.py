@@ -18,7 +18,7 @@ import sys
 import tempfile
 import time
 
-from bench import chart, options, table
+from bench import chart, options, record, table
 from bench.election.statistics import summarize
 from bench.failover import clusters, network
 
@@ -204,15 +204,15 @@ def why_no_stall(binaries: str) -> str | None:
 def main():
     chosen = parse()
     if CUT in chosen.faults and (reason := network.why_no_switch()):
-        print(f"bench: skipping the cut network: {reason}", file=sys.stderr)
+        record.leave_out("the cut network", reason)
         chosen.faults.remove(CUT)
     if STALL in chosen.faults and (reason := why_no_stall(chosen.binaries)):
-        print(f"bench: skipping the stalled disk: {reason}", file=sys.stderr)
+        record.leave_out("the stalled disk", reason)
         chosen.faults.remove(STALL)
     if not all(map(is_ours, chosen.systems)):
         chosen.etcd = clusters.find_etcd()
         if not chosen.etcd:
-            print("bench: skipping etcd, which cannot be installed", file=sys.stderr)
+            record.leave_out("etcd", "it cannot be installed")
             chosen.systems = [each for each in chosen.systems if is_ours(each)]
 
     measurement = Measurement(chosen)
@@ -225,7 +225,8 @@ def main():
 
     rows = list(measurement.rows())
     table.show("Longest time without an acknowledged write after a fault of the leader; servers "
-               f"and clients share {os.cpu_count()} cores", HEADINGS, rows)
+               f"and clients share {os.cpu_count()} cores and one disk; default timeouts unless "
+               "the system's name says otherwise", HEADINGS, rows)
     table.save(os.path.join(chosen.out, "failover.csv"), HEADINGS, rows)
     table.save(os.path.join(chosen.out, "failover_trials.csv"),
                ["system", "servers", "fault", "began after ms", "ms",
@@ -233,7 +234,7 @@ def main():
                [[*what, *trial.ms_of_pauses(), len(trial.failures)]
                 for what, trials in measurement.trials.items() for trial in trials])
     if measurement.parts:
-        table.show("Where the time goes after kill -9: medians in ms", ["servers", *PARTS],
-                   list(measurement.rows_of_parts()))
+        table.show("Where the time goes after kill -9, for Coracle with default timeouts; medians "
+                   "in ms", ["servers", *PARTS], list(measurement.rows_of_parts()))
     for fault in chosen.faults:
         measurement.draw(fault)

@@ -14,7 +14,7 @@ import sys
 import tempfile
 import time
 
-from bench import chart, debian, options, table
+from bench import chart, debian, options, record, table
 from bench.echo.server import Server, pin
 from bench.rounds import ratios, take_turns
 from bench.servers import free_ports
@@ -73,11 +73,15 @@ class Contenders:
         if not unpacked:
             sys.exit("bench: nginx is missing, and its Debian package cannot be downloaded")
         self.nginx = os.path.join(unpacked, "nginx")
+        record.version("nginx", self.nginx, "-v")
+        record.version("wrk", "wrk", "--version")
+        record.version("curl", "curl", "--version")
         self.names = SERVERS
         if shutil.which("go"):
             self.go = self.build_go()
+            record.version("Go", "go", "version")
         else:
-            print("bench: skipping Go, which is not installed", file=sys.stderr)
+            record.leave_out("Go", "it is not installed")
             self.names = [name for name in SERVERS if name not in GO]
 
     def build_go(self):
@@ -139,8 +143,10 @@ def show_downloads(rounds: dict[str, list[dict[str, float]]], out: str) -> None:
     rows = [[who, *(statistics.median(each[key] for each in figures) for key in ("ms", "cpu_ms")),
              statistics.median(ratios(rounds, who, YARDSTICK, "cpu_ms"))]
             for who, figures in rounds.items()]
-    table.show(f"A file of {FILE_MEGABYTES} MB; CPU ratio to {YARDSTICK} with sendfile in the same "
-               f"round (required {FILE_MUST})", headings, rows)
+    table.show(f"A file of {FILE_MEGABYTES} MB from the page cache over loopback; CPU ratio to "
+               f"{YARDSTICK} with sendfile in the same round, medians of {len(rounds[YARDSTICK])} "
+               f"rounds of {FILE_DOWNLOADS} downloads", headings, rows,
+               targets=f"required {FILE_MUST}")
     table.save(os.path.join(out, "http_file.csv"), headings, rows)
 
 
@@ -162,8 +168,8 @@ def main():
                      middle["cpu_ns"] / 1000, statistics.median(compared),
                      compared[len(compared) // 4], compared[3 * len(compared) // 4]])
     table.show(f"HTTP over {chosen.connections} persistent connections on loopback; CPU ratio to "
-               f"{YARDSTICK} in the same round (required {MUST}, and less than Go), medians of "
-               f"{chosen.rounds} rounds", HEADINGS, rows)
+               f"{YARDSTICK} in the same round, medians of {chosen.rounds} rounds", HEADINGS, rows,
+               targets=f"required {MUST}, and less than Go")
     table.save(os.path.join(chosen.out, "http.csv"), HEADINGS, rows)
     table.save(os.path.join(chosen.out, "http_rounds.csv"),
                ["server", "round", *rounds[YARDSTICK][0]],

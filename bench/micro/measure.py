@@ -96,9 +96,9 @@ def main():
                      *(target and target * factor
                        for factor in (1, here) for target in (must, goal))])
         groups.append((row, list(medians.items())))
-    table.show(f"CPU time per operation (ns), medians of {chosen.rounds} rounds; this machine "
-               f"takes {here:.2f} times as long as the one where the targets were set",
-               HEADINGS, rows)
+    table.show(f"CPU time per operation (ns) on one thread, medians of {chosen.rounds} rounds",
+               HEADINGS, rows, targets=f"this machine takes {here:.2f} times as long as the one "
+                                       "where the targets were set")
     table.save(os.path.join(chosen.out, "micro.csv"), HEADINGS, rows)
     table.save(os.path.join(chosen.out, "micro_rounds.csv"),
                ["operation", "contender", "round", "ns"],

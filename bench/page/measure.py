@@ -10,7 +10,7 @@ import json
 import os
 import subprocess
 
-from bench import options, table
+from bench import options, record, table
 from bench.election.statistics import summarize
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
@@ -55,6 +55,7 @@ class Browser:
 def main():
     chosen = parse()
     browser = Browser(chosen)
+    record.version("Chromium", "chromium", "--version")
     opened = browser.measure("paint", chosen.rounds)
     idle = [browser.measure("idle", chosen.seconds) for _ in range(1 if chosen.quick else 3)]
     samples = {
@@ -68,5 +69,6 @@ def main():
         told = summarize(samples[name])
         rows.append([name, len(samples[name]), told["p50"], told["p99"], told["max"],
                      f"{which} {required:.0f}", "yes" if told[which] <= required else "no"])
-    table.show("The page in the browser", HEADINGS, rows)
+    table.show("The web UI of the demo in headless Chromium on the same machine; frames and the "
+               f"idle UI are measured for {chosen.seconds} s", HEADINGS, rows)
     table.save(os.path.join(chosen.out, "page.csv"), HEADINGS, rows)

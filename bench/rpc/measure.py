@@ -9,9 +9,8 @@ import os
 import shutil
 import statistics
 import subprocess
-import sys
 
-from bench import chart, options, projects, table
+from bench import chart, options, projects, record, table
 from bench.echo.server import Server, load
 from bench.rounds import ratios, take_turns
 
@@ -52,9 +51,10 @@ def find_servers(binaries: str) -> dict[str, tuple[str, str]]:
     if has_grpc():
         folder = os.path.join(binaries, "grpc")
         projects.build(GRPC, folder)
+        record.version("gRPC", "pkg-config", "--modversion", "grpc++")
         found["grpc"] = os.path.join(folder, "grpc_server"), os.path.join(folder, "grpc_load")
     else:
-        print("bench: skipping gRPC, which is not installed", file=sys.stderr)
+        record.leave_out("gRPC", "it is not installed")
     return found
 
 
@@ -97,8 +97,9 @@ def main() -> None:
                 for who, figures in taken.items() for number, figure in enumerate(figures)]
         groups.append((f"{connections} connections, {in_flight} in flight",
                        [(row[2], row[4]) for row in summary]))
-    table.show(f"RPC with messages of {chosen.bytes} bytes over loopback; CPU ratio to {YARDSTICK} "
-               f"in the same round, medians of {chosen.rounds} rounds", HEADINGS, rows)
+    table.show(f"RPC with messages of {chosen.bytes} bytes over loopback, the server on one core; "
+               f"CPU ratio to {YARDSTICK} in the same round, medians of {chosen.rounds} rounds",
+               HEADINGS, rows)
     table.save(os.path.join(chosen.out, "rpc.csv"), HEADINGS, rows)
     table.save(os.path.join(chosen.out, "rpc_rounds.csv"),
                ["connections", "in flight", "server", "round", "calls", "per_second", "cpu_ns"],

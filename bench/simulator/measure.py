@@ -49,6 +49,6 @@ def main():
                      factors[len(factors) // 4], factors[-1 - len(factors) // 4],
                      results[0][3] / cpu, results[0][2] / cpu,
                      *((float(MUST), float(GOAL)) if invariants == "on" else (None, None))])
-    table.show("Simulation of five idle servers: times faster than real time, on one core",
-               HEADINGS, rows)
+    table.show("Simulation of five idle servers: times faster than real time, on one core; medians "
+               f"of {chosen.rounds} rounds", HEADINGS, rows)
     table.save(os.path.join(chosen.out, "simulator.csv"), HEADINGS, rows)

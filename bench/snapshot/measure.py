@@ -117,8 +117,9 @@ def main():
     with tempfile.TemporaryDirectory(prefix="coracle-snapshot-") as directory, \
             Cluster(program, directory) as cluster:
         rows = Measurement(chosen, cluster).rows()
-    table.show(f"{chosen.state_mb} MiB of state, {chosen.rate} writes per second, three servers on "
-               f"this machine's {os.cpu_count()} cores", HEADINGS, rows)
+    table.show(f"Write latency with {chosen.state_mb:,} MiB of state and {chosen.rate:,} writes of "
+               f"1 KiB per second, {chosen.seconds:g} s per row; three servers and the clients "
+               f"share {os.cpu_count()} cores and one disk", HEADINGS, rows)
     table.save(os.path.join(chosen.out, "snapshot.csv"), HEADINGS, rows)
     with tempfile.TemporaryDirectory(prefix="coracle-snapshot-") as directory, \
             Cluster(program, directory) as cluster:

@@ -116,10 +116,12 @@ def main():
     chosen = parse()
     rows = [["alone", *measure(chosen, crowded=False), None, None],
             ["crowd", *measure(chosen, crowded=True), 50, 300]]
-    table.show(f"A client's writes, alone and in a crowd; {chosen.seconds:g} s each",
+    table.show(f"A client's writes of 100 bytes, alone and in a crowd, {chosen.seconds:g} s each; "
+               f"three servers and all clients share {os.cpu_count()} cores",
                HEADINGS, rows)
     table.save(os.path.join(chosen.out, "strangers.csv"), HEADINGS, rows)
     count = 100 if chosen.quick else 1000
     rows = [[count, *storm(chosen, count), 10, 1] for _ in range(1 if chosen.quick else 5)]
-    table.show("Clients that connect again when the leader has failed, with TLS", STORM, rows)
+    table.show("Clients that reconnect with mutual TLS after kill -9 of the leader, one row per "
+               f"trial; three servers and the clients share {os.cpu_count()} cores", STORM, rows)
     table.save(os.path.join(chosen.out, "storm.csv"), STORM, rows)

@@ -127,8 +127,10 @@ def main() -> None:
     program = os.path.join(chosen.binaries, "..", "apps", "coracle")
     rows = [simulate(chosen, program, network, setting)
             for network in NETWORKS for setting in SETTINGS]
-    table.show("Three simulated servers; a client of a follower", SIMULATED, rows)
+    table.show(f"Three simulated servers and a client of a follower; medians of {chosen.trials} "
+               f"trials, and needless elections in {chosen.seconds} s", SIMULATED, rows)
     table.save(os.path.join(chosen.out, "timeouts.csv"), SIMULATED, rows)
     rows = overload(chosen, program)
-    table.show(f"Real servers on {os.cpu_count()} overloaded cores", OVERLOADED, rows)
+    table.show(f"Four clusters of three real servers at once, on {os.cpu_count()} cores with twice "
+               "as many busy processes", OVERLOADED, rows)
     table.save(os.path.join(chosen.out, "timeouts_overloaded.csv"), OVERLOADED, rows)

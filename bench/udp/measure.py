@@ -70,8 +70,8 @@ def main():
                     for who, figures in taken.items() for number, figure in enumerate(figures)]
             keys = list(taken[YARDSTICK][0])
     table.show(f"UDP echo on one thread over loopback; CPU ratio to {YARDSTICK}, one datagram at "
-               f"a time, in the same round (required {MUST}, target {GOAL} in batches), medians of "
-               f"{chosen.rounds} rounds", HEADINGS, rows)
+               f"a time, in the same round, medians of {chosen.rounds} rounds", HEADINGS, rows,
+               targets=f"required {MUST}, target {GOAL} in batches")
     table.save(os.path.join(chosen.out, "udp.csv"), HEADINGS, rows)
     table.save(os.path.join(chosen.out, "udp_rounds.csv"),
                ["bytes", "in flight", "server", "round"] + keys, raw)
