@@ -24,6 +24,7 @@ endfunction()
 function(coracle_forward_headers root include)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${root}/cmake/moved_headers.txt)
   file(STRINGS ${root}/cmake/moved_headers.txt lines REGEX "^[^#]")
+  file(GLOB_RECURSE stale ${include}/coracle/*.h)
   foreach(line IN LISTS lines)
     string(REPLACE " " ";" line ${line})
     list(GET line 0 earlier)
@@ -33,5 +34,10 @@ function(coracle_forward_headers root include)
 #pragma once
 #include <coracle/@current@>
 " @ONLY)
+    list(REMOVE_ITEM stale ${include}/coracle/${earlier})
+  endforeach()
+  # If a header has moved back, what an older build made there would be installed over it.
+  foreach(header IN LISTS stale)
+    file(REMOVE ${header})
   endforeach()
 endfunction()

@@ -64,6 +64,7 @@ coracle_library(net
     address.h
     buffered_reader.h
     buffered_writer.h
+    codec.h
     core/back_end.h
     core/held_bytes.h
     core/listener_core.h
@@ -78,16 +79,15 @@ coracle_library(net
     datagram.h
     encryption.h
     host_port.h
+    keep_alive.h
     listener.h
-    msgpack/codec.h
-    msgpack/packer.h
-    msgpack/unpacker.h
+    message_limits.h
     msgpack/value_header.h
+    packer.h
+    reserved_method.h
     resolve.h
     rpc.h
     rpc/buffer_pool.h
-    rpc/message_limits.h
-    rpc/reserved_method.h
     rpc/rpc_call.h
     rpc/rpc_message.h
     rpc/rpc_method.h
@@ -102,6 +102,7 @@ coracle_library(net
     tcp.h
     udp.h
     unix.h
+    unpacker.h
   USES runtime uv msgpack spdlog)
 
 # TLS with OpenSSL.

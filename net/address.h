@@ -11,6 +11,7 @@
 
 namespace coracle::net {
 
+// An IPv4 or IPv6 address with a port.
 class Address {
  public:
   enum class Family : std::uint8_t { ipv4, ipv6 };

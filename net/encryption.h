@@ -12,6 +12,7 @@
 
 namespace coracle::net {
 
+// The interface through which servers and clients encrypt their connections. See tls.h.
 class Encryption {
  public:
   Encryption() = default;

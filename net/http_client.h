@@ -29,25 +29,28 @@ class HttpClientConnection;
 struct HttpUrl;
 
 struct HttpClientOptions {
-  // For https. Must exist as long as the client. nullptr: https URLs are refused.
+  // Encrypts https connections. Must exist as long as the client. nullptr: https URLs are refused.
   const Encryption* encryption = nullptr;
-  // For a whole request, from the lookup of the name to the last byte of the response; with open(),
-  // for everything up to the headers, and then for each read.
+  // How long a whole request may take, from the lookup of the name to the last byte of the
+  // response. With open(), it applies to everything up to the headers, and then to each read.
   TimeSpan timeout = std::chrono::seconds(30);
-  // The longest response that send() returns, and the longest headers.
+  // The longest body of a response that send() returns.
   std::size_t body_bytes_max = std::size_t{16} << 20;
+  // The maximum size of the headers of a response.
   std::size_t head_bytes_max = std::size_t{64} << 10;
-  // How many unused connections to keep for the next requests, to all servers together, and for how
-  // long. A shorter `Keep-Alive: timeout` of the server comes first.
+  // How many unused connections to keep for the next requests, to all servers together.
   std::size_t idle_connections_max = 1024;
+  // How long to keep an unused connection. A shorter `Keep-Alive: timeout` of the server comes
+  // first.
   TimeSpan idle_max = std::chrono::seconds(30);
-  // An older connection gets no further request. The next one looks up the name again.
+  // A connection older than this gets no further request. A new connection looks up the name again.
   TimeSpan age_max = std::chrono::minutes(1);
   // Whether the lines of a response may end with LF alone, as those of small devices do.
   bool accepts_bare_line_feeds = true;
-  // An https response with neither a length nor chunks ends with its connection. Whether that is an
-  // Error without the end mark of TLS. Many servers do not send the mark, and curl does not ask for
-  // it; but without it, whoever can end the connection can shorten such a response unnoticed.
+  // An https response with neither a length nor chunks ends with its connection. This option makes
+  // that an Error if TLS's close_notify is missing. Many servers do not send close_notify, and curl
+  // does not ask for it; but without it, whoever can end the connection can truncate such a
+  // response unnoticed.
   bool needs_end_mark = false;
   // Whether `http+unix://` URLs are allowed. Turn it off if URLs come from users, as those of
   // webhooks do: they would reach every Unix socket that this process may use.

@@ -12,11 +12,11 @@
 #include <string_view>
 #include <utility>
 
+#include <coracle/net/codec.h>
 #include <coracle/net/encryption.h>
 #include <coracle/net/host_port.h>
-#include <coracle/net/msgpack/codec.h>
-#include <coracle/net/rpc/message_limits.h>
-#include <coracle/net/rpc/reserved_method.h>
+#include <coracle/net/message_limits.h>
+#include <coracle/net/reserved_method.h>
 #include <coracle/net/rpc/rpc_call.h>
 #include <coracle/net/rpc_fault.h>
 #include <coracle/net/stream.h>

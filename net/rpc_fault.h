@@ -8,7 +8,7 @@
 #include <string_view>
 #include <utility>
 
-#include <coracle/net/msgpack/packer.h>
+#include <coracle/net/packer.h>
 #include <coracle/runtime/error.h>
 
 namespace coracle::net {
@@ -48,6 +48,8 @@ class RpcError final : public Error {
   RpcFault fault_;
   std::string what_;
 };
+
+// ---- Mechanism ----
 
 // Appends the response to a failed call.
 void pack_fault(Packer& out, std::uint32_t id, std::string_view code, std::string_view text);

@@ -29,9 +29,9 @@ struct ServeOptions {
   TimeSpan drain = Duration::zero();
   // Encrypts the connections. Must exist until serve() has ended. nullptr: no encryption.
   const Encryption* encryption = nullptr;
-  // What an exception of a handler that is not an Error ends, such as a std::out_of_range. false:
-  // its connection. true: serve(), which cancels all connections and throws it. For programs that
-  // would rather restart than continue after a bug.
+  // What happens if a handler throws an exception that is not an Error, such as std::out_of_range.
+  // false: its connection ends. true: serve() cancels all connections and throws the exception. For
+  // programs that would rather restart than continue after a bug.
   bool stop_on_bugs = false;
   // Has no effect: `drain` always includes the clients in the kernel's queue.
   bool drains_queue = false;

@@ -22,8 +22,7 @@ struct PassedSocket {
 // For a service that leaves its addresses to the manager, or gets a connection (Accept=yes): give
 // each descriptor to from_descriptor() of a listener or a stream, once.
 //   Returns    the sockets that this process was started with (LISTEN_FDS); nothing in a
-//   simulation.
-//              exec() closes them.
+//              simulation. exec() closes them.
 //   Requires   a current loop.
 [[nodiscard]] std::vector<PassedSocket> passed_sockets();
 

@@ -52,6 +52,8 @@ struct Statistics {
   RequestsByName http_routes;  // by method and path, as they were registered: "GET /users/{id}"
 };
 
+// ---- Mechanism ----
+
 // Counts one request, from its arrival until this object is destroyed. Only a request that has
 // succeeded by then is not a failure.
 class CountedRequest {

@@ -13,6 +13,7 @@
 
 #include <coracle/net/address.h>
 #include <coracle/net/core/tcp_core.h>
+#include <coracle/net/keep_alive.h>
 #include <coracle/net/listener.h>
 #include <coracle/net/stream.h>
 #include <coracle/runtime/task.h>

@@ -51,16 +51,18 @@ enum class TlsError : std::uint8_t {
 
 // All files are in PEM format.
 struct TlsOptions {
-  // Our certificate, followed by those of intermediate authorities, and its key, not encrypted. A
-  // server needs both; a client, if its servers demand it.
+  // The file with our certificate, followed by the certificates of intermediate CAs. A server needs
+  // it; a client needs it for mutual TLS.
   std::string certificate{};
+  // The file with the private key of `certificate`, not encrypted.
   std::string key{};
-  // The certificates of the authorities that may have issued the peer's certificate; an
-  // intermediate one is enough. Empty: those that this machine's administrator trusts (for Debian,
+  // The file with the certificates of the CAs that may have issued the peer's certificate; an
+  // intermediate CA is enough. Empty: the CAs that this machine's administrator trusts (for Debian,
   // the package ca-certificates). The file may also contain revocation lists (CRLs): certificates
   // in them are refused, however old the list is. There is no other check for revocation.
   std::string authorities{};
-  // Servers: each client must have a certificate from one of the `authorities`, which must be set.
+  // Servers: mutual TLS. Each client must have a certificate from a CA in `authorities`, which must
+  // be set.
   bool clients_need_certificates = false;
   // Clients: the name in the server's certificate, instead of the name that was connected to. For a
   // group of servers that all have the same name in their certificates, whatever their addresses.

@@ -25,8 +25,10 @@ struct UdpOptions {
   bool reuse_port = false;
   // Lets several sockets on a machine receive one multicast group (SO_REUSEADDR): each gets a copy.
   bool reuse_address = false;
-  // The size of the kernel's buffers (it may give less, or double it); 0: the system's default.
+  // The size of the kernel's receive buffer (it may give less, or double it); 0: the system's
+  // default.
   std::size_t receive_buffer_bytes = 0;
+  // The size of the kernel's send buffer (it may give less, or double it); 0: the system's default.
   std::size_t send_buffer_bytes = 0;
 };
 

@@ -96,6 +96,7 @@ coracle_library(raft
     client_backup.h
     client_codec.h
     client_service.h
+    copy_on_write_map.h
     disk/disk_log.h
     disk/entry_index.h
     disk/entry_reader.h
@@ -118,7 +119,6 @@ coracle_library(raft
     identity/handshake.h
     identity/incarnations.h
     identity/verdict.h
-    map/copy_on_write_map.h
     membership.h
     must_not_run.h
     node.h
@@ -142,6 +142,7 @@ coracle_library(raft
     session.h
     shared_bytes.h
     snapshot.h
+    snapshot_info.h
     state/configuration.h
     state/configurations.h
     state/durable_changes.h

@@ -1,5 +1,5 @@
 // Commands and results as structs: the bytes that a log keeps are one MessagePack value
-// (net/msgpack/codec.h).
+// (net/codec.h).
 //
 //   struct Take {
 //     std::string lease;
@@ -17,7 +17,7 @@
 #include <span>
 #include <vector>
 
-#include <coracle/net/msgpack/codec.h>
+#include <coracle/net/codec.h>
 #include <coracle/raft/shared_bytes.h>
 #include <coracle/raft/state_machine.h>
 

@@ -9,9 +9,10 @@
 namespace coracle::raft {
 
 struct DiskLogOptions {
-  // Reserved for each segment before it is used. A larger batch gets a segment of its own size.
+  // The disk space that is reserved for each segment of the log before it is used. A larger batch
+  // gets a segment of its own size.
   std::size_t segment_bytes = std::size_t{16} << 20;
-  // Has no effect: the log has the format of its cluster's release. See Options::keep_release.
+  // Has no effect: the log has the format of its cluster version. See Options::keep_release.
   std::uint64_t release = kNewestRelease;
 };
 

@@ -67,6 +67,8 @@ struct Membership {
 //            DiskStorage::open_founded().
 [[nodiscard]] Membership founded_by(const Addresses& members);
 
+// ---- Mechanism: the encoding ----
+
 // Encodes a membership for the log and for messages. Little endian: cluster (u64), version (u64);
 // then for each member its id (u64), directory (u64), role (u32: 0 learner, 1 voter, 2 learner that
 // will vote), the length of its address (u32), and the address. Unless the release is
@@ -85,7 +87,7 @@ struct Membership {
 // Returns    "1,2,3".
 [[nodiscard]] std::string print_ids(const std::vector<ServerId>& servers);
 
-// ---- For directories of 0.0 (disk/release_0_0.cc) ----
+// ---- Mechanism: for directories of 0.0 (disk/release_0_0.cc) ----
 
 // Returns    the number of a data directory that no server has drawn: all servers of a cluster
 //            compute the same ones, from a number that they have in common.
@@ -93,7 +95,7 @@ struct Membership {
 // Returns    the first configuration of a cluster, from the number that its operator chose.
 [[nodiscard]] Membership members_of_first_release(ClusterId cluster, const Addresses& members);
 
-// ---- Starts ----
+// ---- Mechanism: starts ----
 
 // Each start of a server draws a random number, and its directory keeps this many of them.
 inline constexpr std::size_t kDrawsKept = 128;

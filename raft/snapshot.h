@@ -1,5 +1,5 @@
 // Snapshots: the state of a state machine as a sequence of records. Each record is one or more
-// values, encoded like the parameters of an RPC (net/msgpack/codec.h).
+// values, encoded like the parameters of an RPC (net/codec.h).
 //
 //   Task<std::unique_ptr<StateImage>> image() override { co_return image_of(count_); }
 //   Task<> restore(SnapshotReader& in) override {
@@ -19,7 +19,7 @@
 #include <utility>
 #include <vector>
 
-#include <coracle/net/msgpack/codec.h>
+#include <coracle/net/codec.h>
 #include <coracle/runtime/task.h>
 
 namespace coracle::raft {
@@ -44,6 +44,7 @@ class SnapshotSource {
   [[nodiscard]] virtual Task<bool> read_block(std::vector<std::byte>& out) = 0;
 };
 
+// Writes the records of a snapshot. StateImage::write() gets it.
 class SnapshotWriter {
  public:
   // Records are passed on in blocks of about this size.
@@ -102,6 +103,7 @@ using SnapshotRecord =
     std::conditional_t<sizeof...(Value) == 1, std::tuple_element_t<0, std::tuple<Value..., void>>,
                        std::tuple<Value...>>;
 
+// Reads the records of a snapshot, in the order of writing. StateMachine::restore() gets it.
 class SnapshotReader {
  public:
   //   Borrows    `source` for its own life.

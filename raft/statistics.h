@@ -35,7 +35,7 @@ struct RequestStatistics {
   Histogram seconds;  // of those that succeeded
   std::array<std::uint64_t, kRequestFailures> failures{};
 
-  // Counts the exception that is being handled.
+  // Mechanism: counts the exception that is being handled.
   //   Requires   to be called in a catch block.
   void count_failure();
 };
@@ -58,7 +58,8 @@ class Statistics {
   std::uint64_t applied_entries = 0;
   Histogram write_seconds;  // of each batch of changes, until it was durable
 
-  // For the node: an event happened; this leader appended a command; `state` may have changed.
+  // Mechanism, for the node: an event happened; this leader appended a command; `state` may have
+  // changed.
   void count(const Event& event);
   void appended(LogIndex index, TimePoint at) {
     uncommitted_.push_back({.index = index, .at = at});

@@ -116,6 +116,7 @@ coracle_library(runtime
     pipe_writer.h
     post.h
     process.h
+    process_options.h
     quote.h
     random.h
     retry.h

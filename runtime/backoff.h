@@ -15,7 +15,9 @@
 namespace coracle {
 
 struct Backoff {
+  // The first pause. Each later pause is twice as long, up to `longest`.
   Duration first{};
+  // The longest pause.
   Duration longest = Duration::max();
 
   // Returns    the pause that follows `previous`; `first` after 0.

@@ -89,6 +89,11 @@ class Channel {
 template <class T>
 class [[nodiscard]] Channel<T>::Send final : public Waiter {
  public:
+  // The value, after the operation returned false or threw Canceled.
+  [[nodiscard]] T& unsent() { return value_; }
+
+  // ---- Mechanism ----
+
   static constexpr const char* kObject = "a Channel";
 
   Send(Channel& channel, T&& value) : channel_(&channel), value_(std::move(value)) {}
@@ -100,9 +105,6 @@ class [[nodiscard]] Channel<T>::Send final : public Waiter {
   void start() { channel_->senders_.push_back(*this); }
   [[nodiscard]] bool take() const { return accepted_; }
   [[nodiscard]] const char* waits_for() const override { return "room in a channel"; }
-
-  // The value, after the operation returned false or threw Canceled.
-  [[nodiscard]] T& unsent() { return value_; }
 
  private:
   friend class Channel;

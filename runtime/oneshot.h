@@ -57,8 +57,7 @@ class OneshotSender {
 
   // Sends the result.
   //   Returns    true if the loop accepted it: it arrives unless the loop or the Oneshot ends
-  //   first.
-  //              False if the loop has ended: the result is lost.
+  //              first. False if the loop has ended: the result is lost.
   //   Requires   that nothing was sent before.
   template <class... Args>
     requires Outcome<T>::template

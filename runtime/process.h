@@ -21,6 +21,7 @@
 #include <coracle/runtime/core/leaf.h>
 #include <coracle/runtime/pipe_reader.h>
 #include <coracle/runtime/pipe_writer.h>
+#include <coracle/runtime/process_options.h>
 #include <coracle/runtime/task.h>
 
 namespace coracle {

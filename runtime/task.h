@@ -13,11 +13,12 @@
 namespace coracle {
 
 // A coroutine that has not started. It starts when it is awaited, spawned or passed to run(), and
-// runs in the fiber of its caller.
-//   co_await t()   Returns what t returned with co_return; throws what t threw.
-//                  Canceled: only the leaf operation in which t waits is canceled.
-//                  Requires: awaited at most once. A task that is never awaited may be destroyed,
-//                  which also destroys its parameters.
+// runs in the fiber of its caller. A task that is never awaited may be destroyed, which also
+// destroys its parameters. The contract of awaiting a task:
+//   Returns    what the coroutine returned with co_return.
+//   Throws     what the coroutine threw.
+//   Canceled   only the leaf operation in which the coroutine waits is canceled.
+//   Requires   to be awaited at most once.
 template <class T = void>
 class [[nodiscard]] Task : public TaskHandle {
  public:

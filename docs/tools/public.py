@@ -8,20 +8,11 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 # What users need from headers in subfolders. Remove a line when its declarations move up.
 FROM_SUBFOLDERS = {
-    "net/core/tcp_core.h": ["KeepAlive"],
-    "net/msgpack/codec.h": ["Codec", "Packable", "Unpackable", "pack_value", "unpack_value",
-                            "Packed"],
-    "net/msgpack/packer.h": ["Packer"],
-    "net/msgpack/unpacker.h": ["Unpacker"],
-    "net/rpc/message_limits.h": ["MessageLimits"],
-    "net/rpc/reserved_method.h": ["ReservedMethod"],
-    "raft/map/copy_on_write_map.h": ["CopyOnWriteMap", "CopyOnWriteMap::Iterator"],
     "raft/sim/linearizability/history.h": ["MapValue", "ClientOperation", "OperationAnswer",
                                            "History"],
     "raft/sim/linearizability/linearizability.h": [
         "Linearizability", "LinearizabilityLimits", "LinearizabilityReport",
         "check_linearizability"],
-    "runtime/core/child.h": ["ChildStream", "ProcessOptions", "ExitStatus"],
     "runtime/core/file_request.h": ["FileAction"],
     "runtime/core/tally.h": ["Tally"],
     "runtime/tasks/awaited.h": ["Awaitable", "Work", "Awaited", "AwaitedValue"],

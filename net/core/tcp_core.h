@@ -1,23 +1,15 @@
 // The parts of a back end that are specific to TCP. Mechanism; users read tcp.h.
 #pragma once
 
-#include <chrono>
-
 #include <coracle/net/address.h>
 #include <coracle/net/core/stream_core.h>
+#include <coracle/net/keep_alive.h>
 #include <coracle/runtime/core/leaf.h>
 #include <coracle/runtime/time.h>
 
 namespace coracle::net {
 
 class TcpStream;
-
-// When to probe a silent peer.
-struct KeepAlive {
-  Duration idle = std::chrono::minutes(1);       // the silence before the first probe
-  Duration interval = std::chrono::seconds(10);  // between probes
-  int probes = 6;  // how many unanswered ones break the connection; 0 turns keepalive off
-};
 
 // The second interface of a back end's StreamCore that is a TCP connection.
 class TcpSocket {

@@ -1,4 +1,4 @@
-#include <coracle/net/msgpack/packer.h>
+#include <coracle/net/packer.h>
 
 #include <bit>
 #include <limits>

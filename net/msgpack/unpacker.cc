@@ -1,4 +1,4 @@
-#include <coracle/net/msgpack/unpacker.h>
+#include <coracle/net/unpacker.h>
 
 #include <algorithm>
 #include <array>

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
+#include <coracle/net/message_limits.h>
 #include <coracle/net/msgpack/value_header.h>
-#include <coracle/net/rpc/message_limits.h>
 
 namespace coracle::net {
 

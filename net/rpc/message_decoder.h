@@ -7,9 +7,9 @@
 #include <span>
 #include <string>
 
+#include <coracle/net/message_limits.h>
 #include <coracle/net/msgpack/value_scanner.h>
 #include <coracle/net/rpc/message_frame.h>
-#include <coracle/net/rpc/message_limits.h>
 #include <coracle/net/rpc/read_buffer.h>
 #include <coracle/net/rpc/rpc_message.h>
 

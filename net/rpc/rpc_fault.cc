@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include <coracle/net/msgpack/codec.h>
+#include <coracle/net/codec.h>
 #include <coracle/net/msgpack/describe_value.h>
 #include <coracle/net/rpc/rpc_message.h>
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <system_error>
 
-#include <coracle/net/rpc/message_limits.h>
+#include <coracle/net/message_limits.h>
 #include <coracle/net/rpc/rpc_message.h>
 #include <coracle/net/stream.h>
 #include <coracle/net/udp.h>

@@ -13,7 +13,7 @@
 #include <string_view>
 #include <tuple>
 
-#include <coracle/net/msgpack/codec.h>
+#include <coracle/net/codec.h>
 
 namespace coracle::net {
 

@@ -1,4 +1,4 @@
-// The network between the hosts of a simulated world: cables with delay, loss, limited bandwidth
+// The network between the hosts of a simulated world: links with delay, loss, limited bandwidth
 // and faults. Programs use net/tcp.h, net/udp.h and net/resolve.h as usual.
 //
 //   sim::Simulation world(seed);
@@ -19,7 +19,7 @@
 // connections with a reset.
 // Datagrams also reach multicast groups and 10.0.255.255. If no one listens on the port, an ICMP
 // message comes back.
-// Unix sockets (net/unix.h) connect processes on the same host, and need no cable.
+// Unix sockets (net/unix.h) connect processes on the same host, and need no link.
 #pragma once
 
 #include <chrono>
@@ -38,7 +38,7 @@ namespace coracle::net::sim {
 
 class Fabric;
 
-// One direction of a cable.
+// One direction of a link between two hosts.
 struct Link {
   // How long a segment (16 KiB at most) or a datagram is in transit. Segments of one connection
   // stay in order; datagrams may overtake each other.
@@ -68,7 +68,7 @@ struct Counters {
   std::uint64_t bytes_delivered = 0;  // without duplicates
   std::uint64_t segments_retransmitted = 0;
   std::uint64_t segments_lost = 0;       // by Link::loss
-  std::uint64_t segments_cut = 0;        // by a cut cable
+  std::uint64_t segments_cut = 0;        // by a cut link
   std::uint64_t segments_unheard = 0;    // the machine was off, or does not exist
   std::uint64_t segments_duplicate = 0;  // arrived a second time
   std::uint64_t resets_sent = 0;
@@ -77,7 +77,7 @@ struct Counters {
   std::uint64_t datagrams_delivered = 0;  // counted once per receiving socket
   std::uint64_t datagrams_duplicated = 0;
   std::uint64_t datagrams_lost = 0;     // by Link::loss
-  std::uint64_t datagrams_cut = 0;      // by a cut cable
+  std::uint64_t datagrams_cut = 0;      // by a cut link
   std::uint64_t datagrams_unheard = 0;  // no socket, or the machine was off
   std::uint64_t datagrams_dropped = 0;  // the receiver's buffer was full
 };
@@ -91,7 +91,7 @@ class Network {
   Network& operator=(const Network&) = delete;
   ~Network();
 
-  // ---- Cables ----
+  // ---- Links ----
   // Sets both directions between two hosts, or one. Does not affect anything already in transit.
   //   Requires   different hosts; shares between 0 and 1.
   void link(coracle::sim::Host& a, coracle::sim::Host& b, const Link& link);
@@ -105,7 +105,7 @@ class Network {
   // side is notified.
   void cut(coracle::sim::Host& from, coracle::sim::Host& to);
   void mend(coracle::sim::Host& from, coracle::sim::Host& to);
-  // Cuts every cable between the two sides, both ways.
+  // Cuts every link between the two sides, both ways.
   void partition(const std::vector<coracle::sim::Host*>& side,
                  const std::vector<coracle::sim::Host*>& other);
   // Ends all cuts and rejections; loss and delays stay.

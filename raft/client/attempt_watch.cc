@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include <coracle/net/rpc/reserved_method.h>
+#include <coracle/net/reserved_method.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/error.h>

@@ -6,7 +6,7 @@
 #include <span>
 #include <utility>
 
-#include <coracle/net/rpc/reserved_method.h>
+#include <coracle/net/reserved_method.h>
 #include <coracle/runtime/check.h>
 
 namespace coracle::raft {

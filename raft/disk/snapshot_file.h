@@ -26,6 +26,7 @@
 
 #include <coracle/raft/release.h>
 #include <coracle/raft/snapshot.h>
+#include <coracle/raft/snapshot_info.h>
 #include <coracle/raft/types.h>
 #include <coracle/runtime/file.h>
 #include <coracle/runtime/task.h>
@@ -34,16 +35,6 @@ namespace coracle::raft {
 
 inline constexpr std::size_t kSnapshotHeaderBytes = 4096;
 inline constexpr std::uint64_t kSnapshotFormat = 2;
-
-struct SnapshotHeader {
-  std::uint64_t id = 0;
-  ClusterId cluster = 0;
-  LogPosition position{};     // of the last entry that it includes
-  std::int64_t log_time = 0;  // the latest of any entry up to there
-  Release release{};          // of the cluster, after that entry
-
-  friend bool operator==(const SnapshotHeader&, const SnapshotHeader&) = default;
-};
 
 // Writes a new file in small synced pieces. After each it pauses for three times as long as the
 // piece took, so that most of the disk's time is left for the log.

@@ -11,6 +11,7 @@
 
 #include <coracle/raft/disk/snapshot_file.h>
 #include <coracle/raft/snapshot.h>
+#include <coracle/raft/snapshot_info.h>
 #include <coracle/raft/state/term_runs.h>
 #include <coracle/raft/transport/messages.h>
 #include <coracle/raft/types.h>
@@ -21,11 +22,6 @@ namespace coracle::raft {
 struct ReceivedSnapshot {
   SnapshotHeader header{};
   SharedBytes configuration{};
-};
-
-struct Snapshot {
-  SnapshotHeader header{};
-  std::uint64_t bytes = 0;  // of its file
 };
 
 // Keeps those that the log continues: usually two, so that there is another if the newest one is

@@ -1,4 +1,4 @@
-#include <coracle/raft/map/copy_on_write_map.h>
+#include <coracle/raft/copy_on_write_map.h>
 
 #include <algorithm>
 #include <iterator>

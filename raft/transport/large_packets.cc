@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <string>
 
-#include <coracle/net/rpc/reserved_method.h>
+#include <coracle/net/reserved_method.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/timeout.h>
 

@@ -1,7 +1,7 @@
 #include <coracle/raft/transport/nesting.h>
 
-#include <coracle/net/msgpack/unpacker.h>
 #include <coracle/net/msgpack/value_scanner.h>
+#include <coracle/net/unpacker.h>
 
 namespace coracle::raft {
 

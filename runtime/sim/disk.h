@@ -79,6 +79,7 @@ struct DiskDecision {
   std::int64_t value = 0;  // the errno value; of a flipped bit, its number in the file
 };
 
+// The disk of one simulated host: its files, its faults, and what survives a power failure.
 class Disk {
  public:
   // `random` is the source of everything random here, and must outlive the disk.
@@ -87,9 +88,11 @@ class Disk {
   Disk& operator=(const Disk&) = delete;
   ~Disk();
 
-  // ---- Errors ---- Makes one operation fail. Operations are counted when they take effect, which
-  // is when they end. A failed write may have written some of its first sectors; for a failed
-  // datasync, see above; any other failed operation has no effect. You can plan several faults.
+  // ---- Errors ----
+
+  // Makes one operation fail. Operations are counted when they take effect, which is when they end.
+  // A failed write may have written some of its first sectors; for a failed datasync, see the top
+  // of this header; any other failed operation has no effect. You can plan several faults.
   //   Requires   nth > 0; an errno value.
   void fail(const DiskFault& fault) { faults_.fail(fault); }
 

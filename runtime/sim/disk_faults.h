@@ -23,9 +23,13 @@ struct DiskFault {
 
 // How long operations take. The defaults are those of a good solid-state disk.
 struct DiskDelays {
+  // How long a read takes.
   Delay read{.min = std::chrono::microseconds(5), .max = std::chrono::microseconds(50)};
+  // How long a write takes.
   Delay write{.min = std::chrono::microseconds(5), .max = std::chrono::microseconds(50)};
+  // How long it takes to sync a file or a directory.
   Delay sync{.min = std::chrono::microseconds(100), .max = std::chrono::milliseconds(2)};
+  // How long any other operation takes, such as opening or renaming a file.
   Delay other{.min = std::chrono::microseconds(5), .max = std::chrono::microseconds(50)};
 
   friend bool operator==(const DiskDelays&, const DiskDelays&) = default;

@@ -9,7 +9,7 @@
 #include <tuple>
 #include <vector>
 
-#include <coracle/net/msgpack/codec.h>
+#include <coracle/net/codec.h>
 #include <coracle/raft/client.h>
 #include <coracle/raft/client_backup.h>
 #include "apps/cli/demo/server_observer.h"

@@ -51,7 +51,7 @@ class Page(unittest.TestCase):
     def test_has_each_options_struct_that_a_public_header_names(self):
         for header in set(public.headers()) - set(public.FROM_SUBFOLDERS):
             code = re.sub(r"//.*", "", (ROOT / header).read_text("utf-8"))
-            for name in set(re.findall(r"\b\w*(?:Options|Limits)\b", code)):
+            for name in set(re.findall(r"\b(?:\w*Options|\w+Limits)\b", code)):
                 with self.subTest(f"{name} in {header}"):
                     self.assertTrue(re.search(rf"^### (\w+::)*{name}$", self.tables, re.M),
                                     "has no table: see docs/tools/public.py")

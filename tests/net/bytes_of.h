@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include <coracle/net/msgpack/codec.h>
+#include <coracle/net/codec.h>
 
 namespace coracle::net {
 

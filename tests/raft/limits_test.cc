@@ -8,7 +8,7 @@
 #include <regex>
 #include <string>
 
-#include <coracle/net/rpc/message_limits.h>
+#include <coracle/net/message_limits.h>
 #include <coracle/net/rpc_server.h>
 #include <coracle/raft/disk/disk_log.h>
 #include <coracle/raft/options.h>

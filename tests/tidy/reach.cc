@@ -48,11 +48,11 @@ bool knows_net(std::string_view path) {
                              [&](std::string_view each) { return path.starts_with(each); });
 }
 
-// The headers of runtime/ that the scheduler itself is made with.
+// The headers of runtime/ that need no loop, and that runtime/core is made with.
 bool is_below_core(std::string_view header) {
-  constexpr std::array<std::string_view, 7> kBelow = {
-      "runtime/canceled.h", "runtime/check.h", "runtime/quote.h",    "runtime/histogram.h",
-      "runtime/random.h",   "runtime/time.h",  "runtime/wall_time.h"};
+  constexpr std::array<std::string_view, 8> kBelow = {
+      "runtime/canceled.h", "runtime/check.h", "runtime/quote.h",     "runtime/histogram.h",
+      "runtime/random.h",   "runtime/time.h",  "runtime/wall_time.h", "runtime/process_options.h"};
   return std::ranges::count(kBelow, header) > 0;
 }
 

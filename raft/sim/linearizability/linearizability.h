@@ -26,8 +26,10 @@ enum class Linearizability : std::uint8_t {
 // How long the search for one key may go on. The number of orders can grow exponentially with the
 // number of operations that overlap.
 struct LinearizabilityLimits {
-  std::uint64_t steps = 100'000'000;                 // operations tried at a place in the order
-  std::size_t memory_bytes = std::size_t{1} << 28U;  // roughly, for configurations already tried
+  // How many steps the search may take. A step tries one operation at one place in the order.
+  std::uint64_t steps = 100'000'000;
+  // Roughly how much memory the search may use to remember what it has already tried.
+  std::size_t memory_bytes = std::size_t{1} << 28U;
 };
 
 struct LinearizabilityReport {

@@ -1,5 +1,5 @@
 // Converts C++ values to MessagePack and back, and tests the errors for values that do not fit.
-#include <coracle/net/msgpack/codec.h>
+#include <coracle/net/codec.h>
 
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>

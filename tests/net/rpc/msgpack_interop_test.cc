@@ -6,8 +6,8 @@
 #include <memory>
 #include <msgpack.hpp>
 
+#include <coracle/net/message_limits.h>
 #include <coracle/net/msgpack/value_scanner.h>
-#include <coracle/net/rpc/message_limits.h>
 #include <coracle/net/rpc/rpc_message.h>
 #include <coracle/runtime/random.h>
 #include "tests/net/bytes_of.h"

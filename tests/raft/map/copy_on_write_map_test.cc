@@ -1,6 +1,6 @@
 // The map whose copies are cheap: it behaves like std::map, and copies do not see each other's
 // changes.
-#include <coracle/raft/map/copy_on_write_map.h>
+#include <coracle/raft/copy_on_write_map.h>
 
 #include <gtest/gtest.h>
 

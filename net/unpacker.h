@@ -34,7 +34,7 @@ class Unpacker {
   //   Returns    false otherwise. This is not a failure: the value can still be read.
   bool take_nil();
 
-  // Fails unless the next value has this type. Does not take the value.
+  // Mechanism: fails unless the next value has this type. Does not take the value.
   bool expect(ValueType type);
 
   // Each of these takes the next value.

@@ -17,12 +17,12 @@ namespace coracle::raft {
 // used on the same thread.
 class CopyOnWriteMap {
  public:
+  // Mechanism: how the pairs are stored.
   struct Pair {
     std::string key;
     std::shared_ptr<std::string> value;  // never null
   };
-  // Sorted by key, and never empty.
-  using Group = std::vector<Pair>;
+  using Group = std::vector<Pair>;  // sorted by key, and never empty
 
   [[nodiscard]] std::size_t size() const { return size_; }
   [[nodiscard]] bool empty() const { return size_ == 0; }
@@ -35,8 +35,8 @@ class CopyOnWriteMap {
 
   // Returns    the value; nothing if there is no such key. Valid until the map changes.
   [[nodiscard]] const std::string* find(std::string_view key) const;
-  // Return     the first pair, and the first one after `key`; nothing at the end. Valid until the
-  //            map changes.
+  // Mechanism: the first pair, and the first pair after `key`; nothing at the end. Valid until the
+  // map changes.
   [[nodiscard]] const Pair* first() const;
   [[nodiscard]] const Pair* next_after(std::string_view key) const;
 
@@ -45,8 +45,8 @@ class CopyOnWriteMap {
   void append(std::string_view key, std::string_view value);
   void erase(std::string_view key);
 
-  // Moves the groups out, in order. Destroy each one after its use: to free all of them at once can
-  // take long.
+  // Mechanism: moves the groups out, in order. Destroy each group after its use: to free all of
+  // them at once can take long.
   [[nodiscard]] std::vector<std::shared_ptr<const Group>> take_groups() &&;
 
  private:
@@ -88,6 +88,7 @@ class CopyOnWriteMap::Iterator {
   };
 
   Iterator() = default;
+  // Mechanism.
   Iterator(const CopyOnWriteMap& map, const Pair* at) : map_(&map), at_(at) {}
 
   reference operator*() const { return {at_->key, *at_->value}; }

@@ -52,21 +52,22 @@
 #include <variant>
 #include <vector>
 
-#include <coracle/net/msgpack/packer.h>
-#include <coracle/net/msgpack/unpacker.h>
+#include <coracle/net/packer.h>
+#include <coracle/net/unpacker.h>
 
 namespace coracle::net {
 
-// Specialize it for your own types, with one or both of these functions:
+// Encodes and decodes a T. Specialize it for your own types, with one or both of these functions:
 //   static void pack(Packer& out, const T& value);   // exactly one value
 //   static bool unpack(Unpacker& in, T& value);      // false after in.fail("expected ...")
 template <typename T>
 struct Codec;
 
+// A type that can be written.
 template <typename T>
 concept Packable = requires(Packer& out, const T& value) { Codec<T>::pack(out, value); };
 
-// A type needs a default constructor to be read.
+// A type that can be read. It needs a default constructor.
 template <typename T>
 concept Unpackable = std::default_initializable<T> && requires(Unpacker& in, T& value) {
   { Codec<T>::unpack(in, value) } -> std::same_as<bool>;
@@ -89,11 +90,13 @@ bool unpack_value(Unpacker& in, T& value) {
   return Codec<T>::unpack(in, value);
 }
 
-// One value of any type, stored as its bytes: to pass it on, or to decode it later.
+// One value of any type, stored as its bytes: to forward it, or to decode it later.
 struct Packed {
   std::vector<std::byte> bytes = {std::byte{0xc0}};  // must be one well-formed value; initially nil
   friend bool operator==(const Packed&, const Packed&) = default;
 };
+
+// ---- Mechanism: the codecs of the types in the table above ----
 
 template <>
 struct Codec<Packed> {
@@ -322,7 +325,7 @@ struct Codec<std::optional<T>> {
   }
 };
 
-// ---- Types of several fields: std::pair, std::tuple, structs with fields() ----
+// ---- Mechanism: the codecs of std::pair, std::tuple, structs with fields() ----
 
 template <typename T>
 inline constexpr bool is_optional = false;
