@@ -113,8 +113,12 @@ def measure(benchmark: str, options: list[str]) -> tuple[int, Record | None]:
 
 def run_some(benchmarks: list[str], options: list[str]) -> int:
     """Returns the status of the only benchmark, or 1 if any of several has failed."""
-    failed = []
-    for benchmark in benchmarks:
+    return run_rest(benchmarks, 0, [], options)
+
+
+def run_rest(benchmarks: list[str], first: int, failed: list[str], options: list[str]) -> int:
+    """Like `run_some`, after the benchmarks before `first` have run, and some have `failed`."""
+    for benchmark in benchmarks[first:]:
         status, _ = measure(benchmark, options)
         if status == INTERRUPTED or len(benchmarks) == 1:
             return status
@@ -129,7 +133,7 @@ def run_all(chosen: argparse.Namespace, options: list[str]) -> int:
     results = Results(this_run)
     if not chosen.continues:
         results.start_over()
-    for benchmark in chosen.benchmarks:
+    for position, benchmark in enumerate(chosen.benchmarks):
         if results.find(benchmark):
             say(f"{benchmark} already has a result")
             continue
@@ -141,6 +145,11 @@ def run_all(chosen: argparse.Namespace, options: list[str]) -> int:
         # Drivers and some sources are read during the run, so a later result may be of other code.
         if not this_run.is_quick and not this_run.source.is_dirty and (
                 Source.detect() != this_run.source):
+            if not chosen.page:
+                say("the working tree has changed, so this run writes no page")
+                failed = [name for name in chosen.benchmarks[:position] if not results.find(name)]
+                failed += [] if recorded else [benchmark]
+                return run_rest(chosen.benchmarks, position + 1, failed, options)
             say(f"stopped, because the working tree changed while {benchmark} ran. Restore commit "
                 f"{this_run.source.commit}; then {CONTINUE}")
             return 1

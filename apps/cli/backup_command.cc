@@ -33,7 +33,7 @@ Task<net::HostPort> choose_source(const BackupFlags& flags) {
       co_await ask_if_ready(servers[i], flags.timeout, encryption);
       co_return servers[i];
     } catch (const Error& error) {
-      fmt::print(stderr, "coracle: trying the next server: {}\n", error.what());
+      fmt::print(stderr, "coracle: skipping {}: {}\n", servers[i].to_string(), error.what());
     }
   }
   co_return servers.back();

@@ -2,6 +2,7 @@
 
 #include <cstdio>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include <coracle/runtime/error.h>
@@ -39,7 +40,8 @@ Task<int> show_each_status(const StatusFlags& flags) {
     try {
       co_await show_status(flags, server, encryption);
     } catch (const Error& error) {
-      fmt::print(stderr, "coracle: {}\n", error.what());
+      const std::string which = servers.size() > 1 ? server.to_string() + ": " : "";
+      fmt::print(stderr, "coracle: {}{}\n", which, error.what());
       exit_code = 1;
     }
   }

@@ -122,7 +122,7 @@ TEST_F(MapCommands, StatusAndBackupGoOnAfterAServerThatIsDown) {
   const Ended down = ask({"status"});
   EXPECT_EQ(down.status, 1);
   EXPECT_TRUE(std::regex_search(down.printed, all_three)) << down.printed;
-  EXPECT_NE(down.printed.find("127.0.0.1:1: "), std::string::npos) << down.printed;
+  EXPECT_NE(down.printed.find("coracle: 127.0.0.1:1: "), std::string::npos) << down.printed;
   EXPECT_EQ(ask({"status", "--check"}).status, 1);
   EXPECT_EQ(ask({"status", first}).status, 0) << "the single server wins";
 
@@ -131,6 +131,7 @@ TEST_F(MapCommands, StatusAndBackupGoOnAfterAServerThatIsDown) {
   EXPECT_EQ(saved.status, 0) << saved.printed;
   EXPECT_FALSE(contents_of(directory / "backup").empty());
 
+  unsetenv("CORACLE_SERVERS");
   constexpr int kMissingOption = 106;
   EXPECT_EQ(coracle({"status"}).status, kMissingOption);
   EXPECT_EQ(coracle({"backup", directory / "other"}).status, kMissingOption);

@@ -223,6 +223,11 @@ class Publishing(InFolder):
         put("build/b fails")
         self.assertEqual(self.run_all("--page"), (1, "abc"))
 
+    def test_goes_on_without_a_page_when_the_tree_changes(self):
+        put("build/b edits")
+        self.assertEqual(self.run_all(), (0, "abc"))
+        self.assertIn("writes no page", self.reported)
+
     def test_stops_when_the_tree_changes(self):
         put("build/b edits")
         self.assertEqual(self.run_all("--page"), (1, "ab"))

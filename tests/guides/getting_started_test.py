@@ -8,6 +8,7 @@ import os
 import pathlib
 import re
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -37,6 +38,8 @@ def type_into_shell(commands, folder):
 
 def main():
     own_network.enter()
+    for port in (7101, 7102, 7103):  # without a private network, a real cluster may have them
+        socket.create_server(("127.0.0.1", port)).close()
     page = pages.Page(PAGE.name, PAGE.read_text(encoding="utf-8"))
     expected = [line for session in page.sessions for line in session.text]
     commands = [line[2:] for line in expected if line.startswith("$ ")]
