@@ -112,7 +112,7 @@ main (running)
       at <deeper>
       at <asleep>
   timed (waits for a timer)
-    at timeout.h
+    at timeout_scope.h
   never ran (ready)
 )");
   EXPECT_EQ(normalized(dump), expected);
