@@ -129,7 +129,7 @@ TEST_F(MapCommands, StatusAndBackupGoOnAfterAServerThatIsDown) {
   const TemporaryDirectory directory;
   const Ended saved = ask({"backup", directory / "backup"});
   EXPECT_EQ(saved.status, 0) << saved.printed;
-  EXPECT_FALSE(contents_of(directory / "backup").empty());
+  EXPECT_GT(std::filesystem::file_size(directory / "backup"), 0U);
 
   unsetenv("CORACLE_SERVERS");
   constexpr int kMissingOption = 106;
