@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <coracle/net/udp.h>
+#include <coracle/runtime/combinators.h>
 #include <coracle/runtime/random.h>
 #include "tests/net/bytes_of.h"
 #include "tests/net/datagram_client.h"
@@ -149,9 +150,9 @@ TEST(RpcOverUdp, CancelsCallsInProgressWhenTheServerStops) {
     Service service;
     const auto body = [](Service& holding, Address address) -> Task<> {
       RpcClient client = datagram_client(address);
-      const auto late = co_await try_for(5ms, client.call<std::string>("hold", "never"));
-      EXPECT_EQ(late, std::nullopt);
-      while (holding.held == 0) co_await sleep_for(1ms);
+      const auto first =
+          co_await when_any(client.call<std::string>("hold", "never"), until_held(holding, 1));
+      EXPECT_EQ(first.index, 1U);
     };
     co_await beside_datagram_service(service, body);
     EXPECT_EQ(service.held_canceled, 1);
