@@ -37,11 +37,11 @@ struct IssuedCertificate {
 // P-256.
 class CertificateAuthority {
  public:
-  // Makes a new authority.
+  // Makes a new CA.
   //   Throws     Error if `from` is not before `until`.
   [[nodiscard]] static CertificateAuthority create(const std::string& subject, WallTime from,
                                                    WallTime until);
-  // Continues with an authority whose certificate and key were stored, in PEM format.
+  // Continues with a CA whose certificate and key were stored, in PEM format.
   //   Throws     Error if one is malformed, or they do not belong together.
   [[nodiscard]] static CertificateAuthority load(const IssuedCertificate& stored);
 
@@ -51,7 +51,7 @@ class CertificateAuthority {
 
   // Makes a new key, and a certificate for it.
   //   Throws     Error if a name is neither a DNS name nor an IP address, if `from` is not before
-  //              `until`, or if `until` is after the end of the authority's own certificate.
+  //              `until`, or if `until` is after the end of the CA's own certificate.
   [[nodiscard]] IssuedCertificate issue(const CertificateRequest& request) const;
 
   // Returns    its own certificate, for TlsOptions::authorities, and its key.

@@ -44,7 +44,7 @@ class Encryption {
   //            those between the servers of a cluster. It lives as long as this object.
   [[nodiscard]] virtual const Encryption& urgent() const { return *this; }
 
-  // Returns    when our own certificate expires, or one of its authorities if that is earlier;
+  // Returns    when our own certificate expires, or one of its CAs if that is earlier;
   //            WallTime::max() without one.
   [[nodiscard]] virtual WallTime expires() const = 0;
 };

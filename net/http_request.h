@@ -66,7 +66,7 @@ class HttpRequest {
 
   // Compares If-Match, If-Unmodified-Since, If-None-Match and If-Modified-Since with the present
   // version of what is asked for. `tag`: its ETag, with the quotes; empty if it does not exist.
-  //   Returns    true to go on; false if the client has this version: answer with 304 then.
+  //   Returns    true to continue; false if the client has this version: answer with 304 then.
   //   Throws     HttpError(412) if the request was meant for another version.
   [[nodiscard]] bool check_preconditions(std::string_view tag,
                                          std::optional<WallTime> modified = {}) const;

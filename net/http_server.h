@@ -52,11 +52,11 @@ struct HttpServerOptions {
   // of any size. Meanwhile, clients that hold memory and make no progress for 5 to 15 s lose their
   // connection. Every connection takes up to 500 KB more; an idle one, 9 KB.
   std::size_t held_bytes_max = std::size_t{64} << 20;
-  // How long a handler may go on after its client has left; then it is canceled. Duration::max():
-  // until it ends.
+  // How long a handler may continue after its client has left; then it is canceled.
+  // Duration::max(): until it ends.
   TimeSpan after_leaving_max = std::chrono::seconds(1);
   // When the server stops: how long an idle connection stays open, for a request that is on its
-  // way, and how long an event stream goes on.
+  // way, and how long an event stream continues.
   TimeSpan after_stopping_max = std::chrono::seconds(1);
 };
 
@@ -82,14 +82,14 @@ concept HttpFilter =
 
 using HttpResponseHook = std::function<void(const HttpRequest& request, HttpResponse& response)>;
 
-// The pages of a service. Owns no connections: each call of serve() handles one, and any number may
-// run at the same time. Belongs to one loop.
+// The routes of a service. Owns no connections: each call of serve() handles one, and any number
+// may run at the same time. Belongs to one loop.
 //
 // The requests of one connection are answered one after the other, those of different connections
 // at the same time. What the server answers itself:
 //   400  the request is malformed, or ambiguous: see "Bad input" in docs/guide/http.md
-//   204  OPTIONS, for a page without a handler for it: Allow lists the methods that it has
-//   404  there is no such page            405  there is, but not with this method (see Allow)
+//   204  OPTIONS, for a route without a handler for it: Allow lists the methods that it has
+//   404  there is no such route           405  there is, but not with this method (see Allow)
 //   408  413  414  431                    a limit of HttpServerOptions
 //   417  501  505                         an expectation, method, coding or version that it lacks
 //   500  the handler threw something other than an HttpError; that is also logged

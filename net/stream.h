@@ -123,7 +123,7 @@ class Stream {
   [[nodiscard]] std::string peer_subject() const { return core().peer_subject(); }
 
   // An encrypted stream that ends between two records counts as finished from now on, also without
-  // the end mark of TLS (see TlsStream). Many servers do not send it.
+  // TLS's close_notify (see TlsStream). Many servers do not send it.
   void accept_end_without_mark() { core().accept_end_without_mark(); }
 
   // Returns    how many accepted bytes the kernel has not taken yet.

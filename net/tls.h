@@ -35,9 +35,9 @@ class TlsFiles;
 // Why TLS failed. An Error contains one of these as its code, and says more in its text: which
 // certificate, which file, what the peer reported.
 enum class TlsError : std::uint8_t {
-  cut_off = 1,     // the stream ended without TLS's end mark: bytes may be missing
+  cut_off = 1,     // the stream ended without TLS's close_notify: bytes may be missing
   expired,         // the peer's certificate has expired
-  untrusted,       // none of the accepted authorities has issued it, or it is revoked
+  untrusted,       // none of the accepted CAs has issued it, or it is revoked
   wrong_name,      // the peer's certificate is for another name
   no_certificate,  // the peer has sent no certificate, but must
   refused,         // the peer ended the connection and gave a reason
@@ -125,9 +125,10 @@ class Tls final : public Encryption {
   const std::unique_ptr<HandshakeTurns> admissions_;
 };
 
-// One encrypted connection; see Stream. finish() sends TLS's end mark, and the end of the stream.
-// Destroying it does the same, reset() does not. A stream that ends without the mark throws
-// TlsError::cut_off, because an attacker can end a TCP connection, but not forge the mark.
+// One encrypted connection; see Stream. finish() sends TLS's close_notify, and the end of the
+// stream. Destroying it does the same, reset() does not. A stream that ends without close_notify
+// throws TlsError::cut_off, because an attacker can end a TCP connection, but not forge
+// close_notify.
 class TlsStream final : public Stream {
  public:
   TlsStream() = default;

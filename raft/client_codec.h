@@ -55,7 +55,7 @@ template <class T>
 
 // The same for a command, with all of its fields: a server that ignored a new one would do
 // something else than the others.
-//   Returns    nullopt also for fields that this program does not know. A state machine must handle
+//   Returns    nullopt also for fields that this binary does not know. A state machine must handle
 //              that case: it gets the same bytes again at each restart.
 template <class T>
 [[nodiscard]] std::optional<T> unpack(const Command& command) {

@@ -47,7 +47,7 @@ inline constexpr std::string_view kDiskFull = "disk_full";      // not applied
 // Belongs to the loop of its node.
 class ClientService {
  public:
-  //   Borrows    `node` for its own life.
+  //   Borrows    `node` for its lifetime.
   explicit ClientService(Node& node) : node_(node) {}
   ClientService(const ClientService&) = delete;
   ClientService& operator=(const ClientService&) = delete;

@@ -40,7 +40,7 @@ enum class EventKind : std::uint8_t {
                         // of them; count: how many
   began_transfer,       // a leader accepts no commands until this server can take over -> peer;
                         // cause
-  ended_transfer,       // it did not take over: the leader goes on -> peer
+  ended_transfer,       // it did not take over: the leader continues -> peer
   accepted_transfer,    // stands for election at the leader's request -> peer: the leader
   refused_transfer,     // -> peer: the sender; term: its term; and refusal
   ignored_message,      // -> peer: the sender; fault: why
@@ -55,7 +55,7 @@ enum class EventKind : std::uint8_t {
   restored_snapshot,    // into the state machine -> the same
   installed_snapshot,   // from the leader: the log begins after it -> peer; position
   found_other_timing,   // -> peer: whose times differ from the server's own
-  changed_release,      // the cluster works by the rules of another release -> release (U2)
+  changed_release,      // the cluster version has changed -> release (U2)
   found_other_data,     // a server cannot bootstrap its cluster with another one -> peer;
                         // obstacle (M13)
   objection_raised,     // one member refuses this server -> peer; fault; advice (D8)
@@ -74,11 +74,11 @@ enum class StepDown : std::uint8_t {
   none,
   higher_term,    // in a request or a reply (T1)
   leader_exists,  // a candidate heard the leader of its own term (K1)
-  no_quorum,      // a leader heard no majority for the longest timeout (L5)
+  no_quorum,      // a leader heard no majority for the maximum election timeout (L5)
   stalled_disk,   // a leader's own disk stored nothing for 10 s, and it could not hand over (L6)
   stopping,       // a candidate was told to stop
   round_failed,   // a candidate's time is up; it goes back to asking for pre-votes (P6)
-  unreadable,     // most servers do not know the release that a leader's entries need (U4)
+  unreadable,     // a majority lacks the cluster version that a leader's entries need (U4)
   refused,        // a member has proof that this server must not take part (D8)
 };
 inline constexpr std::size_t kStepDowns = static_cast<std::size_t>(StepDown::refused) + 1;
@@ -108,20 +108,20 @@ enum class MessageFault : std::uint8_t {
   wrong_request,        // a reply to another request
   second_leader,        // AppendEntries of a term that another server leads (L3, B12)
   deletes_committed,    // AppendEntries that would replace committed entries (A2)
-  outdated,             // the sender's program does not know the cluster's release (U3)
+  outdated,             // the sender's binary does not know the cluster version (U3)
   other_state_machine,  // the server has another state machine than its cluster (U6)
 };
 inline constexpr std::size_t kMessageFaults =
     static_cast<std::size_t>(MessageFault::other_state_machine) + 1;
 
-// Why a server cannot found a cluster together with another one. (M9, M13)
+// Why a server cannot bootstrap a cluster together with another one. (M9, M13)
 enum class Obstacle : std::uint8_t {
   none,
   is_missing,           // it has not been met yet, or has gone again
   other_members,        // it was started with other members
   other_data,           // both were restored, but from different sources
   other_cluster,        // this one was restored, and it still belongs to another cluster
-  is_too_old,           // this one was restored, and its program could not read the data
+  is_too_old,           // this one was restored, and its binary could not read the data
   other_state_machine,  // its state machine has another name (U6)
 };
 

@@ -1,6 +1,6 @@
 // Explains the events of a server in sentences, for people who learn Raft: "A's timeout of 202 ms
 // ran out: it asks B and C whether they would vote for it in term 1." `coracle scenario --explain`
-// and the page that shows a cluster in the browser use the same ones.
+// and the web UI use the same sentences.
 //
 //   raft::Explainer explainer(2, [](ServerId id) { return "server " + std::to_string(id); });
 //   explainer.explain(event, {.voting_peers = {1, 3}, .heartbeat = 50ms});

@@ -35,15 +35,15 @@ struct Member {
 };
 
 // A configuration of the cluster with everything that is recorded about its members. Data that was
-// restored has one with cluster 0 until its new cluster is founded: that names the release, and the
-// members that are to found it, but not their directories. (M13)
+// restored has one with cluster 0 until its new cluster is bootstrapped: that names the cluster
+// version, and the members that are to bootstrap the cluster, but not their directories. (M13)
 struct Membership {
-  ClusterId cluster = 0;  // a random number, drawn when the cluster was founded
+  ClusterId cluster = 0;  // a random number, drawn when the cluster was bootstrapped
   // How many changes came before it: 0 for the first configuration. In restored data, the number of
   // its source instead: see Origin.
   std::uint64_t version = 0;
   std::vector<Member> members{};  // by ascending id; empty if there is no configuration
-  Release release{};              // whose rules hold after this configuration's entry
+  Release release{};              // the cluster version after this configuration's entry
   // Its name, which may be empty; nothing if none is recorded yet, as before release 3. (U6)
   std::optional<std::string> state_machine{};
 
@@ -73,15 +73,15 @@ struct Membership {
 // then for each member its id (u64), directory (u64), role (u32: 0 learner, 1 voter, 2 learner that
 // will vote), the length of its address (u32), and the address. Unless the release is
 // kUnnamedRelease, there are 0 (u64), its number (u64) and its behaviour (u64) before all that, and
-// also in restored data: programs that know no other release refuse such a configuration, because
-// for them no cluster has number 0. Since release 3, the behaviour is followed by 0 (u32), or by 1
+// also in restored data: binaries that know no other release refuse such a configuration, because
+// for them no cluster has id 0. Since release 3, the behaviour is followed by 0 (u32), or by 1
 // and the name of the state machine, in the form of an address.
 //   Requires   1 to kMembersMax members; addresses of at most kAddressBytesMax bytes.
 [[nodiscard]] SharedBytes encode(const Membership& membership);
-// Returns    what encode() was given; nothing for any other bytes, and for those of a release that
-//            this program does not know.
+// Returns    what encode() was given; nothing for any other bytes, and for those of a cluster
+//            version that this binary does not know.
 [[nodiscard]] std::optional<Membership> decode_membership(std::span<const std::byte> bytes);
-// Returns    the release that an encoded membership names, which may be a later one.
+// Returns    the cluster version that an encoded membership names, which may be a later one.
 [[nodiscard]] Release release_of_membership(std::span<const std::byte> bytes);
 
 // Returns    "1,2,3".
@@ -92,7 +92,7 @@ struct Membership {
 // Returns    the number of a data directory that no server has drawn: all servers of a cluster
 //            compute the same ones, from a number that they have in common.
 [[nodiscard]] std::uint64_t derived_directory(std::uint64_t common, ServerId server);
-// Returns    the first configuration of a cluster, from the number that its operator chose.
+// Returns    the first configuration of a cluster, from the cluster id that its operator chose.
 [[nodiscard]] Membership members_of_first_release(ClusterId cluster, const Addresses& members);
 
 // ---- Mechanism: starts ----

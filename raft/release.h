@@ -1,7 +1,8 @@
-// The rules that a cluster works by. They may differ from release to release, so the cluster's log
-// says which ones hold: its configuration names a release, and all servers change to the next one
-// at the same entry, once every member knows it. docs/operate/upgrade.md shows what operators see
-// of this, and docs/guide/versioning-your-service.md how a service changes its own rules.
+// The cluster version: the formats and rules that all members use. They may differ from release to
+// release, so the configuration in the cluster's log names the version. An upgrade is finalized
+// once every member knows the next version: all servers change to it at the same entry.
+// docs/operate/upgrade.md shows what operators see of this, and
+// docs/guide/versioning-your-service.md how a service changes its own rules.
 #pragma once
 
 #include <algorithm>
@@ -13,7 +14,7 @@
 namespace coracle::raft {
 
 // Counts the releases of Coracle that changed what is stored, sent or decided together; the table
-// in docs/operate/upgrade.md has their versions. The same program works by the rules of each, as
+// in docs/operate/upgrade.md has their versions. The same binary supports each cluster version, as
 // old logs must open: `if (release.number >= 1)`.
 inline constexpr std::uint64_t kNewestRelease = 3;
 
@@ -22,7 +23,7 @@ struct Release {
   std::uint64_t number = kNewestRelease;
   std::uint64_t behaviour = 1;  // of the state machine: see StateMachine::newest_behaviour()
 
-  // Returns    whether a server that knows this release can work by the rules of the other one.
+  // Returns    whether a server that knows this cluster version also supports `other`.
   [[nodiscard]] constexpr bool includes(const Release& other) const {
     return number >= other.number && behaviour >= other.behaviour;
   }
@@ -35,7 +36,7 @@ struct Release {
 // a version either.
 inline constexpr Release kUnnamedRelease{.number = 1, .behaviour = 1};
 
-// Returns    whether configurations of this release name the state machine. (U6)
+// Returns    whether configurations of this cluster version name the state machine. (U6)
 [[nodiscard]] constexpr bool names_state_machine(const Release& release) {
   return release.number >= 3;
 }
@@ -49,7 +50,7 @@ inline constexpr Release kUnnamedRelease{.number = 1, .behaviour = 1};
 // Returns    "release 2", or "release 2, behaviour 3" for a service that has more than one.
 [[nodiscard]] std::string to_string(const Release& release);
 
-// Returns    why a program that knows only `known` cannot work by the rules of `needed`, and
+// Returns    why a binary that knows only `known` cannot run at cluster version `needed`, and
 //            what to start instead.
 [[nodiscard]] std::string advice_for(const Release& known, const Release& needed);
 

@@ -1,11 +1,12 @@
 // Restores a cluster: from a backup, or from the directory of a server whose cluster has lost its
 // majority. docs/operate/restore.md shows how operators use this.
 //
-// One server is enough. It founds a new cluster together with the other members, which start with
-// empty directories and get the data from it. Several servers may be restored, too, but all of them
-// from copies of the same backup or directory: otherwise they refuse to found a cluster together.
-// All members must be there for that. The new cluster gets a number of its own, so its servers
-// never talk to those of the old one, and never repeat the numbers of old sessions. (M13)
+// One server is enough. It bootstraps a new cluster together with the other members, which start
+// with empty directories and get the data from it. Several servers may be restored, too, but all of
+// them from copies of the same backup or directory: otherwise they refuse to bootstrap a cluster
+// together. All members must be there for that. The new cluster gets a cluster id of its own, so
+// its servers never talk to those of the old one, and never repeat the numbers of old sessions.
+// (M13)
 #pragma once
 
 #include <cstdint>
@@ -28,7 +29,7 @@ class NewServer {
       : directory_(directory.substr(0, directory.find_last_not_of('/') + 1)),
         self_(self),
         members_(std::move(members)) {}
-  // The form of earlier releases, whose servers did not choose the number of the cluster
+  // The form of earlier releases, whose servers did not choose the cluster id
   // themselves. It is no longer used.
   NewServer(const std::string& directory, ServerId self, ClusterId /*cluster*/, Addresses members)
       : NewServer(directory, self, std::move(members)) {}
@@ -36,8 +37,8 @@ class NewServer {
   [[nodiscard]] const std::string& directory() const { return directory_; }
   [[nodiscard]] ServerId self() const { return self_; }
   [[nodiscard]] const Addresses& members() const { return members_; }
-  // Returns    what is recorded about the members until they found the cluster: see Membership. It
-  //            goes on by the rules of the release that the old cluster worked by.
+  // Returns    what is recorded about the members until they bootstrap the cluster: see Membership.
+  //            The new cluster keeps the cluster version of the old cluster.
   [[nodiscard]] Membership membership(const Release& release = {}) const;
 
  private:
@@ -66,7 +67,7 @@ struct Restored {
 
 // Continues with everything that the directory of a stopped server has: its last snapshot, and all
 // entries after it, committed or not. The directory may come from any earlier release, and the
-// program of that release can still use it afterwards.
+// binary of that release can still use it afterwards.
 //   Throws     also MustNotRun when the old directory is damaged, and Error when its server still
 //              runs, or when it is from the first release, and `members` are missing.
 [[nodiscard]] Task<Restored> restore_directory(std::string old_directory, NewServer server);

@@ -27,9 +27,9 @@ struct ServerStatus {
   std::uint64_t snapshot_bytes = 0;
   std::vector<MemberStatus> members{};      // only from the leader
   std::vector<ServerId> awaited_members{};  // of a new cluster, which waits for them
-  Release release = kUnnamedRelease;        // by whose rules the cluster works
-  Release known_release = kUnnamedRelease;  // the newest one that this server knows
-  // Only from the leader: who keeps the cluster from going on to the newest one.
+  Release release = kUnnamedRelease;        // the cluster version
+  Release known_release = kUnnamedRelease;  // the newest version that this server knows
+  // Only from the leader: the members that keep the upgrade from being finalized.
   std::vector<ServerId> release_waits_for{};
   std::string founding_problem{};  // why some of the awaited members do not count
   std::string objection{};         // why a member refuses this server

@@ -47,10 +47,10 @@ class SnapshotSource {
 // Writes the records of a snapshot. StateImage::write() gets it.
 class SnapshotWriter {
  public:
-  // Records are passed on in blocks of about this size.
+  // Records are written to the sink in blocks of about this size.
   static constexpr std::size_t kBlockBytes = std::size_t{256} << 10;
 
-  //   Borrows    `sink` for its own life.
+  //   Borrows    `sink` for its lifetime.
   explicit SnapshotWriter(SnapshotSink& sink, std::uint64_t behaviour = 1)
       : sink_(sink), behaviour_(behaviour) {}
 
@@ -106,7 +106,7 @@ using SnapshotRecord =
 // Reads the records of a snapshot, in the order of writing. StateMachine::restore() gets it.
 class SnapshotReader {
  public:
-  //   Borrows    `source` for its own life.
+  //   Borrows    `source` for its lifetime.
   explicit SnapshotReader(SnapshotSource& source, std::uint64_t behaviour = 1)
       : source_(source), behaviour_(behaviour) {}
 

@@ -25,7 +25,7 @@ struct Command {
   std::span<const std::byte> data{};
   // By which version of the state machine's own rules to apply it, on all servers: from 1 to
   // newest_behaviour(). It only ever rises from one command to the next. In a cluster that was
-  // founded with Coracle's first release, it is 0 for the commands from then.
+  // bootstrapped with Coracle's first release, it is 0 for the commands from then.
   std::uint64_t behaviour = 1;
 };
 
@@ -66,10 +66,10 @@ class StateMachine {
   [[nodiscard]] virtual Task<> restore(SnapshotReader& in);
 
   // ---- Upgrades (docs/guide/versioning-your-service.md) ----
-  // Returns    the newest version of its rules that this program knows. When you change what a
+  // Returns    the newest version of its rules that this binary knows. When you change what a
   //            command does, or what a snapshot looks like, return the next number, and keep the
-  //            earlier rules for commands of a lower Command::behaviour. The cluster goes on to it
-  //            once all members know it. Snapshots say for which one they are:
+  //            earlier rules for commands of a lower Command::behaviour. The upgrade is finalized
+  //            once all members know the new version. Snapshots record their version:
   //            SnapshotWriter::behaviour(), SnapshotReader::behaviour().
   [[nodiscard]] virtual std::uint64_t newest_behaviour() const { return 1; }
 

@@ -47,7 +47,7 @@ struct Beginning {
 };
 
 // One durable change of a server. All of them, of whatever kind, are numbered in one sequence, and
-// none is durable before an earlier one. A number is never used twice, over all lives.
+// none is durable before an earlier one. A number is never used twice, over all incarnations.
 // Starts::note() says what a KnownStart changes.
 struct Change {
   ChangeNumber number = 0;
@@ -61,11 +61,11 @@ struct Recovered {
   HardState hard_state{};
   ChangeNumber change = 0;          // the last change that is included
   Log log{};                        // without its entries: they are read when they are needed
-  Configurations configurations{};  // empty before the cluster is founded
+  Configurations configurations{};  // empty before the cluster is bootstrapped
   Starts starts{};
   LogPosition snapshot{};  // the last entry of the newest snapshot; {0, 0} if there is none
   LogIndex committed = 0;  // the last entry that is known to be committed (D11)
-  // The directory comes from the first release, which stored no configuration: the number that its
+  // The directory comes from the first release, which stored no configuration: the id that its
   // cluster had there. Nothing once there is a configuration.
   std::optional<ClusterId> first_release_cluster{};
 };
@@ -89,7 +89,8 @@ class Storage {
 
   // Returns    its name for error messages: the directory.
   [[nodiscard]] virtual std::string name() const = 0;
-  // Returns    who this server is in this life; cluster 0 before the cluster is founded.
+  // Returns    who this server is in this incarnation; cluster 0 before the cluster is
+  //            bootstrapped.
   [[nodiscard]] virtual Identity identity() const = 0;
   // Returns    the state that was stored before this start.
   [[nodiscard]] virtual const Recovered& recovered() const = 0;
@@ -126,7 +127,7 @@ class Storage {
   [[nodiscard]] virtual Space space() const { return Space::enough; }
   // Reserves space for the next writes, if it is time to, and frees what is no longer needed. Call
   // it after each write, once a minute, and more often while space is short: others may have freed
-  // some. That can take long, so writes go on meanwhile.
+  // some. That can take long, so writes continue meanwhile.
   //   Throws     Error when it fails, but not for lack of space, which space() reports.
   //   Canceled   throws.
   //   Requires   no other call of this function in progress.

@@ -32,7 +32,7 @@ class MessageHandler {
   }
 
   // The first exchange on each new connection: compose an introduction, answer one (with nothing if
-  // the other side is a stranger), and handle the answer.
+  // the other side is refused, e.g. as part of a foreign cluster), and handle the answer.
   [[nodiscard]] virtual Hello make_hello(ServerId peer) = 0;
   [[nodiscard]] virtual Task<std::optional<HelloReply>> answer(const Hello& request) = 0;
   [[nodiscard]] virtual Task<Meeting> handle_hello_reply(const Hello& request,
@@ -53,7 +53,7 @@ class MessageHandler {
   // its process has probably ended.
   virtual void connection_ended(ServerId /*peer*/) {}
   virtual void connection_refused(ServerId /*peer*/) {}
-  // The program of a peer has refused a message with entries, because it cannot read it. (U4)
+  // The binary of a peer has refused a message with entries, because it cannot read it. (U4)
   virtual void entries_unreadable(ServerId /*peer*/) {}
   // A part of a large message has crossed a connection to or from a peer. Without these calls, a
   // message that takes longer than the election timeout causes an election. (N6)

@@ -12,7 +12,7 @@ namespace coracle::raft {
 using Term = std::uint64_t;       // 0 before the first election
 using LogIndex = std::uint64_t;   // the first entry has index 1; 0 is before it
 using ServerId = std::uint64_t;   // never 0; only a replacement reuses an id (M8)
-using ClusterId = std::uint64_t;  // a random number, drawn when a cluster is founded; 0 before
+using ClusterId = std::uint64_t;  // a random number, chosen at bootstrap; 0 before
 using RequestId = std::uint64_t;  // unique among the requests of one incarnation
 
 // Durable changes of one server are numbered in the order in which they were made.
@@ -36,10 +36,10 @@ enum class Role : std::uint8_t { follower, candidate, leader };
   return "unknown";
 }
 
-// One life of a server, from a start to its end: `directory` is a random number, drawn when the
-// data directory is made, and `start` counts the starts on that directory. So a later life has a
-// higher `start`, and if a server lost its directory, its `directory` differs from the one in its
-// cluster's configuration. (D8, N1)
+// One incarnation of a server, from a start to its end: `directory` is a random number, drawn when
+// the data directory is made, and `start` counts the starts on that directory. So a later
+// incarnation has a higher `start`, and if a server lost its directory, its `directory` differs
+// from the one in its cluster's configuration. (D8, N1)
 struct Incarnation {
   std::uint64_t directory = 0;
   std::uint64_t start = 0;
@@ -74,7 +74,7 @@ struct LogPosition {
   friend auto operator<=>(const LogPosition&, const LogPosition&) = default;
 };
 
-// What the data of a server was restored from, until its new cluster is founded. (M13)
+// What the data of a server was restored from, until its new cluster is bootstrapped. (M13)
 struct Origin {
   std::uint64_t source = 0;  // a number of that backup or directory, which its copies share
   LogPosition last{};        // the last entry

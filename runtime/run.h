@@ -17,8 +17,8 @@
 //   five seconds then, a line `printing_waits` on standard error says so. Writing to
 //   PipeWriter::standard_output() never stops the loop.
 //
-// A task may call fork() and daemon(): the loop goes on in the new process, and after fork() in the
-// old one too. Three things are different in the new process:
+// A task may call fork() and daemon(): the loop continues in the new process, and after fork() in
+// the old one too. Three things are different in the new process:
 // - It does not have the other threads. Calls that they were performing fail with ECANCELED.
 // - The connections of HTTP and RPC stay with the old process, unless the new one begins a
 //   session at once, as daemon() does: then the old one must end. Otherwise, also after a second

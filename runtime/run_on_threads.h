@@ -42,8 +42,8 @@ using CoreMain = std::function<Task<>(std::size_t core)>;
 // interrupted (except for signals such as SIGSEGV, which go to the thread that caused them).
 // SIGQUIT prints the tasks of each loop, below `core-0`, `core-1`, ... Log lines of different loops
 // are not mixed, and only one thread at a time calls `log_sink`. A task must not call daemon(), nor
-// go on after fork() in the new process, which has only one of the threads (checked): call daemon()
-// before run_on_threads().
+// continue after fork() in the new process, which has only one of the threads (checked): call
+// daemon() before run_on_threads().
 void run_on_threads(std::size_t cores, const CoreMain& make_main, const RunOptions& options = {});
 
 // Earlier name: use run_on_threads().

@@ -39,7 +39,7 @@ void add_add(Flags& program) {
   flags->add_to(command);
   run_when_chosen(command, flags, add_server);
   command.explain(
-      "Start the server first, with the same program as the others, and a new data directory:\n"
+      "Start the server first, with the same binary as the others, and a new data directory:\n"
       "`coracle serve --join`, or your own service with Options::joins. It votes once it has\n"
       "caught up. If there is a member with this id, only its address changes.\n"
       "The command may be repeated.");

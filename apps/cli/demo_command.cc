@@ -93,7 +93,7 @@ void add_demo(Flags& program) {
   command.add("--data", flags->data,
               "Data directory, to keep the data for the next run (default: a temporary directory)");
   command.add("--no-browser", flags->stays_closed,
-              "Does not open the page, even if there is a desktop with a browser");
+              "Does not open the web UI, even if there is a desktop with a browser");
   flags->timing.add_to(command);
   command.on_chosen([flags] {
     static_cast<void>(flags->timing.options());  // rejects invalid combinations of times

@@ -146,8 +146,8 @@ void add_scenario(Flags& program) {
               "Writes the client operations of the last script to this file, as JSON lines");
   command
       .add("--html", flags->html,
-           "Writes a page that replays the script in the browser, step by step. For several "
-           "scripts, a folder (FOLDER/) that gets a page for each, and an index")
+           "Writes an HTML file that replays the script in the browser, step by step. For "
+           "several scripts, a folder (FOLDER/) that gets a file for each, and an index")
       .excludes("--explain")
       .excludes("--trace")
       .excludes("--history");

@@ -104,7 +104,7 @@ void add_serve(Flags& program) {
               "Address to listen on, if it differs from this server's address in --members, for "
               "example 0.0.0.0:7101");
   command.add("--http", flags->http,
-              "Address for a page that shows the cluster in the browser, and for /metrics for "
+              "Address for the web UI, which shows the cluster, and for /metrics for "
               "Prometheus, /status, /tasks, /healthz and /readyz. Without it there are none");
   command.add("--connections-max", flags->server.connections_max,
               "Connections that may be open at each port; each takes up to 500 KB. Further ones "

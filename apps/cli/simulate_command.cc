@@ -60,8 +60,8 @@ struct SimulateFlags {
     command.add("--trace", trace,
                 "Writes every event of a single seed to this file, whether it passes or fails");
     command.add("--html", html,
-                "Writes a page that replays a single seed in the browser; for several seeds, a "
-                "folder that gets a page for each seed that fails");
+                "Writes an HTML file that replays a single seed in the browser; for several "
+                "seeds, a folder that gets a file for each seed that fails");
     command.add(
         "--shrink", shrinks,
         "Finds which faults make a single seed fail, and prints a script for `coracle scenario` "

@@ -1,5 +1,5 @@
-// Rehearses the upgrade of a replicated service: simulated machines run its earlier program, and
-// get the new one while clients use the service and servers crash.
+// Rehearses the upgrade of a replicated service: simulated machines run its earlier binary, and get
+// the new binary while clients use the service and servers crash.
 // docs/guide/versioning-your-service.md shows it.
 #pragma once
 
@@ -18,7 +18,7 @@
 namespace coracle::raft::sim {
 
 struct UpgradeRehearsal {
-  // Runs one server until it is canceled, as in production. `before` is the program that users run
+  // Runs one server until it is canceled, as in production. `before` is the binary that users run
   // now, and `after` the new one.
   using Serve = std::function<Task<>(ServerId self, std::map<ServerId, net::Address> servers,
                                      std::string directory)>;
@@ -30,9 +30,9 @@ struct UpgradeRehearsal {
   std::size_t servers = 3;
 };
 
-// Replaces the program of one server after the other, in random order: some are killed, some lose
-// power, some are stopped in order, and some go back to the earlier program for a while. Links are
-// slow, and sometimes cut.
+// Performs a rolling upgrade, in random order: some servers are killed, some lose power, some shut
+// down gracefully, and some are downgraded to the earlier binary for a while. Links are slow, and
+// sometimes cut.
 //   Throws     std::runtime_error, which names the seed, when `use` throws or does not return
 //              within a minute of simulated time, or when a server ends by itself.
 void rehearse_upgrade(const UpgradeRehearsal& rehearsal, std::uint64_t seed);

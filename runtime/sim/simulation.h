@@ -92,7 +92,7 @@ class Simulation {
   //   Throws     Livelock.
   bool step();
 
-  // Calls `action` at the given time of the world, outside of all hosts. Use it to cut a cable or
+  // Calls `action` at the given time of the world, outside of all hosts. Use it to cut a link or
   // to crash a host, for example.
   void at(TimePoint when, std::function<void()> action);
 

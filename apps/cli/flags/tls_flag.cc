@@ -22,9 +22,7 @@ void TlsFlag::add_to(Flags& command) {
   command
       .add("--tls", folder_,
            "Encrypts all connections, with mutual TLS. A folder with ca.crt, tls.crt and tls.key, "
-           "as made by "
-           "`coracle "
-           "certificates`")
+           "as made by `coracle certificates`")
       .environment("CORACLE_TLS");
 }
 

@@ -23,7 +23,7 @@ enum class Linearizability : std::uint8_t {
   undecided,  // the search reached its limits: a test with this result has not passed
 };
 
-// How long the search for one key may go on. The number of orders can grow exponentially with the
+// How long the search for one key may run. The number of orders can grow exponentially with the
 // number of operations that overlap.
 struct LinearizabilityLimits {
   // How many steps the search may take. A step tries one operation at one place in the order.

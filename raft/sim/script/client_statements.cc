@@ -186,7 +186,7 @@ constexpr std::array<Statement, 7> kClientStatements = {{
     {"clients",
      "clients N [rate=20]   (write and read; the rate is in operations per second, for all clients "
      "together) | clients stop | clients finish [A,B]   (write once more, then read everything "
-     "through these servers) | clients cut A,B | clients mend A,B   (the cables to these servers)",
+     "through these servers) | clients cut A,B | clients mend A,B   (the links to these servers)",
      parse_clients},
     {"propose",
      "propose A KEY=VALUE|KEY+=VALUE [session=S number=N [discards=N]] [times=N [every=5ms]] "

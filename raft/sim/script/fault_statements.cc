@@ -375,7 +375,7 @@ constexpr std::array<Statement, 23> kFaultStatements = {{
     {"mend", "mend A -> B   (undoes cut and reject)", parse_mend},
     {"reject", "reject A -> B   (B's firewall answers A with resets, until heal)", parse_reject},
     {"reset", "reset A -> B   (all connections between them, both ways)", parse_reset},
-    {"heal", "heal   (reconnects all cables, and stops losing messages)", parse_heal},
+    {"heal", "heal   (reconnects all links, and stops losing messages)", parse_heal},
     {"repair",
      "repair   (heals, repairs links, clocks, disks and apply, and resumes paused servers)",
      parse_repair},

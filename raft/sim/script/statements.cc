@@ -253,7 +253,7 @@ constexpr std::string_view kClusterUsage =
     "cluster N [new] [seed=S] [plain] [names=A,B,C] [timeout=150-300ms] [heartbeat=50ms] "
     "[members=A,B] (the others wait to be added) [learners=C] [pre_vote=off] [check_quorum=off] "
     "[quick] [adaptive=off] (all timeouts are random) [apply_timeout=1s] "
-    "[sticky_leader=off] [release=1] (of the data, and of the programs at first) "
+    "[sticky_leader=off] [release=1] (of the data, and of the binaries at first) "
     "[snapshot_bytes=4096] [batch_bytes=500]   (of log entries between two snapshots, and of a "
     "message with entries or a piece of a snapshot)";
 
