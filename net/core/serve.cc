@@ -111,7 +111,7 @@ class Server {
   void begin(Stream stream) {
     ++open_;
     const std::string name = stream.peer_name();
-    connections_->adopt(spawned::TaskChild<std::tuple<Connection>>::make(
+    connections_->adopt(spawned::Child<std::tuple<Connection>>::make(
         {*connections_, name}, Connection{{this, {}}, std::move(stream)}));
   }
 
