@@ -99,9 +99,7 @@ void widen_float(ValueHeader& head, std::uint8_t width) {
   head.number = std::bit_cast<std::uint64_t>(widened);
 }
 
-// Not inlined, so that read_head() is small enough to be inlined for the heads of one byte.
-[[gnu::noinline]] HeadStatus read_form(std::span<const std::byte> bytes, Form form,
-                                       ValueHeader& head) {
+HeadStatus read_form(std::span<const std::byte> bytes, Form form, ValueHeader& head) {
   const auto number_bytes = form.encoding == fixed ? std::uint8_t{0} : form.width;
   const bool own_type = form.encoding == fixed || form.encoding == typed;
   const auto head_bytes = static_cast<std::uint8_t>(1 + number_bytes + (own_type ? 1 : 0));

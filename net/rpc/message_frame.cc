@@ -7,9 +7,6 @@ namespace {
 
 // Recognizes another protocol by its first byte, not after reading a megabyte.
 bool begins_well(std::span<const std::byte> bytes, Malformation& malformation) {
-  constexpr std::byte kArrayOf3{0x93};
-  constexpr std::byte kArrayOf4{0x94};
-  if (bytes.front() == kArrayOf4 || bytes.front() == kArrayOf3) return true;  // the usual encodings
   ValueHeader head;
   if (read_head(bytes, head) != HeadStatus::whole) return true;  // left to the scanner
   if (head.type == ValueType::array && (head.number == 3 || head.number == 4)) return true;
