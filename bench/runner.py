@@ -111,61 +111,54 @@ def measure(benchmark: str, options: list[str]) -> tuple[int, Record | None]:
     return status, recorded
 
 
-def run_some(benchmarks: list[str], options: list[str]) -> int:
+def run_in_turn(chosen: argparse.Namespace, options: list[str]) -> int:
     """Returns the status of the only benchmark, or 1 if any of several has failed."""
-    return run_rest(benchmarks, 0, [], options)
-
-
-def run_rest(benchmarks: list[str], first: int, failed: list[str], options: list[str]) -> int:
-    """Like `run_some`, after the benchmarks before `first` have run, and some have `failed`."""
-    for benchmark in benchmarks[first:]:
-        status, _ = measure(benchmark, options)
-        if status == INTERRUPTED or len(benchmarks) == 1:
-            return status
-        if status != 0:
-            failed.append(benchmark)
-    return count(benchmarks, failed)
-
-
-def run_all(chosen: argparse.Namespace, options: list[str]) -> int:
-    """Like `run_some`, but keeps each result, and writes the page."""
-    this_run = Run(Source.detect(), machine.describe(), "--quick" in options)
-    results = Results(this_run)
-    if not chosen.continues:
-        results.start_over()
-    for position, benchmark in enumerate(chosen.benchmarks):
-        if results.find(benchmark):
+    results = None
+    if chosen.all:
+        results = Results(Run(Source.detect(), machine.describe(), "--quick" in options))
+        if not chosen.continues:
+            results.start_over()
+    failed = []
+    for benchmark in chosen.benchmarks:
+        if results and results.find(benchmark):
             say(f"{benchmark} already has a result")
             continue
         status, recorded = measure(benchmark, options)
-        if status == INTERRUPTED:
+        if status == INTERRUPTED and chosen.page:
+            say(CONTINUE)
+        if status == INTERRUPTED or len(chosen.benchmarks) == 1:
+            return status
+        if status != 0 or (chosen.all and not recorded):
+            failed.append(benchmark)
+        if results and source_has_changed(results.run):
             if chosen.page:
-                say(CONTINUE)
-            return INTERRUPTED
-        # Drivers and some sources are read during the run, so a later result may be of other code.
-        if not this_run.is_quick and not this_run.source.is_dirty and (
-                Source.detect() != this_run.source):
-            if not chosen.page:
-                say("the working tree has changed, so this run writes no page")
-                failed = [name for name in chosen.benchmarks[:position] if not results.find(name)]
-                failed += [] if recorded else [benchmark]
-                return run_rest(chosen.benchmarks, position + 1, failed, options)
-            say(f"stopped, because the working tree changed while {benchmark} ran. Restore commit "
-                f"{this_run.source.commit}; then {CONTINUE}")
-            return 1
-        if recorded:
+                say(f"stopped, because the working tree changed while {benchmark} ran. Restore "
+                    f"commit {results.run.source.commit}; then {CONTINUE}")
+                return 1
+            say("the working tree has changed, so this run writes no page")
+            results = None
+        if results and recorded:
             results.keep(benchmark, recorded)
+    if results:
+        write_pages(results, chosen)
+    return count(chosen.benchmarks, failed)
 
+
+def source_has_changed(this_run: Run) -> bool:
+    """Drivers and some sources are read during the run, so a later result may be of other code."""
+    is_of_a_commit = not this_run.is_quick and not this_run.source.is_dirty
+    return is_of_a_commit and Source.detect() != this_run.source
+
+
+def write_pages(results: Results, chosen: argparse.Namespace) -> None:
     found = {benchmark: results.find(benchmark) for benchmark in chosen.benchmarks}
-    failed = [benchmark for benchmark, result in found.items() if not result]
-    report.write(DRAFT, DRAFT.parent, this_run, found)
+    report.write(DRAFT, DRAFT.parent, results.run, found)
     say(f"wrote {DRAFT}")
-    if chosen.page and failed:
+    if chosen.page and not all(found.values()):
         say(f"{PAGE} is unchanged, because a benchmark failed; {CONTINUE}")
     elif chosen.page:
-        report.write(PAGE, PAGE_PICTURES, this_run, found)
+        report.write(PAGE, PAGE_PICTURES, results.run, found)
         say(f"wrote {PAGE}")
-    return count(chosen.benchmarks, failed)
 
 
 def count(benchmarks: list[str], failed: list[str]) -> int:
@@ -214,7 +207,7 @@ def main(words: list[str]) -> int:
         return 0
     signal.pthread_sigmask(signal.SIG_BLOCK, SIGNALS)
     ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
-    return run_all(chosen, options) if chosen.all else run_some(chosen.benchmarks, options)
+    return run_in_turn(chosen, options)
 
 
 if __name__ == "__main__":
