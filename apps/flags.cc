@@ -11,6 +11,7 @@
 #include <vector>
 
 #include <coracle/runtime/duration_text.h>
+#include <coracle/runtime/quote.h>
 #include "apps/standard_output.h"
 
 namespace coracle {
@@ -273,6 +274,14 @@ std::optional<int> Flags::parse(int argc, const char* const* argv) {
   try {
     app_->parse(argc, argv);
     return std::nullopt;
+  } catch (const CLI::RequiredError& error) {
+    const bool lacks_command = app_->get_require_subcommand_min() > app_->get_subcommands().size();
+    if (!lacks_command || argc < 2) return finish_output(app_->exit(error));
+    std::string text = "There is no command " + quote(argv[1]) + ". The commands are:";
+    for (const CLI::App* command : app_->get_subcommands({})) {
+      if (!command->get_group().empty()) text += " " + command->get_name();
+    }
+    return finish_output(app_->exit(CLI::RequiredError(text, CLI::ExitCodes::RequiredError)));
   } catch (const CLI::ParseError& error) {
     return finish_output(app_->exit(error));
   } catch (const MissingFlag& missing) {

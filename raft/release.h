@@ -1,6 +1,7 @@
 // The cluster version: the formats and rules that all members use. They may differ from release to
 // release, so the configuration in the cluster's log names the version. An upgrade is finalized
-// once every member knows the next version: all servers change to it at the same entry.
+// once every member knows the next version, and no member pins the current version: all servers
+// change to it at the same entry.
 // docs/operate/upgrade.md shows what operators see of this, and
 // docs/guide/versioning-your-service.md how a service changes its own rules.
 #pragma once
@@ -18,7 +19,7 @@ namespace coracle::raft {
 // old logs must open: `if (release.number >= 1)`.
 inline constexpr std::uint64_t kNewestRelease = 3;
 
-// The rules of Coracle, and those of the service.
+// The cluster version (`number`), and the state machine version of the service (`behaviour`).
 struct Release {
   std::uint64_t number = kNewestRelease;
   std::uint64_t behaviour = 1;  // of the state machine: see StateMachine::newest_behaviour()

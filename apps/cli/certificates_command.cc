@@ -72,7 +72,7 @@ Task<net::CertificateAuthority> open_authority(std::string folder) {
   net::CertificateAuthority authority = net::CertificateAuthority::create(
       "Coracle cluster", first_moment(), wall_time_now() + kLifeOfAuthority);
   co_await shielded(kWriteTimeout, store_authority(authority, key, certificate));
-  fmt::print("{}: the authority's key. Keep it safe, and off the servers\n", key);
+  fmt::print("{}: the CA's key. Keep it safe, and off the servers\n", key);
   co_return std::move(authority);
 }
 

@@ -38,7 +38,8 @@ void add_get(Flags& program) {
   run_when_chosen(command, flags, get);
   command.explain(
       "Prints the current value, including every write acknowledged before this command started.\n"
-      "Exit codes: 0 done; 1 no such key, or no leader answered in time.");
+      "Exit codes: 0 done; 1 no such key, or no leader answered in time.\n"
+      "To give a missing key a default, use `set --if-absent`, which an outage cannot mislead.");
 }
 
 }  // namespace coracle::app

@@ -37,7 +37,7 @@ Task<> ask_to_read(net::HostPort server, const net::Encryption* encryption) {
   } catch (const net::RpcError& refusal) {
     if (refusal.fault().code != raft::kNotLeader || !refusal.fault().text.empty()) throw;
     throw net::RpcError(
-        {.code = refusal.fault().code, .text = "it knows of no leader: do most servers run?"},
+        {.code = refusal.fault().code, .text = "it knows of no leader: does a majority run?"},
         server.to_string());
   }
 }

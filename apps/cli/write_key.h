@@ -11,6 +11,7 @@ namespace coracle::app {
 
 // For the help of these commands.
 inline constexpr std::string_view kWriteExplanation =
+    "Put `--` before the key if the key or the value begins with `-`.\n"
     "The write never takes effect more than once, even if it has to be sent several times.\n"
     "Exit codes: 0 done; 1 not done; 2 unknown: it may have taken effect, or may still do so.\n"
     "That is also the exit code of a command that was interrupted after it had sent the write.";

@@ -396,7 +396,8 @@ class Client::Core {
       answer += ": " + fault.text;
     } else if (fault.code == kNotLeader) {
       answer +=
-          " (it knows of no leader: do most servers run? Start them; if they are lost for good, "
+          " (it knows of no leader: does a majority run? Start the servers; if they are lost for "
+          "good, "
           "see docs/operate/restore.md)";
     }
     using enum Operation::Reason;

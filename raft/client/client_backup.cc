@@ -49,11 +49,10 @@ Task<BackupInfo> take_backup(net::RpcClient& client) {
   } catch (const net::RpcError& refusal) {
     if (refusal.fault().code != kNotLeader) throw;
   }
-  throw Error(
-      EAGAIN, "back up",
-      client.peer_name() +
-          " (it knows no leader: do most servers run? If they are lost for good, restore the "
-          "data directory of one that is left)");
+  throw Error(EAGAIN, "back up",
+              client.peer_name() +
+                  " (it knows no leader: does a majority run? If it is lost for good, restore the "
+                  "data directory of a surviving server)");
 }
 
 Task<> save(net::RpcClient& client, const Download& download) {

@@ -18,7 +18,7 @@ std::string lost_directory(ServerId self, ServerId peer) {
          other +
          " may belong to another cluster: correct the address. Or an earlier attempt to set up "
          "this cluster left directories behind: delete only those, and start its servers again. "
-         "Only if most servers of its cluster are lost for good, and you are restoring it: move "
+         "Only if the majority of its cluster is lost for good, and you are restoring it: move "
          "the directory of " +
          other + " away, keep it, and start both servers again";
 }

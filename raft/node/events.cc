@@ -32,8 +32,7 @@ constexpr std::string_view kCompareServers =
     "members and data directories\"";
 
 constexpr std::string_view kStartNewer =
-    "\"most servers do not know the release that the cluster has gone on to: start newer programs "
-    "there\"";
+    "\"a majority does not know the cluster version: start newer binaries there\"";
 
 constexpr std::string_view kNewCluster = "\"a new cluster starts when all its members are there\"";
 

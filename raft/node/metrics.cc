@@ -76,16 +76,15 @@ void write_log(MetricWriter& out, const Node& node, const Status& status) {
             status.snapshot_bytes);
   out.gauge("coracle_raft_disk_full", "1 if the disk has no space for new commands, else 0",
             node.state().space() != Space::enough);
-  out.gauge("coracle_raft_release", "The release by whose rules the cluster works",
-            status.release.number);
-  out.gauge("coracle_raft_known_release", "The newest release that this server knows",
+  out.gauge("coracle_raft_release", "The cluster version", status.release.number);
+  out.gauge("coracle_raft_known_release", "The newest cluster version that this server knows",
             status.known_release.number);
-  out.gauge("coracle_raft_behaviour", "The behaviour of the service by which the cluster works",
+  out.gauge("coracle_raft_behaviour", "The state machine version in force",
             status.release.behaviour);
-  out.gauge("coracle_raft_known_behaviour", "The newest behaviour that this server knows",
+  out.gauge("coracle_raft_known_behaviour",
+            "The newest state machine version that this server knows",
             status.known_release.behaviour);
-  out.gauge("coracle_raft_release_waits_for",
-            "As leader: how many members keep the cluster from going on to its newest release",
+  out.gauge("coracle_raft_release_waits_for", "As leader: how many members block the upgrade",
             status.release_waits_for.size());
   for (const MemberStatus& member : status.members) {
     const std::string peer = std::to_string(member.id);

@@ -336,7 +336,7 @@ std::string Node::Server::why_ignored(const RequestHeader& header) const {
     return "the receiver does not take part: see its status";
   }
   if (fault == MessageFault::none && state_.is_outdated(header.from)) {
-    return "this program is too old: the cluster works by " + to_string(state_.release());
+    return "this binary is too old: the cluster version is " + to_string(state_.release());
   }
   return fault == MessageFault::none ? "" : std::string(to_string(fault));
 }

@@ -52,16 +52,16 @@ std::string validate(const Options& options) {
            milliseconds(timing.heartbeat) + " ms";
   }
   if (timing.timeout_min > timing.timeout_max) {
-    return "the shortest election timeout (" + milliseconds(timing.timeout_min) +
-           " ms) must not exceed the longest (" + milliseconds(timing.timeout_max) + " ms)";
+    return "the minimum election timeout (" + milliseconds(timing.timeout_min) +
+           " ms) must not exceed the maximum (" + milliseconds(timing.timeout_max) + " ms)";
   }
   if (timing.heartbeat > timing.timeout_min / 2) {
     return "the heartbeat interval (" + milliseconds(timing.heartbeat) +
-           " ms) must be at most half the shortest election timeout (" +
+           " ms) must be at most half the minimum election timeout (" +
            milliseconds(timing.timeout_min) + " ms), else one lost heartbeat elects a new leader";
   }
   if (timing.timeout_max > std::chrono::hours(24)) {
-    return "the longest election timeout must be at most 24 hours, not " +
+    return "the maximum election timeout must be at most 24 hours, not " +
            milliseconds(timing.timeout_max) + " ms";
   }
   if (options.apply_timeout < Duration::zero()) {

@@ -189,6 +189,11 @@ That is all.
   EXPECT_EQ(CommandLine(program, {"good"}).exit_code.value_or(0), 0);
   EXPECT_EQ(CommandLine(program, {"good", "--exit-code", "2"}).exit_code, 2);
   EXPECT_GT(CommandLine(program, {}).exit_code, 2);
+  const CommandLine unknown(program, {"put", "key"});
+  EXPECT_EQ(unknown.exit_code, CommandLine(program, {}).exit_code);
+  EXPECT_TRUE(
+      unknown.printed.starts_with("There is no command \"put\". The commands are: good bad\n"))
+      << unknown.printed;
   const CommandLine bad(program, {"bad"});
   EXPECT_GT(bad.exit_code, 2);
   EXPECT_EQ(bad.printed, "--id: 4 is not there\nRun with --help for more information.\n");

@@ -44,7 +44,7 @@ void check_keeps_release(const raft::Node& node, const raft::Options& options) {
   if (status.release.number <= options.keep_release) return;
   log_warn(
       "node={} event=keeps_no_release release={} note=\"--keep-release {} comes too late: the "
-      "cluster has gone on, and earlier programs refuse its data\"",
+      "upgrade is finalized, and earlier binaries refuse the data\"",
       status.id, status.release.number, options.keep_release);
 }
 

@@ -75,7 +75,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no disk space for new commands"
           description: >-
-            If this server leads, or most servers have the same problem, all writes fail with
+            If this server leads, or a majority has the same problem, all writes fail with
             `disk_full`. Free some space, or enlarge the file system: the server notices by itself.
             If only the leader is affected, let another server lead: `coracle transfer`.
 
@@ -158,7 +158,7 @@ groups:
         for: 1d
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }} has not gone on to its newest release for a day"
+          summary: "{{ $labels.job }} has not finalized its upgrade for a day"
           description: >-
             At least one member keeps it back. The page at the --http address of a server says which
             one, and so does `coracle status` (`waits_for`). If it is down, start it, or remove it if
@@ -186,7 +186,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: each sync takes {{ $value | humanizeDuration }}"
           description: >-
-            Each write waits for a sync on most servers, and a leader whose disk stores nothing for
+            Each write waits for a sync on a majority, and a leader whose disk stores nothing for
             0.3 s gives up. Use an SSD of its own for the data, and look for other programs that
             write to it.
 

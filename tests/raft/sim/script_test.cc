@@ -48,7 +48,7 @@ TEST(Script, SaysWhatIsWrongWithALine) {
   EXPECT_TRUE(contains(error_of(""), "must begin with `cluster N`"));
   EXPECT_TRUE(contains(error_of("cluster 0\n"), "1 to 15 servers"));
   EXPECT_TRUE(contains(error_of("cluster 3 names=A,B\n"), "each server must have a name"));
-  EXPECT_TRUE(contains(error_of("cluster 3 timeout=60-90ms\n"), "at most half the shortest"));
+  EXPECT_TRUE(contains(error_of("cluster 3 timeout=60-90ms\n"), "at most half the minimum"));
   EXPECT_TRUE(contains(error_of("cluster 3\nrun 1x\n"), "not a duration such as 10s"));
   EXPECT_TRUE(contains(error_of("cluster 3\nrun 1s 2s\n"), "`2s` is not expected here"));
   EXPECT_TRUE(contains(error_of("cluster 3\ncrash 4\n"), "`4` is not a server; there are 1, 2, 3"));

@@ -21,14 +21,14 @@ TEST(OptionsOfACluster, TimesMustFitTogether) {
   EXPECT_EQ(validate(Options::plain()), "");
   EXPECT_EQ(validate(paced(75ms, 150ms, 150ms)), "") << "equal is allowed, and half is";
   EXPECT_EQ(validate(paced(75ms + 1ns, 150ms, 300ms)),
-            "the heartbeat interval (75.000001 ms) must be at most half the shortest election "
+            "the heartbeat interval (75.000001 ms) must be at most half the minimum election "
             "timeout (150 ms), else one lost heartbeat elects a new leader");
   EXPECT_EQ(validate(paced(50ms, 300ms, 150ms)),
-            "the shortest election timeout (300 ms) must not exceed the longest (150 ms)");
+            "the minimum election timeout (300 ms) must not exceed the maximum (150 ms)");
   EXPECT_EQ(validate(paced(0ms, 150ms, 300ms)),
             "the heartbeat interval must be longer than 0 ms, not 0 ms");
   EXPECT_EQ(validate(paced(50ms, 150ms, 25h)),
-            "the longest election timeout must be at most 24 hours, not 90000000 ms");
+            "the maximum election timeout must be at most 24 hours, not 90000000 ms");
   EXPECT_EQ(to_string(Timing{}), "election_timeout=150-300ms heartbeat=50ms");
 }
 
