@@ -126,7 +126,7 @@ def run_in_turn(chosen: argparse.Namespace, options: list[str]) -> int:
         status, recorded = measure(benchmark, options)
         if status == INTERRUPTED and chosen.page:
             say(CONTINUE)
-        if status == INTERRUPTED or len(chosen.benchmarks) == 1:
+        if status == INTERRUPTED or (len(chosen.benchmarks) == 1 and not chosen.all):
             return status
         if status != 0 or (chosen.all and not recorded):
             failed.append(benchmark)
