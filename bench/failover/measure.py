@@ -9,6 +9,7 @@ hands over. `none` shows how long the same clients wait when nothing happens.
 The clients retry by themselves. A write has failed if that takes more than ten seconds, or if
 nobody can tell whether it took effect.
 """
+import argparse
 import contextlib
 import itertools
 import os
@@ -17,6 +18,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Iterator
 
 from bench import chart, options, record, table
 from bench.election.statistics import summarize
@@ -27,6 +29,7 @@ FAULTS = ["none", KILL, "SIGTERM", "SIGSTOP", CUT, STALL]
 # Seconds for which clients begin new writes after the fault. A leader whose disk has stalled may go
 # on for a while, and the pause comes later.
 WATCHED, WATCHED_AFTER_STALL = 0.3, 1.5
+ROUNDS = 2  # the systems take turns; each turn must start and fill a cluster
 HEADINGS = ["system", "servers", "fault", "trials", "median ms", "p99 ms", "longest ms",
             "via follower: median ms", "via follower: p99 ms", "failed writes"]
 PARTS = {  # of the time after kill -9, with the event that ends each
@@ -51,8 +54,8 @@ def is_ours(system: str) -> bool:
 
 def parse():
     made = options.parser("failover", __doc__.splitlines()[0])
-    made.add_argument("--trials", type=int, default=100, help="trials of each fault (default 100)")
-    made.add_argument("--etcd-trials", type=int, default=20, help="the same for etcd (default 20)")
+    made.add_argument("--trials", type=int, default=20, help="trials of each fault (default 20)")
+    made.add_argument("--etcd-trials", type=int, default=10, help="the same for etcd (default 10)")
     made.add_argument("--servers", type=options.positive, default=[3, 5],
                       help="sizes of the clusters (default 3,5)")
     made.add_argument("--systems", type=options.one_of(SYSTEMS), default=list(SYSTEMS),
@@ -131,12 +134,13 @@ def strike_leader(cluster: clusters.Cluster, fault: str) -> Trial:
 
 
 @contextlib.contextmanager
-def cluster_of(chosen, system, servers, faults):
+def cluster_of(chosen, system, servers, faults, earlier_trials):
     """A running cluster, with cables that can be cut or disks that can be stalled if need be."""
     has_cables, stalls = CUT in faults, STALL in faults
     with contextlib.ExitStack() as cleanup:
         if chosen.keep:
             name = f"{system}-{servers}{'-cables' * has_cables}{'-disks' * stalls}"
+            name += f"-from-{earlier_trials + 1}" if earlier_trials else ""
             directory = os.path.join(chosen.keep, name)
             os.makedirs(directory)
         else:
@@ -154,21 +158,34 @@ def cluster_of(chosen, system, servers, faults):
         yield cleanup.enter_context(cluster)
 
 
+def turns(chosen: argparse.Namespace) -> Iterator[tuple[str, int, list[str], int]]:
+    """For each cluster to start: its system, its size, its faults, and the trials of each fault."""
+    groups = ([each for each in chosen.faults if each not in (CUT, STALL)],
+              [each for each in chosen.faults if each == CUT],
+              [each for each in chosen.faults if each == STALL])
+    for servers, faults, number, system in itertools.product(
+            chosen.servers, filter(None, groups), range(ROUNDS), chosen.systems):
+        trials = chosen.trials if is_ours(system) else chosen.etcd_trials
+        if share := len(range(number, trials, ROUNDS)):
+            yield system, servers, faults, share
+
+
 class Measurement:
     """All trials, and the tables about them."""
 
     def __init__(self, chosen):
         self.chosen = chosen
-        self.trials = {}  # of each system, number of servers and fault
+        self.trials = {row: [] for row in itertools.product(chosen.systems, chosen.servers,
+                                                            chosen.faults)}
         self.parts = {}  # of each election after kill -9, by the number of servers
 
-    def run(self, system, servers, faults):
-        """All trials of these faults with one cluster."""
-        count = self.chosen.trials if is_ours(system) else self.chosen.etcd_trials
-        with cluster_of(self.chosen, system, servers, faults) as cluster:
+    def run(self, system, servers, faults, count):
+        """Adds `count` trials of each of these faults, with one cluster."""
+        earlier = len(self.trials[system, servers, faults[0]])
+        with cluster_of(self.chosen, system, servers, faults, earlier) as cluster:
             for fault in faults:
-                done = self.trials[system, servers, fault] = []
-                while len(done) < count:
+                done = self.trials[system, servers, fault]
+                for _ in range(count):
                     trial = strike_leader(cluster, fault)
                     done.append(trial)
                     for failure in trial.failures:
@@ -216,12 +233,8 @@ def main():
             chosen.systems = [each for each in chosen.systems if is_ours(each)]
 
     measurement = Measurement(chosen)
-    for system, servers in itertools.product(chosen.systems, chosen.servers):
-        for faults in ([each for each in chosen.faults if each not in (CUT, STALL)],
-                       [each for each in chosen.faults if each == CUT],
-                       [each for each in chosen.faults if each == STALL]):
-            if faults:
-                measurement.run(system, servers, faults)
+    for turn in turns(chosen):
+        measurement.run(*turn)
 
     rows = list(measurement.rows())
     table.show("Longest time without an acknowledged write after a fault of the leader; servers "
