@@ -35,18 +35,19 @@ SHOWN = ["min", "p10", "p25", "p50", "p75", "p90", "p95", "p99", "max", "mean"]
 
 def parse():
     made = options.parser("election-sim", __doc__.splitlines()[0])
-    made.add_argument("--trials", type=int, default=10_000,
-                      help="trials per row (default 10000; 1000 for 150-151, 100 for 150-150)")
+    made.add_argument("--trials", type=options.at_least_one,
+                      help="trials per row (default 10000 for the paper's setup, 2000 for the "
+                           "others; at most 1000 for 150-151, and 100 for 150-150)")
     made.add_argument("--setups", type=options.one_of(list(SETUPS)), default=list(SETUPS),
                       metavar="NAME,...", help=f"some of {','.join(SETUPS)} (default all)")
     made.add_argument("--ranges", type=options.one_of(RANGES), default=RANGES, metavar="A-B,...",
                       help=f"election timeouts in ms, of {','.join(RANGES)} (default all)")
     made.add_argument("--seed", type=int, default=1, help="seed of the first trial (default 1)")
     chosen = options.parse(made)
-    if chosen.trials < 1:
-        made.error("--trials must be at least 1")
     if chosen.quick:
         chosen.trials, chosen.ranges, chosen.setups = 50, ["150-300", "12-24"], ["paper", "three"]
+    chosen.other_trials = chosen.trials or 2_000
+    chosen.trials = chosen.trials or 10_000
     return chosen
 
 
@@ -63,7 +64,7 @@ def run_part(chosen, setup, name, seed, trials):
 
 def run_trials(chosen, setup, name):
     """The times of one row in ms, in the order of their seeds; a process on each core."""
-    trials = trials_of(chosen, name)
+    trials = trials_of(chosen, name) if setup == "paper" else chosen.other_trials
     workers = min(os.cpu_count() or 1, trials)
     ends = [trials * i // workers for i in range(workers + 1)]
     with concurrent.futures.ThreadPoolExecutor(workers) as pool:
@@ -121,7 +122,7 @@ def main():
               for setup in chosen.setups if setup != "paper"
               for name in chosen.ranges if (setup, name) in summaries]
     if others:
-        table.show(f"The same with one change each (ms), {chosen.trials:,} trials per row",
+        table.show(f"The same with one change each (ms), {chosen.other_trials:,} trials per row",
                    ["setup", "timeout ms", *SHOWN], others)
         for setup in chosen.setups:
             print(f"{setup}: {SETUPS[setup]}")
