@@ -136,6 +136,13 @@ class Operation {
   int in_a_row_ = 0;
 };
 
+// A server may answer these before it looks at the session, as with an older binary or lower
+// limits. So they say nothing about an earlier attempt. (R4)
+bool refuses_only_this_attempt(const net::RpcFault& fault) {
+  return fault.code == net::kUnknownMethod || fault.code == net::kBadParams ||
+         fault.code == net::kBadMessage || fault.code == kBadCommand;
+}
+
 // A call of a method of ClientService.
 template <class Result, class... Args>
 using ServiceCall = client_detail::CallOf<Result, client_detail::CallKind::service, Args...>;
@@ -388,8 +395,8 @@ class Client::Core {
     if (is_ours && !addresses.empty()) servers_.learn(addresses);
   }
 
-  // After some refusals another server, or another attempt, may succeed. All others come from the
-  // service and are final; for a repeated write they are the answer to the first attempt.
+  // After some refusals another server, or another attempt, may succeed. All others are final. For
+  // a repeated write, the service's own codes are the answer to the first attempt.
   void refused(Operation& operation, KnownServer& server, const net::RpcFault& fault) {
     std::string answer = server.address.to_string() + " says " + fault.code;
     if (!fault.text.empty()) {
@@ -411,6 +418,7 @@ class Client::Core {
       operation.expired = true;
       return;
     }
+    if (operation.may_have_effect && refuses_only_this_attempt(fault)) operation.give_up();
     const bool may_help_later = fault.code == kOutcomeUnknown || fault.code == net::kBusy ||
                                 fault.code == net::kFailed ||
                                 (fault.code == kDiskFull && operation.may_have_effect);

@@ -70,8 +70,11 @@ struct ServiceWorld {
     ClientService clients(node);
     clients.add_to(transport.server());
     transport.server().handle("count", [&](std::uint64_t bytes, SessionCommand once) -> Task<int> {
+      if (!refusal.empty()) throw net::RpcError(refusal, "");
       const SharedBytes command(std::string(bytes, 'x'));
       const SharedBytes result = co_await clients.propose(command, once);
+      refusal = refusal_of_retry;
+      if (!refusal.empty()) throw net::RpcError(kOutcomeUnknown, "");
       co_return *unpack<int>(result);
     });
     transport.server().handle("elsewhere", [this, host]() -> std::uint64_t {
@@ -100,8 +103,44 @@ struct ServiceWorld {
   Options options;
   std::string directory = "/data";
   std::string hint;
+  std::string refusal;           // the code with which `count` answers, if any
+  std::string refusal_of_retry;  // the same, after it has applied a command and lost the result
   const Node* last_started = nullptr;
 };
+
+// Returns    how two writes end: the retry of the first is refused with `code`, the second at once.
+std::vector<std::string> outcomes_of_refused_writes(std::string_view code) {
+  ServiceWorld at;
+  at.refusal_of_retry = code;
+  at.start_alone(0);
+  std::vector<std::string> outcomes;
+  const std::string failure = at.run_client([&]() -> Task<> {
+    Client client({at.address(0)});
+    for (int write = 0; write < 2; ++write) {
+      try {
+        co_await client.write<int>("count", 1);
+      } catch (const OutcomeUnknown&) {
+        outcomes.emplace_back("unknown");
+      } catch (const net::RpcError& refused) {
+        outcomes.push_back(refused.fault().code);
+      }
+    }
+  });
+  EXPECT_EQ(failure, "");
+  return outcomes;
+}
+
+// R4: as during a rolling upgrade, when the retry meets an older binary or a lower limit.
+TEST(RefusedRetry, LeavesTheOutcomeOfAWriteUnknown) {
+  for (const auto code : {net::kUnknownMethod, net::kBadParams, net::kBadMessage, kBadCommand}) {
+    EXPECT_EQ(outcomes_of_refused_writes(code),
+              (std::vector<std::string>{"unknown", std::string(code)}));
+  }
+}
+
+TEST(RefusedRetry, WithACodeOfTheServiceIsTheResult) {
+  EXPECT_EQ(outcomes_of_refused_writes("sold_out"), std::vector<std::string>(2, "sold_out"));
+}
 
 TEST(ServiceSettings, TheNodeTellsItsTransportHowLargeCommandsAre) {
   ServiceWorld at;
