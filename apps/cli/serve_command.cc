@@ -151,7 +151,7 @@ void add_serve(Flags& program) {
       "error message says why; \"Lost disk\" in docs/operate/cluster.md says what to do.");
   command.on_chosen([flags] {
     if (flags->cluster) {
-      std::cerr << "coracle: --cluster is ignored, because a cluster now chooses its own number\n";
+      std::cerr << "coracle: --cluster is ignored, because a cluster now chooses its own id\n";
     }
     RunOptions options;
     options.log_level = log_level_of(*flags);

@@ -205,7 +205,7 @@ bool MemberChanges::can_do_without(ServerId id, std::vector<ServerId> alive) con
   const Configuration voters = next.configuration();
   if (!state_.majority_answers(next, now())) {
     throw Error(EAGAIN, kRemove,
-                "(without it, most of the voters would be down: " + print_ids(voters.voters()) +
+                "(without it, no majority of voters would be up: " + print_ids(voters.voters()) +
                     "; start them first)");
   }
   std::erase_if(alive, [&](ServerId peer) {
