@@ -131,10 +131,7 @@ class Load {
   }
 
   void connect_up_to(int count) {
-    const std::size_t before = connections_.size();
     while (connections_.size() < static_cast<std::size_t>(count)) connect_one();
-    if (tls_ == nullptr) return;
-    for (std::size_t i = before; i < connections_.size(); ++i) finish_handshake(connections_[i]);
   }
 
   // Every idle connection sends its next request.
@@ -170,7 +167,7 @@ class Load {
   void connect_one() {
     connections_.push_back({.fd = connect_socket()});
     Connection& connection = connections_.back();
-    if (tls_ != nullptr) connection.tls = begin_handshake(connection.fd);
+    if (tls_ != nullptr) connection.tls = shake_hands(connection.fd);
     watch(EPOLL_CTL_ADD, connection.fd, connections_.size() - 1, EPOLLIN);
   }
 
@@ -196,22 +193,16 @@ class Load {
     return fd;
   }
 
-  // Sends the first message. So the server can shake hands with all clients at the same time.
-  SSL* begin_handshake(int fd) {
+  // One handshake at a time: a server may answer several in any order, and limit their number.
+  SSL* shake_hands(int fd) {
     SSL* tls = SSL_new(tls_);
     SSL_set_fd(tls, fd);
-    if (fcntl(fd, F_SETFL, O_NONBLOCK) != 0) fail("fcntl");
-    SSL_connect(tls);
-    return tls;
-  }
-
-  static void finish_handshake(const Connection& connection) {
-    if (fcntl(connection.fd, F_SETFL, 0) != 0) fail("fcntl");
-    if (SSL_connect(connection.tls) != 1) {
+    if (SSL_connect(tls) != 1) {
       ERR_print_errors_fp(stderr);
       fail("TLS handshake");
     }
-    if (fcntl(connection.fd, F_SETFL, O_NONBLOCK) != 0) fail("fcntl");
+    if (fcntl(fd, F_SETFL, O_NONBLOCK) != 0) fail("fcntl");
+    return tls;
   }
 
   void watch(int operation, int fd, std::size_t index, std::uint32_t events) {

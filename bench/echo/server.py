@@ -54,7 +54,7 @@ def load(binary, port, arguments=(), cpu=0, **options):
     done = subprocess.run(command, capture_output=True, text=True, timeout=120,
                           preexec_fn=pin(cpu))
     if done.returncode != 0:
-        raise RuntimeError(f"{' '.join(command)}: {done.stderr}")
+        raise RuntimeError(f"{' '.join(command)}: status {done.returncode}: {done.stderr}")
     return {key: float(value) for key, value in re.findall(r"(\w+)=(\S+)", done.stdout)}
 
 
