@@ -10,6 +10,7 @@
 #include <coracle/runtime/random.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task_group.h>
+#include <coracle/runtime/timeout.h>
 
 namespace bench::election {
 
@@ -62,6 +63,7 @@ void Cluster::observe(Server& server, const raft::Event& event) {
     case raft::EventKind::refused_vote: note_request(event.peer, event.term); break;
     case raft::EventKind::heard_leader: server.heard = moment; break;
     case raft::EventKind::became_leader:
+      if (event.own_term < leader_term_) return;  // its votes came late
       leader_ = &server;
       leader_term_ = event.own_term;
       break;
@@ -90,7 +92,9 @@ Task<> Cluster::silence_leader() {
     while (leader_ == nullptr || !all_follow(*leader_, nullptr)) co_await changed_.wait();
     Server& leader = *leader_;
     const raft::Term term = leader_term_;
-    co_await leader.transport->heartbeat_sent();
+    const bool still_leads =
+        co_await coracle::try_for(options_.timing.timeout_max, leader.transport->heartbeat_sent());
+    if (!still_leads) continue;
     const Duration pause = coracle::rng().between(Duration::zero(), options_.timing.heartbeat);
     co_await sleep_for(pause);
     if (leader_ != &leader || leader_term_ != term) continue;  // it stopped leading by itself

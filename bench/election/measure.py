@@ -31,7 +31,7 @@ def parse():
     made.add_argument("--ranges", type=options.one_of(RANGES), default=RANGES, metavar="A-B,...",
                       help=f"election timeouts in ms, of {','.join(RANGES)} (default all)")
     made.add_argument("--clusters", type=int, default=8,
-                      help="number of clusters to run in parallel (default 8)")
+                      help="clusters to run in parallel; fewer with short timeouts (default 8)")
     chosen = options.parse(made)
     if chosen.trials < 1 or chosen.clusters < 1:
         made.error("--trials and --clusters must be at least 1")
@@ -40,11 +40,17 @@ def parse():
     return chosen
 
 
+def clusters_for(timeouts: str, most: int) -> int:
+    """All clusters share one thread. The shorter their timeouts, the more heartbeats they send."""
+    ms_per_cluster = 12
+    return max(1, min(most, int(timeouts.split("-")[0]) // ms_per_cluster))
+
+
 def run_trials(chosen, servers, name):
     """The trials of one row: a list of {column: value}, times in ms."""
     command = [os.path.join(chosen.binaries, "bench_election"), "--servers", servers,
                "--timeout", name, "--trials", str(chosen.trials),
-               "--clusters", str(min(chosen.clusters, chosen.trials))]
+               "--clusters", str(clusters_for(name, min(chosen.clusters, chosen.trials)))]
     done = subprocess.run(command, stdout=subprocess.PIPE, text=True, timeout=3600, check=True)
     return [{column: float(value) for column, value in trial.items()}
             for trial in csv.DictReader(io.StringIO(done.stdout))]

@@ -9,6 +9,7 @@ from xml.dom import minidom
 
 from bench import chart, table
 from bench.election import model, paper
+from bench.election.measure import clusters_for
 from bench.election.statistics import summarize
 
 
@@ -86,6 +87,12 @@ class Output(unittest.TestCase):
                 path = os.path.join(folder, name + ".svg")
                 draw(path)
                 self.assertEqual(minidom.parse(path).documentElement.tagName, "svg")
+
+
+class Clusters(unittest.TestCase):
+    def test_fewer_share_the_thread_with_short_timeouts(self):
+        self.assertEqual([clusters_for(each, 8) for each in ("150-300", "50-100", "12-24")],
+                         [8, 4, 1])
 
 
 if __name__ == "__main__":
