@@ -23,7 +23,7 @@ VALUE_BYTES = 1024
 def parse():
     made = options.parser("snapshot", __doc__.splitlines()[0])
     made.add_argument("--state-mb", type=int, default=1024, help="size of the state (default 1024)")
-    made.add_argument("--rate", type=int, default=20_000, help="writes per second (default 20000)")
+    made.add_argument("--rate", type=int, default=5_000, help="writes per second (default 5000)")
     made.add_argument("--seconds", type=float, default=20,
                       help="measured per row (default 20)")
     made.add_argument("--commands", type=int, default=1_000_000,
