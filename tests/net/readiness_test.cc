@@ -71,10 +71,11 @@ Task<> answer_all(TcpStream& stream, char name, std::string& order) {
   }
 }
 
-// All requests have arrived before the first is read.
+// All requests have arrived before the first is read. If the pass ended between the starts of two
+// tasks, the first client would be a turn ahead.
 TEST(Readiness, AClientThatWasAnsweredWaitsForTheOthers) {
   std::string order;
-  in_loop([&]() -> Task<> {
+  in_steady_loop([&]() -> Task<> {
     std::vector<TcpPair> pairs;
     for (int i = 0; i < 3; ++i) pairs.push_back(co_await connected_pair());
     for (TcpPair& pair : pairs) {
@@ -97,7 +98,7 @@ TEST(Readiness, AClientThatWasAnsweredWaitsForTheOthers) {
 TEST(Readiness, AReceiverEmptiesItsSocketInOnePass) {
   constexpr int kReads = 10;
   std::set<std::uint64_t> passes;
-  in_loop([&]() -> Task<> {
+  in_steady_loop([&]() -> Task<> {
     TcpPair pair = co_await connected_pair();
     co_await pair.client.write(std::string(kReads * kRequestBytes, 'x'));
     wait_for_bytes(pair.server, kReads * kRequestBytes);
@@ -285,7 +286,7 @@ Task<std::vector<TcpStream>> fill_queue(const TcpListener& listener) {
 // Two sockets are ready in the same pass. The first one's reader closes the second one, whose
 // number then belongs to a connection attempt.
 TEST(NumberOfAClosedSocket, ReportsNothingToTheNextSocket) {
-  in_loop([]() -> Task<> {
+  in_steady_loop([]() -> Task<> {
     const TcpListener full = TcpListener::listen(Address::loopback(0), {.backlog = 0});
     const std::vector<TcpStream> waiting = co_await fill_queue(full);
     TcpPair one = co_await connected_pair();
