@@ -1,8 +1,8 @@
 // How long an election should take if timeouts decide: the same model as bench/election/model.py,
 // which explains it. All times in ms.
 
-// Typical values from docs/benchmarks.md: from a candidate's timeout until a voter has its request,
-// and until the others have the new leader's first heartbeat.
+// From a candidate's timeout until a voter has its request, and until the others have the new leader's
+// first heartbeat. `bench/run election` measures both; these are typical for a fast machine.
 const VOTE_MS = 0.8;
 const HEARTBEAT_MS = 1.5;
 
