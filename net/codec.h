@@ -6,6 +6,8 @@
 //   std::string (views and literals: only written)       string
 //   std::vector<std::byte>, std::array<std::byte, n>     bytes (bin)
 //   std::vector<T>, std::array<T, n>                     array
+//   std::deque<T>, std::set<T>, std::multiset<T>         array
+//   std::variant<T...>                                   array of the alternative's tag and value
 //   std::map<K, V>                                       map (in order: the same bytes each time)
 //   std::pair, std::tuple, structs with fields()         array, one element per field
 //   std::optional<T>                                     nil, or T
@@ -14,7 +16,7 @@
 //
 // Some languages have fewer types. So a float without a fraction is accepted as an integer, and
 // strings and bytes are accepted as each other. In calls and their results, `undefined` counts as
-// nil; and nil, an empty array and an empty map all count as an empty std::vector or std::map.
+// nil; and nil, an empty array and an empty map all count as an empty container.
 //
 // A struct lists its fields, in their order on the wire:
 //
@@ -31,7 +33,12 @@
 //
 //     static constexpr std::size_t kRequiredFields = 2;
 //
-// For other types, specialize Codec.
+// Each alternative of a variant has a tag, a name that never changes. So a later version may add or
+// reorder alternatives, and rename their types:
+//
+//     static constexpr std::string_view kTag = "vote";
+//
+// For other types, specialize Codec. Your own Codec for a variant, set or deque takes precedence.
 #pragma once
 
 #include <algorithm>
@@ -40,9 +47,11 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <limits>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -54,6 +63,7 @@
 
 #include <coracle/net/packer.h>
 #include <coracle/net/unpacker.h>
+#include <coracle/runtime/quote.h>
 
 namespace coracle::net {
 
@@ -63,21 +73,45 @@ namespace coracle::net {
 template <typename T>
 struct Codec;
 
+// The tag of T as an alternative of a variant: T::kTag, or else "nil", "boolean", "integer",
+// "float", "string" or "bytes". Specialize it for other types that cannot have a kTag.
+template <typename T>
+inline constexpr std::string_view kVariantTag = []() -> std::string_view {
+  if constexpr (requires { T::kTag; }) return T::kTag;
+  if (std::is_same_v<T, std::monostate>) return "nil";
+  if (std::is_same_v<T, bool>) return "boolean";
+  if (std::is_integral_v<T>) return "integer";
+  if (std::is_floating_point_v<T>) return "float";
+  if (std::is_same_v<T, std::string>) return "string";
+  return std::is_same_v<T, std::vector<std::byte>> ? "bytes" : "";
+}();
+
+// Mechanism: for the types that programs had to write a Codec for. A second specialization of Codec
+// would clash with theirs.
+template <typename T>
+struct FallbackCodec;
+
 // A type that can be written.
 template <typename T>
-concept Packable = requires(Packer& out, const T& value) { Codec<T>::pack(out, value); };
+concept Packable = requires(Packer& out, const T& value) { Codec<T>::pack(out, value); } ||
+                   (!requires { sizeof(Codec<T>); } && requires { sizeof(FallbackCodec<T>); });
 
 // A type that can be read. It needs a default constructor.
 template <typename T>
-concept Unpackable = std::default_initializable<T> && requires(Unpacker& in, T& value) {
-  { Codec<T>::unpack(in, value) } -> std::same_as<bool>;
-};
+concept Unpackable =
+    std::default_initializable<T> && (requires(Unpacker& in, T& value) {
+      { Codec<T>::unpack(in, value) } -> std::same_as<bool>;
+    } || (!requires { sizeof(Codec<T>); } && requires { sizeof(FallbackCodec<T>); }));
 
 // Appends `value` as one MessagePack value.
 template <typename T>
 void pack_value(Packer& out, const T& value) {
   static_assert(Packable<T>, "give this type fields(), or specialize coracle::net::Codec for it");
-  Codec<T>::pack(out, value);
+  if constexpr (requires { sizeof(Codec<T>); }) {
+    Codec<T>::pack(out, value);
+  } else if constexpr (Packable<T>) {
+    FallbackCodec<T>::pack(out, value);
+  }
 }
 
 // Reads the next value.
@@ -87,7 +121,11 @@ bool unpack_value(Unpacker& in, T& value) {
   static_assert(Unpackable<T>,
                 "give this type fields() and a default constructor, or specialize "
                 "coracle::net::Codec for it (views can only be written)");
-  return Codec<T>::unpack(in, value);
+  if constexpr (requires { sizeof(Codec<T>); }) {
+    return Codec<T>::unpack(in, value);
+  } else {
+    return FallbackCodec<T>::unpack(in, value);
+  }
 }
 
 // One value of any type, stored as its bytes: to forward it, or to decode it later.
@@ -322,6 +360,79 @@ struct Codec<std::optional<T>> {
   static bool unpack(Unpacker& in, std::optional<T>& value) {
     value.reset();
     return in.take_nil() || unpack_value(in, value.emplace());
+  }
+};
+
+template <typename Container, std::size_t link_bytes>
+struct ElementsCodec {
+  using Element = typename Container::value_type;
+
+  static void pack(Packer& out, const Container& value) {
+    out.array(value.size());
+    for (const Element& element : value) pack_value(out, element);
+  }
+  static bool unpack(Unpacker& in, Container& value) {
+    std::uint32_t elements = 0;
+    if (!in.take_empty() && !in.array(elements)) return false;
+    if (!in.allocate(elements, sizeof(Element) + link_bytes)) return false;
+    value.clear();
+    for (std::uint32_t i = 0; i < elements; ++i) {
+      Element element{};
+      if (!unpack_value(in, element)) return in.fail_in("element " + std::to_string(i + 1));
+      value.insert(value.end(), std::move(element));
+      if (value.size() == i) return in.fail("element " + std::to_string(i + 1) + " is a duplicate");
+    }
+    return true;
+  }
+};
+
+template <typename T, typename Less>
+struct FallbackCodec<std::set<T, Less>> : ElementsCodec<std::set<T, Less>, 4 * sizeof(void*)> {};
+template <typename T, typename Less>
+struct FallbackCodec<std::multiset<T, Less>>
+    : ElementsCodec<std::multiset<T, Less>, 4 * sizeof(void*)> {};
+
+template <typename T>
+struct FallbackCodec<std::deque<T>> : ElementsCodec<std::deque<T>, 0> {
+  static bool unpack(Unpacker& in, std::deque<T>& value) {
+    constexpr std::size_t kEmptyBytes = 576;  // even an empty deque allocates a block and a table
+    return in.allocate(1, kEmptyBytes) && ElementsCodec<std::deque<T>, 0>::unpack(in, value);
+  }
+};
+
+template <typename... T>
+struct FallbackCodec<std::variant<T...>> {
+  static void pack(Packer& out, const std::variant<T...>& value) {
+    check_tags();
+    out.array(2);
+    std::visit(
+        [&out]<typename Held>(const Held& held) {
+          out.string(kVariantTag<Held>);
+          pack_value(out, held);
+        },
+        value);
+  }
+  static bool unpack(Unpacker& in, std::variant<T...>& value) {
+    check_tags();
+    std::uint32_t elements = 0;
+    if (!in.array(elements)) return false;
+    if (elements != 2)
+      return in.fail("expected a tag and a value, got " + std::to_string(elements) + " elements");
+    std::string_view tag;
+    if (!in.string(tag)) return in.fail_in("tag");
+    if (count(tag) == 0) return in.fail("unknown tag " + quote(tag, 64));
+    return ((tag == kVariantTag<T> && unpack_value(in, value.template emplace<T>())) || ...) ||
+           in.fail_in(std::string(tag));
+  }
+
+ private:
+  static constexpr int count(std::string_view tag) { return (int{tag == kVariantTag<T>} + ...); }
+  static void check_tags() {
+    static_assert(count("") == 0,
+                  "each alternative of a variant needs a name that never changes: give it `static "
+                  "constexpr std::string_view kTag`, or specialize coracle::net::kVariantTag");
+    static_assert(count("") > 0 || ((count(kVariantTag<T>) == 1) && ...),
+                  "the alternatives of a variant must have different tags");
   }
 };
 

@@ -119,3 +119,5 @@ if(TARGET coracle_http)
   set_tests_properties(http:programs http:chromium PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 600)
   coracle_test_part(long:browser PROGRAMS http_partner TESTS http:programs http:chromium)
 endif()
+
+coracle_test(net_codec_variant_test SOURCES rpc/codec_variant_test.cc USES net)
