@@ -1,5 +1,5 @@
 # raft: consensus. Of net/, only the RPC transport (rpc_*, wire) and the client (client*) use
-# sockets; snapshots use its codec.
+# sockets; snapshots and watches use its codec.
 coracle_library(raft
   SOURCES
     client/attempt_watch.cc
@@ -17,6 +17,7 @@ coracle_library(raft
     disk/log_record.cc
     disk/log_scan.cc
     disk/log_segment.cc
+    disk/log_summary.cc
     disk/release_0_0.cc
     disk/restore.cc
     disk/segment_files.cc
@@ -34,29 +35,39 @@ coracle_library(raft
     map/map_command.cc
     map/replicated_map.cc
     node/applier.cc
+    node/apply_loop.cc
     node/candidate.cc
     node/clients.cc
+    node/command.cc
     node/core.cc
     node/events.cc
     node/explain.cc
     node/follower.cc
     node/forwarding.cc
     node/leader.cc
+    node/leader_tasks.cc
     node/members.cc
     node/must_not_run.cc
     node/node.cc
+    node/progress_journal.cc
     node/proposal_errors.cc
     node/server.cc
     node/snapshot_sender.cc
     node/snapshots.cc
     node/statistics.cc
+    node/timekeeper.cc
     node/transfer.cc
     node/voting_round.cc
+    node/wall_clocks.cc
+    node/watch.cc
     node/watchdog.cc
+    node/watches.cc
     state/configuration.cc
     state/configurations.cc
     state/durable_changes.cc
+    state/event_history.cc
     state/log.cc
+    state/log_clock.cc
     state/membership.cc
     state/options.cc
     state/patience.cc
@@ -83,6 +94,7 @@ coracle_library(raft
     state/state_transfer.cc
     state/state_voter.cc
     state/term_runs.cc
+    state/timers.cc
     transport/breakable_transport.cc
     transport/large_packets.cc
     transport/nesting.cc
@@ -96,6 +108,7 @@ coracle_library(raft
     client_backup.h
     client_codec.h
     client_service.h
+    command.h
     copy_on_write_map.h
     disk/disk_log.h
     disk/entry_index.h
@@ -106,11 +119,13 @@ coracle_library(raft
     disk/log_record.h
     disk/log_scan.h
     disk/log_segment.h
+    disk/log_summary.h
     disk/segment_files.h
     disk/snapshot_file.h
     disk/snapshot_folder.h
     disk_options.h
     disk_storage.h
+    durable_state_machine.h
     events.h
     explain.h
     identity/binary.h
@@ -119,19 +134,25 @@ coracle_library(raft
     identity/handshake.h
     identity/incarnations.h
     identity/verdict.h
+    leadership.h
     membership.h
     must_not_run.h
     node.h
     node/applier.h
+    node/apply_loop.h
     node/clients.h
     node/core.h
     node/forwarding.h
+    node/leader_tasks.h
     node/members.h
+    node/progress_journal.h
     node/server.h
     node/snapshot_sender.h
     node/snapshots.h
     node/transfer.h
+    node/wall_clocks.h
     node/watchdog.h
+    node/watches.h
     options.h
     proposal_errors.h
     release.h
@@ -146,6 +167,7 @@ coracle_library(raft
     state/configuration.h
     state/configurations.h
     state/durable_changes.h
+    state/event_history.h
     state/founding.h
     state/lag.h
     state/log.h
@@ -158,6 +180,7 @@ coracle_library(raft
     state/sessions.h
     state/state.h
     state/term_runs.h
+    state/timers.h
     state_machine.h
     statistics.h
     storage.h
@@ -167,6 +190,7 @@ coracle_library(raft
     transport/transport_wrapper.h
     transport/wire.h
     types.h
+    watch.h
   USES net runtime xxhash msgpack spdlog)
 
 # The metrics of a node, for Prometheus.
@@ -196,8 +220,11 @@ coracle_library(raft_sim
     sim/message.cc
     sim/message_faults.cc
     sim/rehearsal.cc
+    sim/service_invariants.cc
+    sim/simulated_machine.cc
     sim/simulated_server.cc
     sim/strangers.cc
+    sim/watcher.cc
     sim/wire_tap.cc
   HEADERS
     sim/linearizability/history.h
@@ -215,6 +242,7 @@ add_library(coracle_raft_scripts OBJECT
   sim/notes.cc
   sim/random_script.cc
   sim/random_script_text.cc
+  sim/random_service.cc
   sim/script/client_statements.cc
   sim/script/condition.cc
   sim/script/fault_statements.cc
@@ -223,6 +251,7 @@ add_library(coracle_raft_scripts OBJECT
   sim/script/scenario_run.cc
   sim/script/scenario.cc
   sim/script/script.cc
+  sim/script/service_statements.cc
   sim/script/statements.cc)
 coracle_compile_options(coracle_raft_scripts)
 target_compile_options(coracle_raft_scripts PRIVATE $<$<CONFIG:Release>:-O0>)

@@ -19,6 +19,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <coracle/net/rpc_server.h>
@@ -38,8 +39,9 @@ inline constexpr std::string_view kNotLeader = "not_leader";  // nothing was don
                                                               // HOST:PORT of the leader, or empty
 inline constexpr std::string_view kOutcomeUnknown = "outcome_unknown";  // ask again in the session
 inline constexpr std::string_view kSessionExpired = "session_expired";  // not applied: open another
-inline constexpr std::string_view kBadCommand = "bad_command";  // never applied: see the text
-inline constexpr std::string_view kDiskFull = "disk_full";      // not applied
+inline constexpr std::string_view kBadCommand = "bad_command";      // never applied: see the text
+inline constexpr std::string_view kDiskFull = "disk_full";          // not applied
+inline constexpr std::string_view kWatchExpired = "watch_expired";  // start from the current state
 
 // Returns    the members as clients see them.
 [[nodiscard]] std::vector<MemberInfo> members_of(const Membership& membership);
@@ -64,6 +66,8 @@ class ClientService {
   // returns ClusterInfo, and with `true` calls RpcPeer::report_progress(); and
   // `coracle.await_leader([term])`, which returns LeaderInfo: at once without a term, else when a
   // later term has a leader, when the connection calls it again with a term, or after 10 s.
+  // `coracle.watch([position, prefix, wait_max])` is Node::watch(), with at most 10 s in
+  // nanoseconds: so every client can read all events.
   //   Borrows    this service as long as `server` serves.
   //   Requires   that `server` has no ClientService yet.
   void add_to(net::RpcServer& server);
@@ -81,10 +85,20 @@ class ClientService {
   //   Canceled   throws.
   [[nodiscard]] Task<> read_barrier();
 
+  // Node::read_state(), for a method that returns the state with the position to watch from.
+  //   Throws     as propose().
+  template <class Function>
+  [[nodiscard]] Task<WatchPosition> read_state(Function read) {
+    return position_with_codes(node_.read_state(std::move(read)));
+  }
+
  private:
   Task<std::uint64_t> open_session(std::int64_t idle_max);
   Task<std::vector<MemberInfo>> members();
   Task<LeaderInfo> await_leader(net::RpcPeer& caller, std::optional<Term> after);
+  Task<WatchPosition> position_with_codes(Task<WatchPosition> task);
+  Task<WatchBatch> watch(net::RpcPeer& caller, WatchPosition after, std::string prefix,
+                         Duration wait_max);
   Task<BackupInfo> take_backup();
   Task<std::vector<std::byte>> read_backup(std::uint64_t snapshot, std::uint64_t offset);
   template <class Result>

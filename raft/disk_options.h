@@ -14,6 +14,9 @@ struct DiskLogOptions {
   std::size_t segment_bytes = std::size_t{16} << 20;
   // Has no effect: the log has the format of its cluster version. See Options::keep_release.
   std::uint64_t release = kNewestRelease;
+  // A start reads only the last segments of the log, and the snapshot only if it is restored: for a
+  // DurableStateMachine with much data. Damage elsewhere is then found when that data is needed.
+  bool quick_start = false;
 };
 
 }  // namespace coracle::raft

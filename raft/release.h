@@ -42,6 +42,12 @@ inline constexpr Release kUnnamedRelease{.number = 1, .behaviour = 1};
   return release.number >= 3;
 }
 
+// Returns    whether all members of this cluster version know the entries for the steady clock,
+//            timers and fencing tokens. (R7, R9, R11)
+[[nodiscard]] constexpr bool has_steady_clock(const Release& release) {
+  return release.number >= 3;
+}
+
 // Returns    the rules that both know.
 [[nodiscard]] constexpr Release common(const Release& one, const Release& other) {
   return {.number = std::min(one.number, other.number),

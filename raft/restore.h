@@ -19,6 +19,10 @@
 
 namespace coracle::raft {
 
+// By how much a restore raises the fencing tokens (Command::fencing_token), unless it is told
+// otherwise: as many entries as a cluster appends in 115 days at 100,000 a second.
+inline constexpr std::uint64_t kTokenMargin = 1'000'000'000'000;
+
 // A server that gets the data, and the members of the new cluster.
 class NewServer {
  public:
@@ -34,6 +38,11 @@ class NewServer {
   NewServer(const std::string& directory, ServerId self, ClusterId /*cluster*/, Addresses members)
       : NewServer(directory, self, std::move(members)) {}
 
+  // The margin must exceed what the tokens have risen since the data was copied: by one for each
+  // log entry, and by the margin of any other restore. All restored servers need the same margin.
+  void set_token_margin(std::uint64_t margin) { token_margin_ = margin; }
+  [[nodiscard]] std::uint64_t token_margin() const { return token_margin_; }
+
   [[nodiscard]] const std::string& directory() const { return directory_; }
   [[nodiscard]] ServerId self() const { return self_; }
   [[nodiscard]] const Addresses& members() const { return members_; }
@@ -45,6 +54,7 @@ class NewServer {
   std::string directory_;
   ServerId self_;
   Addresses members_;
+  std::uint64_t token_margin_ = kTokenMargin;
 };
 
 // What the new server has: a snapshot, and entries after it. The first of them are known to have
@@ -56,12 +66,15 @@ struct Restored {
   std::int64_t log_time = 0;  // of the last entry: nanoseconds since 1970, by the leader's clock
   ServerId self = kNobody;
   Addresses members{};
+  // All new fencing tokens are higher. Data from before cluster version 3 cannot record a margin.
+  std::uint64_t fencing_token = 0;
 };
 
 // Restores a snapshot file: a backup, or a file from the folder `snapshots` of a server.
 //   Returns    when the directory would survive any crash.
 //   Throws     Error when the file is damaged, the new directory exists, `self` is not among the
-//              members, or the disk fails. Then there is no new directory.
+//              members, the margin would raise the tokens above 8 * 10^15, or the disk fails. Then
+//              there is no new directory.
 //   Canceled   throws, like that.
 [[nodiscard]] Task<Restored> restore_backup(std::string file, NewServer server);
 

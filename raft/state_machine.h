@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include <coracle/raft/command.h>
 #include <coracle/raft/shared_bytes.h>
 #include <coracle/raft/snapshot.h>
 #include <coracle/raft/types.h>
@@ -15,19 +16,7 @@
 
 namespace coracle::raft {
 
-// A committed command.
-struct Command {
-  LogIndex index = 0;
-  // Nanoseconds since 1970, by the clock of the leader that appended the command. Never decreases
-  // from one command to the next. A state machine may use no other time: replicas that read their
-  // own clocks would diverge.
-  std::int64_t log_time = 0;
-  std::span<const std::byte> data{};
-  // By which version of the state machine's own rules to apply it, on all servers: from 1 to
-  // newest_behaviour(). It only ever rises from one command to the next. In a cluster that was
-  // bootstrapped with Coracle's first release, it is 0 for the commands from then.
-  std::uint64_t behaviour = 1;
-};
+class DurableStateMachine;  // durable_state_machine.h
 
 // Each server applies the same commands in the same order. Results must depend on nothing else: no
 // clock, no random number, no memory address, no iteration order of an unordered container.
@@ -78,6 +67,10 @@ class StateMachine {
   //            neither join nor start on that data. Empty, the default, is a name like any other,
   //            except that a later version may replace it, if it also raises newest_behaviour().
   [[nodiscard]] virtual std::string state_machine_name() const { return {}; }
+
+  // Returns    this object, if it is a DurableStateMachine. Only a state machine that wraps another
+  //            needs to override this.
+  [[nodiscard]] virtual DurableStateMachine* as_durable() { return nullptr; }
 };
 
 }  // namespace coracle::raft

@@ -68,6 +68,10 @@ std::string explain_fault(std::string_view statement,
   if (words.empty()) return {};
   if (words[0] == "messages") return of_messages(words);
   if (words.size() < 2) return {};
+  if (words[0] == "database" && words.back() == "lost")
+    return "A database is lost: its server starts with an empty one.";
+  if (words[0] == "database" && words.back() == "restored")
+    return "A database is replaced by an old copy.";
   if (words[0] == "strangers") {
     return words[1] == "on" ? "Servers of another cluster send messages to this one."
                             : "The servers of the other cluster are gone.";

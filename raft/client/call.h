@@ -12,6 +12,7 @@
 #include <coracle/net/rpc_client.h>
 #include <coracle/raft/session.h>
 #include <coracle/runtime/task.h>
+#include <coracle/runtime/time.h>
 
 namespace coracle::raft {
 
@@ -30,6 +31,8 @@ class Call {
   // Sends it once, and keeps its result.
   [[nodiscard]] virtual Task<> send(net::RpcClient& server, const SessionCommand& once) = 0;
   [[nodiscard]] virtual bool is_read() const { return false; }
+  // Returns    how long a healthy server may hold back its answer.
+  [[nodiscard]] virtual Duration wait_max() const { return {}; }
 };
 
 enum class CallKind : std::uint8_t {

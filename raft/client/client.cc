@@ -40,6 +40,8 @@ constexpr int kDoublingsMax = 4;
 constexpr Duration kLearnEvery = 5s;
 constexpr Duration kLearnWithin = 100ms;
 
+constexpr int kWatchesPerConnection = 16;
+
 struct Session {
   const SessionId id;
   const ClusterId cluster;         // that has opened it; 0 if that is not known
@@ -126,6 +128,8 @@ class Operation {
   bool goes_on_at_once = false;  // another server can probably answer
   int silent_in_a_row = 0;       // attempts that ended without any answer in time
   int doublings = 0;             // of its timeouts (attempt_watch.h)
+  std::size_t second_opinions =
+      0;  // further servers to ask, if a server lacks events or the method
 
  private:
   const bool writes_;
@@ -174,16 +178,50 @@ class TransferToAnother final : public Call {
   ServerId leader_ = kNobody;
 };
 
+class WatchCall final : public Call {
+ public:
+  WatchCall(WatchPosition after, std::string prefix) : after_(after), prefix_(std::move(prefix)) {}
+
+  Task<> send(net::RpcClient& server, const SessionCommand& /*once*/) override {
+    const std::string method = net::reserved_name("watch");
+    batch = co_await server.call<WatchBatch>(method, after_, prefix_, wait_max());
+  }
+  [[nodiscard]] bool is_read() const override { return true; }
+  [[nodiscard]] Duration wait_max() const override { return after_ == WatchPosition() ? 0s : 1s; }
+
+  WatchBatch batch;
+
+ private:
+  WatchPosition after_;
+  std::string prefix_;
+};
+
 }  // namespace
 
 class Client::Core {
  public:
   Core(const std::vector<net::HostPort>& servers, const ClientOptions& options)
-      : options_(options), servers_(servers) {}
+      : options_(options), given_(servers), servers_(servers) {}
 
   Task<> read(Call& call, std::string name) {
     Operation operation(std::move(name), false, deadline_after(now(), options_.timeout));
     co_await persist(operation, call);
+  }
+
+  Task<WatchBatch> watch(WatchPosition after, std::string prefix) {
+    Core& core = core_for_watch();
+    const ScopeGuard at_end([&core] { --core.watches_; });
+    ++core.watches_;
+    WatchCall call(after, std::move(prefix));
+    Operation operation("watch", false, deadline_after(now() + call.wait_max(), options_.timeout));
+    operation.second_opinions = given_.size() - 1;
+    try {
+      co_await core.persist(operation, call);
+    } catch (const net::RpcError& refusal) {
+      if (refusal.fault().code != kWatchExpired) throw;
+      throw WatchExpired(refusal.fault().text);
+    }
+    co_return std::move(call.batch);
   }
 
   // If the session has expired and every attempt was answered, the write was not applied, so it may
@@ -216,6 +254,17 @@ class Client::Core {
   }
 
  private:
+  // A server runs only so many calls of one connection, and a watch takes its place for long.
+  Core& core_for_watch() {
+    if (watches_ < kWatchesPerConnection) return *this;
+    for (const std::unique_ptr<Core>& core : for_more_watches_) {
+      if (core->watches_ < kWatchesPerConnection) return *core;
+    }
+    Core& added = *for_more_watches_.emplace_back(std::make_unique<Core>(given_, options_));
+    added.servers_.learn_from(servers_);
+    return added;
+  }
+
   // Returns false when the session has expired.
   Task<bool> write_in(Session& session, Operation& operation, Call& call) {
     while (session.is_full()) {
@@ -273,7 +322,7 @@ class Client::Core {
   Task<bool> attempt(Operation& operation, Call& call, const SessionCommand& once) {
     KnownServer& server = servers_.target();
     Attempt attempt{.server = server,
-                    .began = now(),
+                    .began = now() + call.wait_max(),
                     .deadline = operation.deadline(),
                     .doublings = operation.doublings,
                     .is_read = call.is_read()};
@@ -325,7 +374,7 @@ class Client::Core {
     }
     server.heard_at = now();
     if (server.is_crowded()) server.progressed_at = now();
-    watch_.succeeded_in(server.heard_at - attempt.began);
+    if (call.wait_max() == 0s) watch_.succeeded_in(server.heard_at - attempt.began);
     was_served_ = true;
     attempt.answered.set();
     co_return true;
@@ -418,6 +467,11 @@ class Client::Core {
       operation.expired = true;
       return;
     }
+    const bool lacks_it = fault.code == kWatchExpired || fault.code == net::kUnknownMethod;
+    if (lacks_it && operation.second_opinions > 0) {
+      --operation.second_opinions;
+      return servers_.pass(server);
+    }
     if (operation.may_have_effect && refuses_only_this_attempt(fault)) operation.give_up();
     const bool may_help_later = fault.code == kOutcomeUnknown || fault.code == net::kBusy ||
                                 fault.code == net::kFailed ||
@@ -433,6 +487,7 @@ class Client::Core {
   }
 
   const ClientOptions options_;
+  const std::vector<net::HostPort> given_;
   KnownServers servers_;
   AttemptWatch watch_{servers_, options_};
   std::shared_ptr<Session> session_;
@@ -442,6 +497,8 @@ class Client::Core {
   std::string delayed_by_;
   const KnownServer* served_by_ = nullptr;
   TimePoint learned_at_{};
+  int watches_ = 0;
+  std::vector<std::unique_ptr<Core>> for_more_watches_;
 };
 
 Client::Client(const std::vector<net::HostPort>& servers, const ClientOptions& options)
@@ -452,6 +509,10 @@ Client::~Client() = default;
 Task<> Client::carry_out(Call& call, std::string operation, bool writes) {
   if (writes) return core_->write(call, std::move(operation));
   return core_->read(call, std::move(operation));
+}
+
+Task<WatchBatch> Client::watch(WatchPosition after, std::string prefix) {
+  return core_->watch(after, std::move(prefix));
 }
 
 bool Client::has_sent_write() const { return core_->has_sent_write(); }

@@ -13,6 +13,11 @@
 #include <coracle/runtime/core/scope_guard.h>
 
 namespace coracle::raft {
+namespace {
+
+constexpr Duration kLongestPoll = std::chrono::seconds(10);
+
+}  // namespace
 
 void ClientService::add_to(net::RpcServer& server) {
   // Clients of release 0.1 call all of these by their bare names. New methods have none.
@@ -50,11 +55,28 @@ void ClientService::add_to(net::RpcServer& server) {
                          [this](net::RpcPeer& caller, std::optional<Term> after) {
                            return await_leader(caller, after);
                          });
+  server.handle_reserved(
+      {.name = "watch"},
+      [this](net::RpcPeer& caller, std::optional<WatchPosition> after,
+             std::optional<std::string> prefix, std::optional<Duration> wait_max) {
+        return watch(caller, after.value_or(WatchPosition()), std::move(prefix).value_or(""),
+                     wait_max.value_or(std::chrono::seconds(1)));
+      });
+}
+
+Task<WatchBatch> ClientService::watch(net::RpcPeer& caller, WatchPosition after, std::string prefix,
+                                      Duration wait_max) {
+  co_await caller.caught_up();
+  co_return co_await with_codes(
+      node_.watch(after, std::move(prefix), std::min(wait_max, kLongestPoll)));
+}
+
+Task<WatchPosition> ClientService::position_with_codes(Task<WatchPosition> task) {
+  return with_codes(std::move(task));
 }
 
 // A client does not say when it gives up one call, and its calls must not use up its connection.
 Task<LeaderInfo> ClientService::await_leader(net::RpcPeer& caller, std::optional<Term> after) {
-  constexpr Duration kLongestWait = std::chrono::seconds(10);
   if (after) {
     coracle::Event replaced;
     const ScopeGuard at_end([&] {
@@ -62,7 +84,7 @@ Task<LeaderInfo> ClientService::await_leader(net::RpcPeer& caller, std::optional
     });
     coracle::Event* const earlier = std::exchange(awaiting_[&caller], &replaced);
     if (earlier != nullptr) earlier->set();
-    co_await when_any(node_.await_leader_after(*after, deadline_after(now(), kLongestWait)),
+    co_await when_any(node_.await_leader_after(*after, deadline_after(now(), kLongestPoll)),
                       replaced.wait());
   }
   const State& state = node_.state();
@@ -128,6 +150,8 @@ Task<Result> ClientService::with_codes(Task<Result> task) {
     throw net::RpcError(kOutcomeUnknown, lost.what());
   } catch (const SessionExpired& expired) {
     throw net::RpcError(kSessionExpired, expired.what());
+  } catch (const WatchExpired& expired) {
+    throw net::RpcError(kWatchExpired, expired.subject());
   } catch (const Error& error) {
     if (error.code() == std::errc::no_space_on_device) throw net::RpcError(kDiskFull, error.what());
     if (error.code() == std::errc::message_size) throw net::RpcError(net::kTooLarge, error.what());

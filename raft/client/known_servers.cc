@@ -119,6 +119,14 @@ void KnownServers::learn(const std::vector<net::HostPort>& members) {
                               : static_cast<std::size_t>(place - order_.begin());
 }
 
+void KnownServers::learn_from(const KnownServers& other) {
+  std::vector<net::HostPort> members;
+  members.reserve(other.order_.size());
+  for (const KnownServer* member : other.order_) members.push_back(member->address);
+  cluster_ = other.cluster_;
+  learn(members);
+}
+
 // A server that cannot say may be a member until the cluster version is 3.
 KnownServers::Admission KnownServers::admit(const KnownServer& server) {
   const ClusterInfo its = server.cluster.value_or(ClusterInfo());

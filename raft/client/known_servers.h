@@ -80,6 +80,9 @@ class KnownServers {
   // These are the members now.
   void learn(const std::vector<net::HostPort>& members);
 
+  // Takes over the cluster and the members that another object with the same list knows.
+  void learn_from(const KnownServers& other);
+
   enum class Admission : std::uint8_t {
     same_cluster,
     new_cluster,  // a server on the list belongs to another one: the members are forgotten

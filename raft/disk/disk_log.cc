@@ -61,6 +61,13 @@ class LoadedSegment {
   std::vector<std::byte> cured_;
 };
 
+// Returns    whether the files are those that a scan needs which began with a summary.
+bool has_its_segments(LogScan& scan, const SegmentNames& names) {
+  const std::uint64_t first = segment_number(names.segments.front()).value_or(0);
+  return scan.forget_before(first) && scan.headers().front().number == first &&
+         scan.headers().size() == names.segments.size();
+}
+
 Task<> fill(File& file, SegmentSlice& piece) {
   const std::size_t read = co_await file.read_at(piece.bytes, piece.offset);
   piece.bytes.resize(read);
@@ -144,22 +151,31 @@ Task<DiskLog> DiskLog::open_path(std::string above, HardStateRecord server, Disk
   co_await make_directory(files.directory());
   co_await sync_directory(above);
   DiskLog log(std::move(files), server, options);
-  co_await log.recover(cleans_up);
+  if (options.quick_start) co_await log.summary_.emplace(log.files_.directory(), server).load();
+  const bool is_recovered = co_await log.recover(cleans_up);
+  if (!is_recovered) {
+    co_await log.summary_.emplace(log.files_.directory(), server).discard();
+    co_await log.recover(cleans_up);
+  }
   co_return log;
 }
 
-Task<> DiskLog::recover(bool cleans_up) {
+Task<bool> DiskLog::recover(bool cleans_up) {
   const SegmentNames names = co_await files_.list();
+  const std::uint64_t summarized = summary_ ? summary_->last() : 0;
   LogScan scan(server_);
   LoadedSegment segment(files_);
   std::vector<std::string> cures;
   for (bool again = true; again;) {
-    scan = LogScan(server_);
+    scan = summary_ ? summary_->scan() : LogScan(server_);
     for (const std::string& name : names.segments) {
+      if (summarized > 0 && segment_number(name) <= summarized) continue;
       co_await segment.load(name);
       const bool is_valid = scan.add(name, segment.bytes());
+      if (!is_valid && summarized > 0) co_return false;
       if (!is_valid) throw MustNotRun(files_.directory(), scan.refusal());
     }
+    if (summarized > 0 && scan.change() == summary_->scan().change()) co_return false;
     if (names.segments.empty()) break;
     // What looks like a torn write may be an acknowledged record with a flipped bit. (D4)
     const std::string current = segment_name(scan.current());
@@ -172,7 +188,9 @@ Task<> DiskLog::recover(bool cleans_up) {
     cures.push_back("a bit of the record at byte " + std::to_string(end) + " of " + current +
                     " was wrong and has been corrected");
   }
-  if (!scan.finish(server_)) throw MustNotRun(files_.directory(), scan.refusal());
+  const bool is_whole = scan.finish(server_);
+  if (summarized > 0 && !(is_whole && has_its_segments(scan, names))) co_return false;
+  if (!is_whole) throw MustNotRun(files_.directory(), scan.refusal());
   for (const std::string& name : names.unfinished) {
     if (cleans_up) co_await remove_file(files_.directory() + "/" + name);
   }
@@ -184,6 +202,7 @@ Task<> DiskLog::recover(bool cleans_up) {
     co_await recover_current(scan, segment.bytes());
     repairs_.insert(repairs_.end(), cures.begin(), cures.end());
   }
+  co_return true;
 }
 
 // What was read may be only in the page cache. All segments before the current one were synced
@@ -318,10 +337,19 @@ Space DiskLog::space_in_segments() const {
 }
 
 Task<> DiskLog::reserve() {
-  for (bool deleted = true; deleted;) {
+  for (bool goes_on = true; goes_on;) {
     co_await reserve_segment();
-    deleted = co_await delete_old_segment();
+    goes_on = co_await delete_old_segment();
+    if (!goes_on && summary_) goes_on = co_await summarize_segment();
   }
+}
+
+// Until the next segment has a record, a start would append to this one again.
+Task<bool> DiskLog::summarize_segment() {
+  const std::uint64_t next = std::max(summary_->last() + 1, headers_.front().number);
+  if (next >= current_ || end_ == kSegmentHeaderBytes) co_return false;
+  co_await summary_->extend(headers_.front().number);
+  co_return true;
 }
 
 Task<> DiskLog::reserve_segment() {
@@ -417,6 +445,7 @@ Task<bool> DiskLog::delete_old_segment() {
   if (begin_index_ < entries_.last_index()) {
     first = std::min<std::uint64_t>(first, entries_.first_segment());
   }
+  if (summary_) first = std::min(first, summary_->last() + 1);
   if (headers_.front().number >= first) co_return false;
   files_.forget(headers_.front().number);
   co_await remove_file(files_.path_of(headers_.front().number));
@@ -445,7 +474,7 @@ Task<std::vector<Entry>> DiskLog::read(LogIndex first, LogIndex last, std::size_
   SegmentSlice piece{.offset = begin.offset, .seed = segment.seed()};
   const std::size_t rest = segment.size - begin.offset;
   piece.bytes = std::exchange(read_buffer_, {});
-  piece.bytes.resize(std::min(EntryIndex::kRowBytes + bytes_max, rest));
+  piece.bytes.resize(std::min(entries_.row_bytes() + bytes_max, rest));
   co_await fill(*file, piece);
   FoundEntries found = find_entries(piece, range, first, bytes_max);
   if (piece.bytes.capacity() <= kBufferBytesKept) read_buffer_ = std::move(piece.bytes);
@@ -453,6 +482,7 @@ Task<std::vector<Entry>> DiskLog::read(LogIndex first, LogIndex last, std::size_
   std::optional<Entry> entry;
   if (found.next == first) entry = co_await read_one(*file, segment, first, found.offset);
   if (!entry) {
+    if (summary_) co_await summary_->discard();
     throw Error(EIO, "read",
                 files_.path_of(segment.number) + " (byte " + std::to_string(found.offset) +
                     " is not a valid record of entry " + std::to_string(found.next) + ")");

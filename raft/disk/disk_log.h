@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -13,6 +14,7 @@
 #include <coracle/raft/disk/entry_index.h>
 #include <coracle/raft/disk/hard_state.h>
 #include <coracle/raft/disk/log_scan.h>
+#include <coracle/raft/disk/log_summary.h>
 #include <coracle/raft/disk/segment_files.h>
 #include <coracle/raft/disk_options.h>
 #include <coracle/raft/release.h>
@@ -100,7 +102,9 @@ class DiskLog {
 
   static Task<DiskLog> open_path(std::string above, HardStateRecord server, DiskLogOptions options,
                                  bool cleans_up);
-  [[nodiscard]] Task<> recover(bool cleans_up);
+  //   Returns    false if the summary does not fit the segments; then nothing has been changed.
+  [[nodiscard]] Task<bool> recover(bool cleans_up);
+  [[nodiscard]] Task<bool> summarize_segment();
   [[nodiscard]] Task<> recover_current(const LogScan& found, std::span<std::byte> current);
   [[nodiscard]] Task<std::shared_ptr<File>> make_segment(std::uint64_t number, std::size_t size);
   [[nodiscard]] Task<> reserve_segment();
@@ -128,6 +132,7 @@ class DiskLog {
   std::size_t end_ = kSegmentHeaderBytes;  // where its records end
   TermRuns terms_;
   EntryIndex entries_;
+  std::optional<LogSummary> summary_;    // with DiskLogOptions::quick_start
   LogIndex begin_index_ = 0;             // where the log begins, as far as that is durable
   std::uint64_t beginning_segment_ = 0;  // where the last beginning is recorded
   Configurations configurations_;

@@ -113,8 +113,8 @@ Task<DiskStorage> DiskStorage::open_path(std::string directory, ServerId self, M
                                      .what = Beginning{.configuration = encode(members)}}};
     co_await log.append(first, hard_state.record());
   }
-  SnapshotFolder snapshots =
-      co_await SnapshotFolder::open(directory, log.members().cluster, log.terms());
+  SnapshotFolder snapshots = co_await SnapshotFolder::open(directory, log.members().cluster,
+                                                           log.terms(), !options.quick_start);
   co_return DiskStorage(std::move(hard_state), std::move(log), std::move(snapshots));
 }
 

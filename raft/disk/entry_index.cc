@@ -11,7 +11,7 @@ namespace coracle::raft {
 // lies between it and the last entry.
 void EntryIndex::append(EntryPlace place, std::size_t bytes) {
   const bool goes_on =
-      !rows_.empty() && place == next_ && place.offset - rows_.back().place.offset < kRowBytes;
+      !rows_.empty() && place == next_ && place.offset - rows_.back().place.offset < row_bytes_;
   ++last_index_;
   if (!goes_on) rows_.push_back({.first = last_index_, .place = place});
   next_ = {.segment = place.segment, .offset = place.offset + static_cast<std::uint32_t>(bytes)};

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <tuple>
 #include <vector>
 
 #include <coracle/raft/types.h>
@@ -22,6 +23,9 @@ struct EntryRow {
   LogIndex first = 0;
   EntryPlace place{};
 
+  static auto fields(auto& self) {
+    return std::tie(self.first, self.place.segment, self.place.offset);
+  }
   friend bool operator==(const EntryRow&, const EntryRow&) = default;
 };
 
@@ -29,9 +33,13 @@ struct EntryRow {
 // there. Truncated entries may lie between two rows, but never within one.
 class EntryIndex {
  public:
-  // An entry begins a new row once the current one has this many bytes.
+  // An entry begins a new row once the current one has this many bytes, by default.
   static constexpr std::size_t kRowBytes = 4096;
 
+  EntryIndex() = default;
+  explicit EntryIndex(std::size_t row_bytes) : row_bytes_(row_bytes) {}
+
+  [[nodiscard]] std::size_t row_bytes() const { return row_bytes_; }
   [[nodiscard]] LogIndex last_index() const { return last_index_; }
   [[nodiscard]] std::size_t rows() const { return rows_.size(); }
   // Returns    the segment with the first entry.
@@ -56,7 +64,11 @@ class EntryIndex {
   //   Requires   1 <= first <= last <= last_index().
   [[nodiscard]] Range range(LogIndex first, LogIndex last, std::size_t bytes_max) const;
 
+  // For an index that ends with a full segment.
+  static auto fields(auto& self) { return std::tie(self.row_bytes_, self.rows_, self.last_index_); }
+
  private:
+  std::size_t row_bytes_ = kRowBytes;
   std::vector<EntryRow> rows_;
   LogIndex last_index_ = 0;
   EntryPlace next_{};  // right after the last entry

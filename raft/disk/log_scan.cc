@@ -95,6 +95,11 @@ bool LogScan::finish(const HardStateRecord& server) {
   return true;
 }
 
+bool LogScan::forget_before(std::uint64_t first) {
+  std::erase_if(headers_, [first](const SegmentHeader& header) { return header.number < first; });
+  return beginning_segment_ >= first && (entries_.rows() == 0 || entries_.first_segment() >= first);
+}
+
 // Returns whether the log is complete. (D8)
 bool LogScan::finish_with(const LogMark& mark) {
   if (mark.made && headers_.empty()) {

@@ -73,7 +73,13 @@ class LogScan {
   // Returns    the torn writes that were found, one sentence each.
   [[nodiscard]] const std::vector<std::string>& repairs() const { return repairs_; }
 
+  // The segments before this one were deleted after they had been added.
+  //   Returns    whether the log does without them.
+  bool forget_before(std::uint64_t first);
+
  private:
+  friend class LogSummary;  // stores the members below
+
   // The highest number found in any record, and that record.
   struct Highest {
     std::uint64_t number = 0;

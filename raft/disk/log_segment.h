@@ -29,6 +29,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include <coracle/raft/disk/log_record.h>
@@ -56,6 +57,9 @@ struct SegmentHeader {
   std::uint64_t format = kLogFormat;
   ClusterId cluster = 0;  // only in format 1
 
+  static auto fields(auto& self) {
+    return std::tie(self.server, self.directory, self.number, self.size, self.format, self.cluster);
+  }
   friend bool operator==(const SegmentHeader&, const SegmentHeader&) = default;
 
   // Returns    the seed for the checksums of its records, so that records of other segments are

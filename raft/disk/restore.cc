@@ -13,6 +13,7 @@
 #include <coracle/raft/disk/snapshot_begin.h>
 #include <coracle/raft/disk/snapshot_folder.h>
 #include <coracle/raft/disk_storage.h>
+#include <coracle/raft/state/token_margin.h>
 #include <coracle/raft/transport/wire.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
@@ -34,11 +35,16 @@ class CopiedImage final : public StateImage {
     std::optional<SnapshotBegin> begin = co_await SnapshotBegin::read(in);
     if (!begin) throw Error(EBADMSG, "read", "the configuration of the snapshot");
     begin->configuration = configuration_;
+    if (begin->effects) token_offset_ = begin->effects->token_offset;
     co_await begin->write(out);
     while (const auto record = co_await in.read_encoded()) co_await out.write_encoded(*record);
   }
 
+  // Returns    what earlier restores have added to the fencing tokens, once it is written.
+  [[nodiscard]] std::uint64_t token_offset() const { return token_offset_; }
+
  private:
+  std::uint64_t token_offset_ = 0;
   SnapshotFileReader file_;
   SharedBytes configuration_;
 };
@@ -61,7 +67,8 @@ class Making {
   static Task<Making> begin(NewServer server, std::string path, Term term, Membership old,
                             std::uint64_t source) {
     Membership members = with_version_of(old, server.membership());
-    members.version = source;
+    members.version =
+        source + (server.token_margin() - kTokenMargin);  // another margin, other data
     HardStateFile hard_state = co_await HardStateFile::open(path, server.self());
     DiskLog log = co_await DiskLog::open(path, hard_state.record());
     const LogMark made{.made = true, .change = 0};
@@ -79,6 +86,7 @@ class Making {
     SnapshotFolder folder = co_await SnapshotFolder::open(path(), 0, log_.terms());
     CopiedImage image(std::move(file), encode(members_));
     co_await folder.save(header, image);
+    token_offset_ = image.token_offset();
     co_await begin_log(header.position, header.log_time);
   }
 
@@ -100,6 +108,10 @@ class Making {
       if (entry.kind == EntryKind::configuration) {
         const Membership old = decode_membership(entry.data).value_or(Membership());
         entry.data = encode(with_version_of(old, members_));
+        last_release_ = old.release;
+      }
+      if (entry.kind == EntryKind::restore) {
+        token_offset_ += decode_token_margin(entry.data).value_or(0);
       }
       changes.push_back({.number = ++change_,
                          .what = AppendedEntry{.index = first,
@@ -110,18 +122,19 @@ class Making {
     co_await append(std::move(changes));
   }
 
-  // Gives it its name, even if it is canceled meanwhile.
-  Task<> finish() { return shielded(kPatience, publish()); }
-
-  // Returns    what has been made.
-  [[nodiscard]] Restored restored(LogPosition snapshot, LogIndex committed,
-                                  std::int64_t log_time) const {
-    return {.snapshot = snapshot,
-            .last = log_.terms().last(),
-            .committed = std::max(snapshot.index, committed),
-            .log_time = log_time,
-            .self = server_.self(),
-            .members = server_.members()};
+  // Completes it, and gives it its name; the latter even if it is canceled meanwhile.
+  //   Returns    what has been made.
+  Task<Restored> finish(LogPosition snapshot, LogIndex committed, std::int64_t log_time) {
+    Restored made{.snapshot = snapshot,
+                  .last = log_.terms().last(),
+                  .committed = std::max(snapshot.index, committed),
+                  .log_time = log_time,
+                  .self = server_.self(),
+                  .members = server_.members()};
+    co_await raise_tokens(log_time, made.committed);
+    made.fencing_token = token_offset_ + made.last.index;
+    co_await shielded(kPatience, publish());
+    co_return made;
   }
 
  private:
@@ -132,6 +145,26 @@ class Making {
         log_(std::move(log)) {}
 
   [[nodiscard]] std::string path() const { return hard_state_.directory(); }
+  // The entries before this one keep the tokens that they had in the old cluster. (R11)
+  Task<> raise_tokens(std::int64_t log_time, LogIndex committed) {
+    const std::uint64_t margin = server_.token_margin();
+    if (margin == 0 || !has_steady_clock(last_release_)) co_return;
+    const LogPosition last = log_.terms().last();
+    const std::uint64_t room =
+        kRestoredTokenMax - std::min(token_offset_ + last.index, kRestoredTokenMax);
+    if (margin > room) {
+      throw Error(ERANGE, "restore",
+                  server_.directory() +
+                      " (fencing tokens must stay below 2^53: the margin may be at most " +
+                      std::to_string(room) + ")");
+    }
+    std::vector<Entry> entries;
+    entries.push_back({.term = std::max<Term>(last.term, 1),
+                       .kind = EntryKind::restore,
+                       .log_time = log_time,
+                       .data = encode_token_margin(margin)});
+    co_await add_entries(last.index + 1, std::move(entries), committed);
+  }
   Task<> publish() {
     co_await rename_file(path(), server_.directory());
     co_await sync_directory(parent_directory(server_.directory()));
@@ -145,6 +178,8 @@ class Making {
   HardStateFile hard_state_;
   DiskLog log_;
   ChangeNumber change_ = 1;
+  Release last_release_ = members_.release;
+  std::uint64_t token_offset_ = 0;
 };
 
 Task<Restored> make_from_backup(SnapshotFileReader backup, Membership old, NewServer server,
@@ -153,8 +188,7 @@ Task<Restored> make_from_backup(SnapshotFileReader backup, Membership old, NewSe
   const SnapshotHeader header = backup.header();
   Making making = co_await Making::begin(std::move(server), draft, position.term, old, header.id);
   co_await making.add_snapshot(std::move(backup));
-  co_await making.finish();
-  co_return making.restored(position, 0, header.log_time);
+  co_return co_await making.finish(position, 0, header.log_time);
 }
 
 Task<Restored> make_from_storage(DiskStorage& old, NewServer server, std::string draft) {
@@ -182,14 +216,14 @@ Task<Restored> make_from_storage(DiskStorage& old, NewServer server, std::string
     co_await making.add_entries(next, std::move(entries), found.committed);
     next += count;
   }
-  co_await making.finish();
-  co_return making.restored(found.snapshot, found.committed, found.log.last_log_time());
+  co_return co_await making.finish(found.snapshot, found.committed, found.log.last_log_time());
 }
 
 // Takes what was not given from the old server.
 NewServer complete(const NewServer& given, ServerId self, const Addresses& members) {
   NewServer server(given.directory(), given.self() == kNobody ? self : given.self(),
                    given.members().empty() ? members : given.members());
+  server.set_token_margin(given.token_margin());
   if (server.members().contains(server.self())) return server;
   std::vector<ServerId> ids;
   for (const auto& [id, address] : server.members()) ids.push_back(id);

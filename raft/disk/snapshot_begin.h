@@ -1,8 +1,11 @@
-// The first record of a snapshot: what the sessions and the state machine's own records follow.
+// The first record of a snapshot: what the sessions, the timers and the state machine's own records
+// follow.
 #pragma once
 
 #include <cstdint>
+#include <limits>
 #include <optional>
+#include <tuple>
 
 #include <coracle/raft/shared_bytes.h>
 #include <coracle/raft/snapshot.h>
@@ -11,10 +14,21 @@
 
 namespace coracle::raft {
 
+struct SnapshotEffects {
+  std::uint64_t timers = 0;        // how many records of a timer follow the sessions
+  std::uint64_t token_offset = 0;  // what restores have added to the fencing tokens
+  LogIndex last_event = std::numeric_limits<LogIndex>::max();  // no later entry has published
+
+  static auto fields(auto& self) {
+    return std::tie(self.timers, self.token_offset, self.last_event);
+  }
+};
+
 struct SnapshotBegin {
-  SharedBytes configuration{};          // a Membership, encoded
-  std::uint64_t sessions = 0;           // how many records of a SavedSession come next
-  std::optional<SessionClock> clock{};  // empty before release 2
+  SharedBytes configuration{};               // a Membership, encoded
+  std::uint64_t sessions = 0;                // how many records of a SavedSession come next
+  std::optional<SteadyClock> clock{};        // empty before release 2
+  std::optional<SnapshotEffects> effects{};  // empty before release 3, unless there are timers
 
   // Returns    nothing if the snapshot has no such record.
   [[nodiscard]] static Task<std::optional<SnapshotBegin>> read(SnapshotReader& in);

@@ -13,7 +13,7 @@
 //   12  u32  1 in the last block, else 0
 //   16  data
 // The data of all blocks is one sequence of records (snapshot.h): the configuration, the sessions
-// (applier.h), and then those of the state machine.
+// and the timers (applier.h), and then those of the state machine.
 #pragma once
 
 #include <cstddef>

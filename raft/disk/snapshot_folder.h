@@ -31,16 +31,22 @@ class SnapshotFolder {
   // Opens the folder, and makes it if there is none. Deletes files that a crash left incomplete,
   // and snapshots that do not belong to this log: a snapshot is valid only if the log holds the
   // last entry that it includes, or begins right after it (S4). Files with other names, and
-  // snapshots of other clusters, were put there by somebody else, and stay.
+  // snapshots of other clusters, were put there by somebody else, and stay. Without `checks`, it
+  // reads only their headers, until check() is called.
   //   Throws     MustNotRun when no snapshot is valid although the log does not begin with its
   //              first entry: `start on data/snapshots (the log begins after entry 42, ...)`. Error
   //              when the disk fails, or a file has an unknown format.
   //   Canceled   throws. It may be opened again.
   [[nodiscard]] static Task<SnapshotFolder> open(std::string_view server_directory,
-                                                 ClusterId cluster, const TermRuns& log);
+                                                 ClusterId cluster, const TermRuns& log,
+                                                 bool checks = true);
   // The same, but deletes nothing: for a directory that is only copied.
   [[nodiscard]] static Task<SnapshotFolder> open_to_copy(std::string_view server_directory,
                                                          ClusterId cluster, const TermRuns& log);
+
+  // Makes up for the check that open() has left out, if it has: deletes damaged snapshots.
+  //   Throws     as open().
+  [[nodiscard]] Task<> check(LogPosition beginning);
 
   // Returns    the valid snapshots, the newest last. That one was read whole, and is undamaged.
   [[nodiscard]] const std::vector<Snapshot>& kept() const { return kept_; }
@@ -95,7 +101,9 @@ class SnapshotFolder {
   explicit SnapshotFolder(std::string directory) : directory_(std::move(directory)) {}
 
   static Task<SnapshotFolder> open_path(std::string above, ClusterId cluster, TermRuns log,
-                                        bool cleans_up);
+                                        bool cleans_up, bool checks);
+  // Drops the newest snapshots from kept() while they are damaged, and adds their names.
+  [[nodiscard]] Task<> drop_damaged(std::vector<std::string>& names);
   // Returns    whether the file may be deleted.
   [[nodiscard]] Task<bool> look_at(std::string name, ClusterId cluster, const TermRuns& log);
   [[noreturn]] void refuse(LogPosition beginning, const std::vector<std::string>& found) const;
@@ -114,6 +122,7 @@ class SnapshotFolder {
   std::vector<Snapshot> kept_;
   std::optional<Incoming> incoming_;
   std::vector<std::string> repairs_;
+  bool is_checked_ = false;
 };
 
 // Returns    the name of a snapshot's file: `000000000000042.snapshot`.

@@ -40,6 +40,9 @@ SharedBytes encode(const MapCommand& command) {
   out.text(command.key);
   out.text(command.value);
   write_optional(out, command.expected);
+  if (command.time_to_live > Duration::zero()) {
+    out.number(static_cast<std::uint64_t>(command.time_to_live.count()));
+  }
   return out.take();
 }
 
@@ -57,8 +60,12 @@ std::optional<MapCommand> decode_map_command(std::span<const std::byte> bytes) {
   command.kind = static_cast<MapCommand::Kind>(kind);
   command.key = in.text();
   command.value = in.text();
-  const bool is_command = read_optional(in, command.expected) && kind <= kLastKind && in.is_whole();
-  return is_command ? std::optional(std::move(command)) : std::nullopt;
+  if (!read_optional(in, command.expected) || kind > kLastKind) return std::nullopt;
+  if (in.has_more()) {
+    command.time_to_live = Duration(static_cast<std::int64_t>(in.number<std::uint64_t>()));
+    if (command.time_to_live <= Duration::zero()) return std::nullopt;
+  }
+  return in.is_whole() ? std::optional(std::move(command)) : std::nullopt;
 }
 
 std::optional<MapResult> decode_map_result(std::span<const std::byte> bytes) {

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include <coracle/raft/client_codec.h>
+
 namespace coracle::raft {
 namespace {
 
@@ -21,31 +23,62 @@ class MapImage final : public StateImage {
   std::vector<std::shared_ptr<const CopyOnWriteMap::Group>> groups_;
 };
 
+// A MapEvent, without another copy of the value.
+SharedBytes map_event(std::string_view kind, std::optional<std::string_view> value = {}) {
+  std::vector<std::byte> bytes;
+  bytes.reserve(16 + value.value_or("").size());
+  net::Packer out(bytes);
+  net::pack_fields(out, std::tie(kind, value));
+  return bytes;
+}
+
 }  // namespace
+
+std::optional<MapEvent> decode_map_event(std::span<const std::byte> bytes) {
+  return unpack<MapEvent>(bytes);
+}
 
 Task<std::vector<SharedBytes>> ReplicatedMap::apply(std::span<const Command> commands) {
   std::vector<SharedBytes> results;
   results.reserve(commands.size());
-  for (const Command& command : commands) {
-    std::optional<MapCommand> decoded = decode_map_command(command.data);
-    results.push_back(decoded ? encode(apply_one(*std::move(decoded), command.behaviour))
-                              : SharedBytes());
-  }
+  for (const Command& command : commands) results.push_back(apply_one(command));
   co_return results;
 }
 
-MapResult ReplicatedMap::apply_one(MapCommand command, std::uint64_t behaviour) {
-  if (behaviour >= 1 && is_too_long(command)) return {.too_long = true};
-  MapResult result{.done = true, .found = find(command.key)};
-  switch (command.kind) {
-    case MapCommand::Kind::get: break;
-    case MapCommand::Kind::put: values_.put(command.key, std::move(command.value)); break;
-    case MapCommand::Kind::append: values_.append(command.key, command.value); break;
-    case MapCommand::Kind::compare_and_set:
-      result.done = result.found == command.expected;
-      if (result.done) values_.put(command.key, std::move(command.value));
-      break;
-    case MapCommand::Kind::remove: values_.erase(command.key); break;
+SharedBytes ReplicatedMap::apply_one(const Command& entry) {
+  if (entry.timer) {
+    values_.erase(*entry.timer);
+    entry.publish(*entry.timer, map_event("expired"));
+    return {};
+  }
+  std::optional<MapCommand> command = decode_map_command(entry.data);
+  if (!command) return {};
+  const bool expires = command->time_to_live > Duration::zero();
+  if (expires && !has_steady_clock({.number = entry.cluster_version})) return {};
+  return encode(carry_out(*std::move(command), entry));
+}
+
+MapResult ReplicatedMap::carry_out(MapCommand command, const Command& entry) {
+  using enum MapCommand::Kind;
+  if (entry.behaviour >= 1 && is_too_long(command)) return {.too_long = true};
+  const std::string& key = command.key;
+  MapResult result{.found = find(key)};
+  result.done = command.kind != compare_and_set || result.found == command.expected;
+  if (command.kind == get || !result.done) return result;
+  if (command.kind != remove && command.time_to_live > Duration::zero()) {
+    entry.set_timer(key, command.time_to_live);
+  } else if (command.kind != append && result.found) {
+    entry.cancel_timer(key);
+  }
+  if (command.kind == remove) {
+    values_.erase(key);
+    if (result.found) entry.publish(key, map_event("deleted"));
+  } else if (command.kind == append) {
+    values_.append(key, command.value);
+    entry.publish(key, map_event("set", *values_.find(key)));
+  } else {
+    entry.publish(key, map_event("set", command.value));
+    values_.put(key, std::move(command.value));
   }
   return result;
 }

@@ -1,14 +1,19 @@
-// Passes committed commands to the state machine, and each command of a session only once.
-// (§5.3, §8)
+// Passes committed commands to the state machine, and each command of a session only once. Keeps
+// the replicated state that is not the state machine's: sessions, timers, the clock. (§5.3, §8)
 #pragma once
 
+#include <cstdint>
+#include <map>
 #include <memory>
 #include <span>
+#include <tuple>
+#include <utility>
 #include <vector>
 
 #include <coracle/raft/membership.h>
 #include <coracle/raft/snapshot.h>
 #include <coracle/raft/state/sessions.h>
+#include <coracle/raft/state/timers.h>
 #include <coracle/raft/state_machine.h>
 #include <coracle/raft/transport/messages.h>
 #include <coracle/raft/types.h>
@@ -20,7 +25,20 @@ namespace coracle::raft {
 struct Applied {
   bool expired = false;  // it was not applied: its session is unknown
   SharedBytes result{};
+  CommandEffects effects{};
+  bool has_run = false;  // the state machine was called for it
 };
+
+// What a command has done apart from changing the state machine. (R12)
+struct Receipt {
+  SharedBytes result{};
+  CommandEffects effects{};
+
+  static auto fields(auto& self) { return std::tie(self.result, self.effects); }
+};
+using Receipts = std::map<LogIndex, Receipt>;
+
+struct SnapshotBegin;
 
 class Applier {
  public:
@@ -40,28 +58,56 @@ class Applier {
   //            state machine than all together need: at least one.
   [[nodiscard]] static std::size_t first_part(LogIndex first, std::span<const Entry> entries);
 
-  // Returns    an image of the state machine and the sessions, as of the last entry that was
+  // Returns    an image of the whole replicated state, as of the last entry that was
   //            applied; nothing if the state machine has no images.
   //   Throws     what the state machine throws.
   //   Requires   no call of apply() in progress; the configuration as of that entry.
   [[nodiscard]] Task<std::unique_ptr<StateImage>> image(const Membership& configuration);
 
-  // Replaces the state machine's state and the sessions with those of a snapshot.
+  // Replaces the whole replicated state with that of a snapshot.
   //   Throws     Error when the snapshot cannot be read, or the state machine throws.
   //   Requires   no call of apply() in progress.
   [[nodiscard]] Task<> restore(SnapshotReader& in);
 
+  // The same two without the state machine.
+  [[nodiscard]] std::unique_ptr<StateImage> own_image() const;
+  [[nodiscard]] Task<> restore_own(SnapshotReader& in);
+  // The state machine has applied the commands up to `last` already, with these results. Empty
+  // receipts may be left out.
+  void use_receipts(Receipts receipts, LogIndex last);
+
   [[nodiscard]] const Sessions& sessions() const { return sessions_; }
+  [[nodiscard]] const ReplicatedTimers& timers() const { return timers_; }
+  // Returns    whether a timer was set ahead of all others since the last call.
+  [[nodiscard]] bool take_new_first_timer() { return std::exchange(has_new_first_timer_, false); }
+  // Returns    an index after which no entry has published an event.
+  [[nodiscard]] LogIndex last_event() const { return last_event_; }
+  // Return     the values that a command would get now.
+  [[nodiscard]] std::uint64_t fencing_token_at(LogIndex index) const {
+    return index + token_offset_;
+  }
+  [[nodiscard]] std::int64_t steady_time_at(Term term, std::int64_t log_time) const {
+    return SteadyClock(clock_).at(term, log_time);
+  }
 
  private:
   struct Waiting;
 
   [[nodiscard]] Task<> flush(Waiting& waiting, std::vector<Applied>& applied);
+  [[nodiscard]] std::int64_t advance_clock(const Entry& entry, const Release& release);
+  void carry_out_effects(const Command& command);
+  [[nodiscard]] SnapshotBegin first_record() const;
   [[nodiscard]] Applied change_session(LogIndex index, const Entry& entry, std::int64_t time);
 
   StateMachine& machine_;
   Sessions sessions_;
-  SessionClock clock_;
+  SteadyClock clock_;
+  ReplicatedTimers timers_;
+  std::uint64_t token_offset_ = 0;
+  LogIndex last_event_ = 0;
+  bool has_new_first_timer_ = false;
+  Receipts receipts_;
+  LogIndex last_receipt_ = 0;
 };
 
 }  // namespace coracle::raft

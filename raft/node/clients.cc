@@ -9,7 +9,6 @@
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/random.h>
-#include <coracle/runtime/wall_time.h>
 
 namespace coracle::raft {
 
@@ -25,6 +24,12 @@ Task<SharedBytes> Clients::propose(SharedBytes command, SessionCommand in_sessio
   check_size(command);
   SharedBytes data = encode(in_session, command);
   const Done done = co_await propose_entry(EntryKind::session_command, std::move(data));
+  co_return done.result;
+}
+
+Task<SharedBytes> Clients::propose_in_term(SharedBytes command, Term term) {
+  check_size(command);
+  const Done done = co_await propose_entry(EntryKind::command, std::move(command), term);
   co_return done.result;
 }
 
@@ -56,10 +61,11 @@ Task<> Clients::close_session(SessionId session) {
   co_await propose_entry(EntryKind::session, std::move(data));
 }
 
-Task<Clients::Done> Clients::propose_entry(EntryKind kind, SharedBytes data) {
+Task<Clients::Done> Clients::propose_entry(EntryKind kind, SharedBytes data,
+                                           std::optional<Term> term) {
   const TimePoint began = now();
   try {
-    Done done = co_await repeat_proposal(kind, std::move(data));
+    Done done = co_await repeat_proposal(kind, std::move(data), term);
     node_.statistics.proposals.seconds.observe(now() - began);
     co_return done;
   } catch (...) {
@@ -70,21 +76,26 @@ Task<Clients::Done> Clients::propose_entry(EntryKind kind, SharedBytes data) {
 
 // A command without a session is not tried again once it may have been appended: else it could be
 // applied twice. (R4)
-Task<Clients::Done> Clients::repeat_proposal(EntryKind kind, SharedBytes data) {
+Task<Clients::Done> Clients::repeat_proposal(EntryKind kind, SharedBytes data,
+                                             std::optional<Term> term) {
   const std::size_t bytes = bytes_of(Entry{.data = data});
-  const bool passes_on = state_.options().passes_on;
+  const bool passes_on = state_.options().passes_on && !term;
   bool may_be_applied = false;
   std::optional<TimePoint> leaderless;
   for (;;) {
     if (proposing_.locked() || !may_append(bytes)) co_await room_for(bytes);
     const ServerId asked = state_.leader();
     CommandResult done;
-    if (!node_.ended && state_.role() == Role::leader) {
+    if (!node_.ended && state_.role() == Role::leader && (!term || *term == state_.term())) {
       Proposal proposal;
       append_command(kind, data, proposal);
       done = co_await proposal.result.wait();
     } else if (!node_.ended && passes_on) {
       done = co_await leader_.forward(kind, data);
+    }
+    if (term && done.outcome == Outcome::disk_full) {  // no client could do better than to wait
+      co_await node_.room.wait();
+      continue;
     }
     const bool is_refused = done.outcome == Outcome::expired || done.outcome == Outcome::disk_full;
     if (is_refused && may_be_applied) throw OutcomeUnknown("propose");  // by an earlier attempt
@@ -124,8 +135,7 @@ void Clients::append_command(EntryKind kind, SharedBytes data, Proposal& proposa
   if (kind == EntryKind::session) data = with_number(std::move(data));
   const std::size_t bytes = bytes_of(Entry{.data = data});
   const TimePoint time = now();
-  const LogPosition at =
-      state_.append(kind, std::move(data), time, wall_time_now().time_since_epoch().count());
+  const LogPosition at = state_.append(kind, std::move(data), time, node_.wall_clocks.date(time));
   node_.statistics.appended(at.index, time);
   state_.proposals().add(at.index, bytes, proposal);
   node_.unsaved.notify_one();
@@ -202,7 +212,12 @@ Task<> Clients::confirm_read() {
     } else {
       index = co_await leader_.read_index();
     }
-    if (index) break;
+    if (index) leaderless.reset();
+    // This server may be cut off before it has got these entries.
+    while (index > state_.commit_index() && state_.leader() != kNobody && !node_.ended) {
+      co_await node_.read_confirmed.wait();
+    }
+    if (index && *index <= state_.commit_index()) break;
     const bool goes_on = co_await worth_another_try(asked, leaderless);
     if (!goes_on) throw NotLeader("read", state_.leader());
   }

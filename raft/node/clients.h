@@ -20,10 +20,12 @@ class Clients {
 
   [[nodiscard]] Task<SharedBytes> propose(SharedBytes command);
   [[nodiscard]] Task<SharedBytes> propose(SharedBytes command, SessionCommand in_session);
+  [[nodiscard]] Task<SharedBytes> propose_in_term(SharedBytes command, Term term);
   [[nodiscard]] Task<SessionId> open_session(Duration idle_max);
   [[nodiscard]] Task<> keep_session(SessionId session);
   [[nodiscard]] Task<> close_session(SessionId session);
   [[nodiscard]] Task<> read_barrier();
+  [[nodiscard]] Task<> confirm_read();  // the same, but the statistics do not count it
   [[nodiscard]] Task<> local_read_barrier();
   [[nodiscard]] std::size_t pending_bytes() const {
     return state_.proposals().bytes() + leader_.bytes();
@@ -44,9 +46,12 @@ class Clients {
     SharedBytes result{};
   };
 
-  // Proposes an entry until there is a result, and measures how long that takes.
-  [[nodiscard]] Task<Done> propose_entry(EntryKind kind, SharedBytes data);
-  [[nodiscard]] Task<Done> repeat_proposal(EntryKind kind, SharedBytes data);
+  // Proposes an entry until there is a result, and measures how long that takes. With `term`, only
+  // this server may append it, and only in that term.
+  [[nodiscard]] Task<Done> propose_entry(EntryKind kind, SharedBytes data,
+                                         std::optional<Term> term = {});
+  [[nodiscard]] Task<Done> repeat_proposal(EntryKind kind, SharedBytes data,
+                                           std::optional<Term> term);
   // Gives a session that is opened by an entry its number.
   [[nodiscard]] SharedBytes with_number(SharedBytes session_change);
   // Appends a command, if this server leads and there is space. `proposal` gets the result in any
@@ -61,7 +66,6 @@ class Clients {
   [[nodiscard]] bool may_append(std::size_t bytes) const;
   [[nodiscard]] Task<std::vector<CommandResult>> carry_out(
       const std::vector<ForwardedCommand>& commands);
-  [[nodiscard]] Task<> confirm_read();
   // Waits until this entry is applied, or the node has ended.
   [[nodiscard]] Task<> applied_up_to(LogIndex index);
   // Returns    the index up to which entries must be applied before a read that began before this

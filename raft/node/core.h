@@ -7,6 +7,7 @@
 
 #include <coracle/raft/events.h>
 #include <coracle/raft/node/applier.h>
+#include <coracle/raft/node/wall_clocks.h>
 #include <coracle/raft/node/watchdog.h>
 #include <coracle/raft/options.h>
 #include <coracle/raft/state/state.h>
@@ -54,6 +55,7 @@ class NodeCore {
   Condition leader_changed;  // a leader was elected, or heard for the first time
   State state;
   Watchdog watchdog{state};
+  WallClocks wall_clocks{state};
   Duration apply_time{};  // of the last batch of entries
   bool ended = false;     // Node::run() is over
   bool stops = false;     // it only answers the requests in progress
@@ -63,6 +65,7 @@ class NodeCore {
   Condition became_durable;  // a change became durable
   Condition committed;       // there are committed entries to apply, or a snapshot to take
   Condition applied;         // an entry was applied, or a snapshot restored
+  Condition earlier_timer;   // a timer was set that is due before all others
   Condition room;            // there may be room for further commands
   Condition to_send;         // as leader: there are new entries, or the window has room again
   Condition read_round;      // as leader: a round of reads began

@@ -9,7 +9,6 @@
 #include <coracle/raft/proposal_errors.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/timeout.h>
-#include <coracle/runtime/wall_time.h>
 
 namespace coracle::raft {
 namespace {
@@ -217,7 +216,7 @@ bool MemberChanges::can_do_without(ServerId id, std::vector<ServerId> alive) con
 }
 
 void MemberChanges::change_members(Membership next) {
-  state_.change_members(std::move(next), now(), wall_time_now().time_since_epoch().count());
+  state_.change_members(std::move(next), now(), node_.wall_clocks.date(now()));
   node_.state_changed();
 }
 

@@ -74,6 +74,9 @@ void write_log(MetricWriter& out, const Node& node, const Status& status) {
             status.snapshot_index);
   out.gauge("coracle_raft_snapshot_bytes", "The size of the newest snapshot",
             status.snapshot_bytes);
+  out.gauge("coracle_raft_timers", "Replicated timers that are set", status.timers);
+  out.gauge("coracle_raft_watches", "Watches that wait for an event on this server",
+            status.watches);
   out.gauge("coracle_raft_disk_full", "1 if the disk has no space for new commands, else 0",
             node.state().space() != Space::enough);
   out.gauge("coracle_raft_release", "The cluster version", status.release.number);

@@ -43,6 +43,19 @@ Task<> Node::read_barrier() { return server_->clients_.read_barrier(); }
 
 Task<> Node::local_read_barrier() { return server_->clients_.local_read_barrier(); }
 
+Task<> Node::lead_with(std::function<Task<>(Leadership)> task) {
+  return server_->leader_tasks_.run(std::move(task));
+}
+
+Task<WatchBatch> Node::watch(WatchPosition after, std::string prefix, Duration wait_max) {
+  return server_->watches_.watch(after, std::move(prefix), wait_max);
+}
+
+Task<WatchPosition> Node::read_with(std::function<Task<>()> read) {
+  co_await read_barrier();
+  co_return co_await server_->apply_loop_.pause_for(read);
+}
+
 Task<ServerId> Node::transfer_leadership(ServerId to) { return server_->hand_over_.transfer(to); }
 
 Task<> Node::add_server(ServerId id, std::string address) {

@@ -21,7 +21,8 @@ Node::Server::Server(Storage& storage, const Addresses& members, Transport& tran
                      TimeoutSource timeouts)
     : core_(storage, members, transport, machine, options, std::move(observer), std::move(timeouts),
             [this] { state_changed(); }),
-      members_(core_, members, hand_over_, clients_) {
+      members_(core_, members, hand_over_, clients_),
+      apply_loop_(core_, machine, snapshots_, watches_, leader_tasks_) {
   for (const Member& member : state_.members().members) {
     const auto given = members.find(member.id);
     if (given == members.end() || given->second == member.address) continue;
@@ -62,7 +63,7 @@ Task<> Node::Server::take_part() {
       node.spawn("checkpoints", &Server::keep_checkpoints, this);
     }
     node.spawn("roles", &Server::run_roles, this);
-    node.spawn("apply", &Server::apply_committed, this);
+    node.spawn("apply", &ApplyLoop::run, &apply_loop_);
     node.spawn("write_snapshots", &Snapshots::write_all, &snapshots_);
     node.spawn("send_snapshots", &SnapshotSender::run, &snapshot_sender_);
     node.spawn("read_for_followers", &EntryReader::run, &reader_);
@@ -80,6 +81,8 @@ void Node::Server::end() {
   core_.ended = true;
   clients_.end();
   snapshots_.end();
+  watches_.wake_all();
+  leader_tasks_.update();
   core_.leader_changed.notify_all();
 }
 
@@ -143,6 +146,8 @@ Task<bool> Node::Server::changed_before(Deadline deadline) {
 
 void Node::Server::state_changed() {
   if (role_ != nullptr && !state_.still(role_epoch_)) role_->cancel();
+  leader_tasks_.update();
+  if (core_.stops) watches_.wake_all();
   members_.update_peers();
   if (state_.has_changes()) core_.unsaved.notify_one();
   if (state_.commit_index() > state_.applied_index()) core_.committed.notify_one();
@@ -205,70 +210,6 @@ Task<> Node::Server::keep_space() {
   }
 }
 
-// ---- Applying (§5.3) ----
-
-Task<> Node::Server::apply_committed() {
-  snapshots_.schedule();
-  co_await snapshots_.restore();
-  for (;;) {
-    if (state_.applied_index() < state_.log().beginning().index) {
-      co_await snapshots_.restore();
-      continue;  // the leader may have sent another one in the meantime
-    }
-    if (snapshots_.is_due()) {
-      co_await snapshots_.take_image();
-      continue;
-    }
-    if (state_.applied_index() == state_.commit_index()) {
-      co_await core_.committed.wait();
-      continue;
-    }
-    const std::vector<Entry> entries = co_await committed_entries();
-    const TimePoint began = now();
-    std::span<const Entry> rest = entries;
-    // A snapshot may have replaced them in the meantime, also while they were being read.
-    while (!rest.empty() && state_.applied_index() >= state_.log().beginning().index) {
-      const std::size_t count = Applier::first_part(state_.applied_index() + 1, rest);
-      co_await apply_next(rest.first(count));
-      rest = rest.subspan(count);
-    }
-    if (rest.size() == entries.size()) continue;
-    core_.apply_time = now() - began;
-    core_.statistics.apply_seconds.observe(core_.apply_time);
-  }
-}
-
-Task<> Node::Server::apply_next(std::span<const Entry> entries) {
-  const LogIndex first = state_.applied_index() + 1;
-  const Release release = state_.configurations().at(first - 1).release;
-  const Watchdog::Call call(core_.watchdog, "apply");
-  const std::vector<Applied> applied = co_await core_.applier.apply(first, entries, release);
-  core_.statistics.applied_entries += entries.size();
-  state_.applied_up_to(first + entries.size() - 1);
-  snapshots_.applied(bytes_of(entries));
-  for (std::size_t i = 0; i < applied.size(); ++i) {
-    const Outcome outcome = applied[i].expired ? Outcome::expired : Outcome::applied;
-    state_.proposals().complete(first + i, outcome, applied[i].result);
-  }
-  core_.applied.notify_all();
-  core_.room.notify_all();
-  if (state_.hands_over()) core_.changed.notify_all();  // it waits for these results
-}
-
-// Returns the next entries to apply, from memory or from the disk. It may wait, because committed
-// entries never change; but a snapshot of the leader may replace them.
-Task<std::vector<Entry>> Node::Server::committed_entries() {
-  constexpr std::size_t kBytesMax = std::size_t{256} << 10;
-  const LogIndex first = state_.applied_index() + 1;
-  const LogIndex last = state_.commit_index();
-  if (first >= state_.log().first_cached()) {
-    co_return state_.log().entries(first, last, kBytesMax);
-  }
-  const LogIndex forgotten = std::min(last, state_.log().first_cached() - 1);
-  const Watchdog::Wait wait(core_.watchdog, "the disk to read the log");
-  co_return co_await core_.storage.read(first, forgotten, kBytesMax);
-}
-
 // ---- Handlers ----
 
 Task<std::optional<AnyReply>> Node::Server::answer_any(RequestRef request) {
@@ -293,6 +234,9 @@ Task<std::optional<AnyReply>> Node::Server::handle(const Request& request) {
   state_changed();
   if (!reply) co_return std::nullopt;
   co_await core_.durable(reply->durable_first);
+  if constexpr (requires { reply->message.wall_time; }) {
+    reply->message.wall_time = WallClocks::own_date();
+  }
   co_return std::move(reply->message);
 }
 
@@ -365,7 +309,9 @@ Status Node::Server::status() const {
                 .release = state_.release(),
                 .known_release = state_.knows(),
                 .objection = state_.handshake().verdict().objection(),
-                .state_machine = state_.handshake().version().state_machine_of(state_.members())};
+                .state_machine = state_.handshake().version().state_machine_of(state_.members()),
+                .timers = core_.applier.timers().size(),
+                .watches = watches_.waiting()};
   const SnapshotFolder* const folder = core_.storage.snapshots();
   if (folder != nullptr && !folder->kept().empty()) {
     status.snapshot_index = folder->kept().back().header.position.index;

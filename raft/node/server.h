@@ -1,8 +1,8 @@
 // The members and tasks of a Node.
 //
 // State (state/state.h) has all the rules and never waits; the coroutines in node/ wait, and then
-// call it. The three roles are in follower.cc, candidate.cc and leader.cc. Clients, snapshots,
-// changes of members and hand-overs are classes of their own there.
+// call it. The three roles are in follower.cc, candidate.cc and leader.cc. Applying, clients,
+// watches, snapshots, changes of members and hand-overs are classes of their own there.
 #pragma once
 
 #include <memory>
@@ -14,12 +14,15 @@
 
 #include <coracle/raft/disk/entry_reader.h>
 #include <coracle/raft/node.h>
+#include <coracle/raft/node/apply_loop.h>
 #include <coracle/raft/node/clients.h>
 #include <coracle/raft/node/core.h>
+#include <coracle/raft/node/leader_tasks.h>
 #include <coracle/raft/node/members.h>
 #include <coracle/raft/node/snapshot_sender.h>
 #include <coracle/raft/node/snapshots.h>
 #include <coracle/raft/node/transfer.h>
+#include <coracle/raft/node/watches.h>
 #include <coracle/raft/state/state.h>
 #include <coracle/raft/transport.h>
 #include <coracle/runtime/condition.h>
@@ -99,9 +102,6 @@ class Node::Server final : private MessageHandler {
   Task<> keep_checkpoints();
   Task<> write_changes();
   Task<> keep_space();
-  Task<> apply_committed();
-  Task<> apply_next(std::span<const Entry> entries);
-  Task<std::vector<Entry>> committed_entries();
   void end();
 
   // ---- Handlers: one State function, then at most one wait for durability ----
@@ -135,6 +135,9 @@ class Node::Server final : private MessageHandler {
   SnapshotSender snapshot_sender_{core_, snapshots_};
   HandOver hand_over_{core_};
   MemberChanges members_;
+  Watches watches_{core_, clients_};
+  LeaderTasks leader_tasks_{core_, clients_};
+  ApplyLoop apply_loop_;
 
   std::set<ServerId> served_;   // as leader: the followers that get heartbeats and entries
   TaskGroup* tasks_ = nullptr;  // of the node, while it runs

@@ -15,16 +15,21 @@
 
 namespace coracle::raft {
 
-Task<> Snapshots::restore() {
+Task<std::optional<Snapshot>> Snapshots::restore() {
   SnapshotFolder* const folder = node_.storage.snapshots();
-  if (folder == nullptr || folder->kept().empty()) co_return;
+  if (folder == nullptr || folder->kept().empty()) co_return std::nullopt;
+  const std::size_t reported = folder->repairs().size();
+  co_await folder->check(state_.log().beginning());
+  for (const std::string& damage : std::span(folder->repairs()).subspan(reported)) {
+    log_warn("node={} event=cured_damage what=\"{}\"", state_.identity().self, damage);
+  }
   // One that the leader sent may be checked before its entries are known to be committed.
   const auto is_committed = [this](const Snapshot& one) {
     return one.header.position.index <= state_.commit_index();
   };
   const auto newest =
       std::ranges::find_if(folder->kept().rbegin(), folder->kept().rend(), is_committed);
-  if (newest == folder->kept().rend()) co_return;
+  if (newest == folder->kept().rend()) co_return std::nullopt;
   const Snapshot snapshot = *newest;
   SnapshotFileReader file = co_await folder->read(snapshot);
   SnapshotReader in(file, snapshot.header.release.behaviour);
@@ -36,9 +41,8 @@ Task<> Snapshots::restore() {
                 folder->path_of(snapshot) + " (" + failure.what() +
                     "; if the program cannot read it, run a version that can)");
   }
-  state_.restored(snapshot.header.position, snapshot.bytes);
-  node_.applied.notify_all();
   schedule();
+  co_return snapshot;
 }
 
 // Different factors keep servers from pausing at the same entry.

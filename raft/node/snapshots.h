@@ -30,11 +30,13 @@ class Snapshots {
 
   // ---- For the task that applies entries ----
   // Replaces the state of the state machine with that of the newest snapshot, if there is one.
-  [[nodiscard]] Task<> restore();
+  //   Returns    that snapshot.
+  [[nodiscard]] Task<std::optional<Snapshot>> restore();
   // Decides how much of the log there will be before the next snapshot.
   void schedule();
   // Counts the bytes of entries that were applied.
   void applied(std::uint64_t bytes) { applied_bytes_ += bytes; }
+  [[nodiscard]] std::uint64_t applied_bytes() const { return applied_bytes_; }
   // Returns whether take_image() should be called, between two batches of entries.
   [[nodiscard]] bool is_due() const;
   [[nodiscard]] Task<> take_image();

@@ -129,6 +129,10 @@ Task<> HandOver::hand_over_to(ServerId successor, Attempt attempt) {
     state_.end_transfer();
     node_.state_changed();
   });
+  if (node_.applier.timers().size() > 0 && state_.full_disks().empty()) {
+    state_.append_tick(now(), node_.wall_clocks.date(now()));  // so that timers lose no time (R9)
+    node_.state_changed();
+  }
   state_.begin_transfer(successor, attempt.cause);
   while (state_.still(epoch) && !state_.successor_is_ready()) {
     if (now() >= deadline) co_return;
@@ -169,6 +173,7 @@ Task<> HandOver::leave() {
     if (state_.role() != Role::leader) co_await await_leader(attempt.deadline);
   }
   node_.stops = true;
+  node_.state_changed();
   node_.leader_changed.notify_all();
   co_await node_.transport.finish_requests(deadline_after(now(), kStopTimeout));
 }

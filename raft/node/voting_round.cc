@@ -93,6 +93,7 @@ Task<> Node::Server::ask_once(std::shared_ptr<Question<Request>> question) {
     core_.watchdog.answered(header.to, now() - sent, now());
   } else if (is_first) {  // all copies wait for the same write of the voter
     state_.answered_in(now() - question->first_sent, header, Request::kKind, now());
+    core_.wall_clocks.note(header.to, reply->wall_time, question->first_sent);
   }
   if (is_first) {
     question->refusal = reply->refusal;

@@ -113,6 +113,8 @@ class RaftCluster final : private WireObserver {
   void set_state_machine(ServerId server, std::string name);
   // The same for Options::priority.
   void set_priority(ServerId server, std::uint32_t priority);
+  // From its next start on, it has a DurableStateMachine, and DiskLogOptions::quick_start.
+  void use_database(ServerId server);
   // At its next start on a new directory, it waits until it is added.
   void let_join(ServerId server);
   void set_log(ServerId server, std::vector<Term> terms);
@@ -165,6 +167,10 @@ class RaftCluster final : private WireObserver {
   void lose_directory(ServerId server);
   void restore_directory(ServerId server);
   void put_back_directory(ServerId server);
+  // The same three for its database.
+  void copy_database(ServerId server);
+  void lose_database(ServerId server);
+  void restore_database(ServerId server);
   // Their next starts restore the copy of another server's directory, or only its newest snapshot
   // if it has one, for a new cluster of all servers. Until that is founded, the others may lose
   // their directories, and what the old cluster had committed since need not come back.
@@ -230,6 +236,10 @@ class RaftCluster final : private WireObserver {
   [[nodiscard]] const std::vector<EventRecord>& events() const { return events_; }
   [[nodiscard]] std::size_t count(EventKind kind, TimePoint since = {}) const;
   [[nodiscard]] bool met_fault() const;
+  // Checks what a watch of all keys has got.
+  void check_watch(const WatchPosition& after, const WatchBatch& batch) const;
+  // Returns    the last entry that has published an event; 0 without invariants.
+  [[nodiscard]] LogIndex last_event() const;
   void observe(ClusterObserver* observer) { observer_ = observer; }
 
   [[nodiscard]] TimePoint now() const { return world_.now(); }
@@ -241,6 +251,7 @@ class RaftCluster final : private WireObserver {
 
  private:
   friend class Clones;
+  friend class SimulatedMachine;
   friend class SimulatedServer;
 
   [[nodiscard]] SimulatedServer& simulated(ServerId server) const;
@@ -251,6 +262,7 @@ class RaftCluster final : private WireObserver {
   void node_tells(SimulatedServer& server, const Event& event);
   void use_new_directory(SimulatedServer& server);
   void applies(ServerId server, const Command& command);
+  void has_applied(ServerId server, const Command& command);
   [[nodiscard]] bool is_rejected(ServerId one, ServerId other) const;
   void check_addresses(const SimulatedServer& server) const;
   void check_is_gone(const SimulatedServer& server, const Event& lost) const;

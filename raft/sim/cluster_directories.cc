@@ -97,4 +97,23 @@ bool RaftCluster::is_known_by_all(ServerId server) const {
   });
 }
 
+// ---- Databases ----
+
+void RaftCluster::use_database(ServerId server) { simulated(server).has_database = true; }
+
+void RaftCluster::copy_database(ServerId server) {
+  SimulatedServer& at = simulated(server);
+  at.database_copy = at.databases[at.directory];
+}
+
+void RaftCluster::lose_database(ServerId server) {
+  SimulatedServer& at = simulated(server);
+  at.databases[at.directory] = {};
+}
+
+void RaftCluster::restore_database(ServerId server) {
+  SimulatedServer& at = simulated(server);
+  at.databases[at.directory] = at.database_copy;
+}
+
 }  // namespace coracle::raft::sim

@@ -38,7 +38,7 @@ void RaftCluster::after_pass(const coracle::sim::Host& host) {
   invariants_->observe(server.view());
   const LogIndex applied = server.node->state().applied_index();
   const bool is_news = std::exchange(server.applied, applied) != applied;
-  if (is_news && !server.is_applying && server.node->state().has_configuration()) {
+  if (is_news && server.machine_index <= applied && server.node->state().has_configuration()) {
     invariants_->has_applied(applied, server.content());
   }
 }
@@ -121,6 +121,18 @@ void RaftCluster::tell_commit(SimulatedServer& server) const {
 void RaftCluster::applies(ServerId server, const Command& command) {
   tell_commit(simulated(server));
   if (invariants_ != nullptr) invariants_->applied(simulated(server).view(), command);
+}
+
+void RaftCluster::has_applied(ServerId server, const Command& command) {
+  if (invariants_ != nullptr) invariants_->service().applied(simulated(server).view(), command);
+}
+
+void RaftCluster::check_watch(const WatchPosition& after, const WatchBatch& batch) const {
+  if (invariants_ != nullptr) invariants_->service().watched(after, batch);
+}
+
+LogIndex RaftCluster::last_event() const {
+  return invariants_ == nullptr ? 0 : invariants_->service().last_event();
 }
 
 Facts RaftCluster::facts(ServerId self) {

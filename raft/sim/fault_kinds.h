@@ -42,8 +42,10 @@ enum class FaultKind : std::uint8_t {
   apply,        // a state machine is slow, or hangs
   priority,     // servers have different priorities, which is not a fault
   slowness,     // at the end, disks, links and state machines are slow, and writes must succeed
+  service,      // keys expire, leaders decide and a client watches, while wall clocks are set
+  database,     // servers keep their state in databases, which are lost or set back
 };
-inline constexpr std::size_t kFaultKinds = 31;
+inline constexpr std::size_t kFaultKinds = 33;
 
 // Returns    "crash,machine,...": the names of all kinds.
 [[nodiscard]] std::string all_fault_names();

@@ -18,6 +18,7 @@
 #include <coracle/raft/sim/handler_rules.h>
 #include <coracle/raft/sim/log_invariants.h>
 #include <coracle/raft/sim/message.h>
+#include <coracle/raft/sim/service_invariants.h>
 #include <coracle/raft/sim/view.h>
 #include <coracle/raft/sim/wire_tap.h>
 #include <coracle/raft/state/state.h>
@@ -317,7 +318,10 @@ class Invariants {
   }
   // The cluster is restored: see Commitment. Its founder knows that `last` is committed.
   void begin_anew();
-  void founded_after(LogIndex last) { commitment_.forget_after(last); }
+  void founded_after(LogIndex last) {
+    commitment_.forget_after(last - std::min<LogIndex>(last, 1));  // the restore may have added it
+    service_.founded_after(last);
+  }
   // It reports an event.
   void event(const View& server, const Event& event);
   // It is about to send a message, or to receive one; it has handled a request.
@@ -344,6 +348,7 @@ class Invariants {
   void add_contact(ServerId server, Facts& facts) const {
     handler_rules_.add_contact(server, facts);
   }
+  [[nodiscard]] ServiceInvariants& service() { return service_; }
 
  private:
   void observe_leader(const View& server);
@@ -371,6 +376,7 @@ class Invariants {
   SnapshotBeforeBeginning snapshot_before_beginning_;
   MatchIsDurable match_is_durable_;
   HandlerRules handler_rules_;
+  ServiceInvariants service_;
 };
 
 }  // namespace coracle::raft::sim

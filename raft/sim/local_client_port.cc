@@ -29,11 +29,24 @@ void LocalClientPort::ask(ClientRequest request, Answered answered) {
 }
 
 Task<> LocalClientPort::run(TaskGroup& group) {
+  group.spawn("while_leading", &LocalClientPort::note_leaderships, this);
   for (;;) {
     while (waiting_.empty()) co_await asked_.wait();
     group.spawn("client", &LocalClientPort::serve, this, std::move(waiting_.front()));
     waiting_.pop_front();
   }
+}
+
+Task<> LocalClientPort::note_leaderships() {
+  return node_.while_leading([this](Leadership leadership) -> Task<> {
+    const State& state = node_.state();
+    const LogIndex applied = state.applied_index();
+    CORACLE_CHECK(applied >= state.log().beginning().index &&
+                      state.log().at(applied).term >= leadership.term(),
+                  "a leader must apply all entries of earlier terms before its task starts (R6)");
+    leadership_ = leadership;
+    co_return;
+  });
 }
 
 Task<> LocalClientPort::serve(Waiting waiting) {
@@ -66,11 +79,16 @@ Task<ClientAnswer> LocalClientPort::answer(ClientRequest request) {
   } else if (const auto* transfer = std::get_if<AskedTransfer>(&request)) {
     given.leader = co_await node_.transfer_leadership(transfer->to);
   } else {
-    const AskedCommand& asked = std::get<AskedCommand>(request);
+    auto& asked = std::get<AskedCommand>(request);
+    const std::optional<Leadership> leadership = asked.decides ? leadership_ : std::nullopt;
+    if (asked.decides && !leadership) throw NotLeader("decide", node_.state().leader());
+    if (leadership) asked.command.value = std::to_string(leadership->term());
     if (asked.after > Duration::zero()) co_await sleep_for(asked.after);
     SharedBytes command = encode(asked.command);
     SharedBytes result;
-    if (asked.insists) {
+    if (leadership) {
+      result = co_await leadership->propose(std::move(command));
+    } else if (asked.insists) {
       result = co_await insist_on(std::move(command));
     } else if (asked.session) {
       result = co_await node_.propose(std::move(command), *asked.session);
@@ -78,8 +96,9 @@ Task<ClientAnswer> LocalClientPort::answer(ClientRequest request) {
       result = co_await node_.propose(std::move(command));
     }
     const std::optional<MapResult> decoded = decode_map_result(result);
-    CORACLE_CHECK(decoded.has_value(), "a map command must have a map result");
-    given.result = *decoded;
+    const bool may_be_too_new = asked.command.time_to_live > Duration::zero();
+    CORACLE_CHECK(decoded || may_be_too_new, "a map command must have a map result");
+    given.result = decoded.value_or(MapResult());
   }
   co_return given;
 }

@@ -26,6 +26,7 @@ struct AskedCommand {
   std::optional<SessionCommand> session{};
   Duration after{};      // asks only then
   bool insists = false;  // opens a session, and repeats the command until it has its result
+  bool decides = false;  // through the server's latest Leadership; the value becomes its term
 };
 // or opens a session;
 struct AskedSession {
@@ -85,12 +86,14 @@ class LocalClientPort {
 
   [[nodiscard]] Task<> serve(Waiting waiting);
   [[nodiscard]] Task<ClientAnswer> answer(ClientRequest request);
+  Task<> note_leaderships();
   Task<SharedBytes> insist_on(SharedBytes command);
 
   Node& node_;
   const ReplicatedMap& map_;
   std::deque<Waiting> waiting_;
   Condition asked_;
+  std::optional<Leadership> leadership_;  // kept after its end
 };
 
 }  // namespace coracle::raft::sim

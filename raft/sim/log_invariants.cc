@@ -3,6 +3,7 @@
 #include <xxhash.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include <coracle/runtime/check.h>
@@ -167,8 +168,15 @@ void Commitment::applied(const View& server, const Command& command) {
   CORACLE_CHECK(command.index <= committed_.size(),
                 "a command must be committed before it is applied");
   // By other rules, the same command may do something else.
-  const std::uint64_t content = hash_of(
-      command.data, static_cast<std::uint64_t>(command.log_time) ^ command.behaviour << 60U);
+  const std::array<std::uint64_t, 6> context{
+      static_cast<std::uint64_t>(command.log_time),
+      static_cast<std::uint64_t>(command.steady_time.count()),
+      command.behaviour,
+      command.term,
+      command.fencing_token,
+      hash_of(std::as_bytes(std::span(command.timer.value_or(""))), 0)};
+  const std::uint64_t content =
+      hash_of(command.data, hash_of(std::as_bytes(std::span(context)), 0));
   const auto first = applied_.try_emplace(command.index, content).first;
   CORACLE_CHECK(first->second == content,
                 "two servers must not apply different commands at one index (Raft Figure 3)");

@@ -78,6 +78,8 @@ class RandomScript::Planner {
     std::erase(kinds, FaultKind::image);
     std::erase(kinds, FaultKind::priority);
     std::erase(kinds, FaultKind::slowness);
+    std::erase(kinds, FaultKind::service);
+    std::erase(kinds, FaultKind::database);
     std::vector<Fault> faults;
     if (kinds.empty()) return faults;
     const Duration pause_max = one_in(2) ? 2s : 8s;  // between faults: a busy run or a quieter one

@@ -74,6 +74,12 @@ RandomScript::RandomScript(const RandomSetup& setup)
         std::min<std::size_t>(1'000'000, 16 * options_.replication.batch_bytes);
     add_before_restore({.kind = FaultKind::slowness, .finale = planner.draw_slowness(bytes_max)});
   }
+  if (setup.kinds.contains(FaultKind::database) && (setup.kinds.size() == 1 || one_in(3))) {
+    add_before_restore(draw_databases(random));
+  }
+  if (setup.kinds.contains(FaultKind::service) && (setup.kinds.size() == 1 || one_in(2))) {
+    for (const Fault& fault : draw_service(random)) add_before_restore(fault);
+  }
 }
 
 std::size_t servers_of_seed(std::uint64_t seed) { return 3 + 2 * (seed % 3); }

@@ -33,6 +33,7 @@
 #include <coracle/raft/options.h>
 #include <coracle/raft/sim/fault_kinds.h>
 #include <coracle/raft/types.h>
+#include <coracle/runtime/random.h>
 #include <coracle/runtime/time.h>
 
 namespace coracle::raft::sim {
@@ -94,6 +95,10 @@ class RandomScript {
     bool comes_late = false;  // empty servers have met before
     std::string crashes{};    // statements
   };
+
+  // random_service.cc
+  [[nodiscard]] std::vector<Fault> draw_service(Random& random) const;
+  [[nodiscard]] Fault draw_databases(Random& random) const;
 
   [[nodiscard]] std::string upgrade_all(const std::string& limit) const;
   [[nodiscard]] std::string put_back_image(ServerId server, const std::string& limit) const;

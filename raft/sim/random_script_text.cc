@@ -35,7 +35,7 @@ std::string RandomScript::text(const std::set<std::size_t>& without) const {
   std::map<ServerId, Duration> stopped;
   ServerId hidden = kNobody;
   ServerId imaged = kNobody;
-  std::string priorities;
+  std::string preamble;
   std::string finale;
   for (std::size_t i = 0; i < faults_.size(); ++i) {
     if (without.contains(i)) continue;
@@ -44,7 +44,7 @@ std::string RandomScript::text(const std::set<std::size_t>& without) const {
     if (fault.hides != kNobody) hidden = fault.hides;
     if (fault.imaged != kNobody) imaged = fault.imaged;
     finale += fault.finale;
-    priorities += fault.preamble;
+    preamble += fault.preamble;
     for (const Line& line : fault.lines) lines.emplace(line.at, &line);
   }
 
@@ -65,7 +65,7 @@ std::string RandomScript::text(const std::set<std::size_t>& without) const {
   text += fmt::format(" timeout={} heartbeat={}\n",
                       print_duration_range({timing.timeout_min, timing.timeout_max}),
                       print_duration(timing.heartbeat));
-  text += priorities;
+  text += preamble;
   if (release_ == 0) text += fmt::format("log {} 1,1,2\n", list_of(all_));
   if (clients_ > 0) text += fmt::format("clients {} rate={}\n", clients_, operations_per_second_);
   for (const auto& [at, line] : lines) {
@@ -98,14 +98,22 @@ std::string RandomScript::text(const std::set<std::size_t>& without) const {
   if (text.find("operator") != std::string::npos) text += "run until operator done within 60s\n";
   // A preferred server would take over at some time, unless an operator has chosen the leader.
   const std::string hold_leader =
-      priorities.empty() ? ""
-                         : fmt::format("operator transfer {}\nrun until operator done within 60s\n",
-                                       whole.front());
+      preamble.find("priority") == std::string::npos
+          ? ""
+          : fmt::format("operator transfer {}\nrun until operator done within 60s\n",
+                        whole.front());
   text += hold_leader;
   text += fmt::format(
       "run until agreed on {0} within {1}\nmark\nrun {2}\n"
       "expect no event became_leader\nexpect agreed on {0}\n",
       all_whole, limit, long_enough);
+  if (text.find("ttl=") != std::string::npos) {
+    text += fmt::format("run until map on {}: lease0=none lease1=none lease2=none within 10s\n",
+                        all_whole);
+  }
+  if (text.find(" watch ") != std::string::npos) {
+    text += fmt::format("watch {}\nrun until watched within 10s\nwatch stop\n", all_whole);
+  }
   if (hidden != kNobody && broken.empty()) text += fmt::format("clone {} hidden\n", hidden);
   if (text.find("clone") != std::string::npos) {
     // A copy ends at its first refusal. Its original must run until all peers have asked it.

@@ -15,7 +15,6 @@
 #include <coracle/raft/sim/workload.h>
 #include <coracle/raft/transport/wire.h>
 #include <coracle/runtime/file.h>
-#include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task_group.h>
 
 namespace coracle::raft::sim {
@@ -52,38 +51,6 @@ class SimulatedServer::Life {
   SimulatedServer& server_;
 };
 
-// Reports applied commands to the cluster.
-class SimulatedServer::Machine final : public StateMachine {
- public:
-  Machine(SimulatedServer& server, StateMachine& inner) : server_(server), inner_(inner) {}
-
-  Task<std::vector<SharedBytes>> apply(std::span<const Command> commands) override {
-    for (const Command& command : commands) server_.cluster.applies(server_.id, command);
-    return server_.apply_delay > Duration::zero() ? apply_slowly(commands) : inner_.apply(commands);
-  }
-  Task<std::unique_ptr<StateImage>> image() override { return inner_.image(); }
-  Task<> restore(SnapshotReader& in) override { return inner_.restore(in); }
-  [[nodiscard]] std::uint64_t newest_behaviour() const override { return server_.newest_behaviour; }
-  [[nodiscard]] std::string state_machine_name() const override { return server_.state_machine; }
-
- private:
-  // Looks again and again, because the delay is changed from outside of the process.
-  Task<std::vector<SharedBytes>> apply_slowly(std::span<const Command> commands) {
-    constexpr Duration kLookEvery = std::chrono::milliseconds(20);
-    server_.is_applying = true;
-    const TimePoint began = now();
-    while (now() < deadline_after(began, server_.apply_delay)) {
-      co_await sleep_until(
-          std::min(deadline_after(began, server_.apply_delay), now() + kLookEvery));
-    }
-    server_.is_applying = false;
-    co_return co_await inner_.apply(commands);
-  }
-
-  SimulatedServer& server_;
-  StateMachine& inner_;
-};
-
 SimulatedServer::SimulatedServer(RaftCluster& of, ServerId server, coracle::sim::Host& on)
     : cluster(of),
       id(server),
@@ -91,6 +58,9 @@ SimulatedServer::SimulatedServer(RaftCluster& of, ServerId server, coracle::sim:
       disk(on.disk(), std::string(kFirstDirectory), server),
       directory(kFirstDirectory) {
   host.options().log_level = LogLevel::warn;  // events are in the trace
+  host.at_power_change([this](bool powered) {
+    if (!powered) databases[directory].committed = databases[directory].synced;
+  });
 }
 
 void SimulatedServer::start() {
@@ -106,9 +76,10 @@ void SimulatedServer::start() {
 Task<> SimulatedServer::serve() {
   shortest_drawn_ = options.timing.timeout_min;
   longest_drawn_ = options.timing.timeout_max;
-  is_applying = false;
+  machine_index = 0;
   DiskLogOptions small;
   small.segment_bytes = kSegmentBytes;
+  small.quick_start = has_database;
   Addresses started_with;
   for (const auto& [member, address] : members) started_with[member] = address.to_string();
   const bool has_moved = cluster.port_ != kPort;
@@ -119,7 +90,7 @@ Task<> SimulatedServer::serve() {
       net::TcpListener::listen(net::sim::Network::address_of(host, cluster.port_)));
   WireTap wire(id, transport, cluster.message_faults_, cluster);
   ReplicatedMap values;
-  Machine machine(*this, values);
+  SimulatedMachine machine(*this, values, has_database ? &databases[directory] : nullptr);
   Node server(
       storage, started_with, wire, machine, options,
       [this](const Event& event) { cluster.node_tells(*this, event); },

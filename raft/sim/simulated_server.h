@@ -15,6 +15,7 @@
 #include <coracle/raft/sim/cluster.h>
 #include <coracle/raft/sim/disk_inspector.h>
 #include <coracle/raft/sim/invariants.h>
+#include <coracle/raft/sim/simulated_machine.h>
 #include <coracle/raft/sim/wire_tap.h>
 #include <coracle/runtime/sim/host.h>
 #include <coracle/runtime/task.h>
@@ -58,9 +59,12 @@ class SimulatedServer {
   std::optional<HardState> given_hard_state;  // on its disk before its first start
   std::vector<Term> given_log;                // likewise
   std::deque<Duration> timeouts;              // the next ones that it draws
+  std::map<std::string, SimulatedDatabase> databases;  // one for each directory
+  SimulatedDatabase database_copy;
+  bool has_database = false;  // from its next start on
   bool started = false;
   Duration apply_delay{};                 // of each call
-  bool is_applying = false;               // a call waits for that
+  LogIndex machine_index = 0;             // its state machine may include entries up to here
   const Node* node = nullptr;             // while there is one
   WireTap* tap = nullptr;                 // the same
   LocalClientPort* port = nullptr;        // the same
@@ -77,7 +81,6 @@ class SimulatedServer {
 
  private:
   class Life;
-  class Machine;
 
   Task<> serve();
   static Task<> restore(std::string source, NewServer server);

@@ -68,6 +68,10 @@ std::string validate(const Options& options) {
     return "the apply timeout must not be negative, but is " + milliseconds(options.apply_timeout) +
            " ms";
   }
+  if (options.tick_interval <= Duration::zero()) {
+    return "the tick interval must be longer than 0 ms, not " +
+           milliseconds(options.tick_interval) + " ms";
+  }
   if (options.snapshot_log_bytes == 0) {
     return "the log must be allowed to have at least 1 byte before a snapshot is taken";
   }

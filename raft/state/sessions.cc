@@ -9,11 +9,6 @@
 namespace coracle::raft {
 namespace {
 
-std::int64_t later(std::int64_t time, Duration by) {
-  const std::int64_t most = std::numeric_limits<std::int64_t>::max();
-  return by.count() > most - std::max<std::int64_t>(time, 0) ? most : time + by.count();
-}
-
 // Returns how much a result counts towards the limit.
 std::size_t bytes_of(const std::optional<SharedBytes>& result) {
   return result ? Sessions::kResultOverhead + result->size() : 0;
@@ -87,20 +82,6 @@ SessionId draw_session(Random& random) {
   return kFirst + random.below(kEnd - kFirst);
 }
 
-std::int64_t SessionClock::at(Term term, std::int64_t log_time) {
-  log_time = std::max<std::int64_t>(log_time, 0);
-  if (term == term_ && log_time > log_time_) time_ = later(time_, Duration(log_time - log_time_));
-  term_ = term;
-  log_time_ = log_time;
-  return time_;
-}
-
-std::int64_t SessionClock::set(Term term, std::int64_t log_time) {
-  time_ = log_time_ = std::max<std::int64_t>(log_time, 0);
-  term_ = term;
-  return time_;
-}
-
 void Sessions::advance(std::int64_t time) {
   while (!expiries_.empty() && expiries_.begin()->first < time) {
     forget(sessions_.find(expiries_.begin()->second));
@@ -124,7 +105,7 @@ void Sessions::forget_results(Session& session, Results::iterator end) {
 
 void Sessions::touch(SessionId id, Session& session, std::int64_t time) {
   expiries_.erase({session.expires, id});
-  session.expires = later(time, session.idle_max);
+  session.expires = time_after(time, session.idle_max);
   expiries_.insert({session.expires, id});
   uses_.erase(session.used);
   session.used = ++last_use_;

@@ -15,6 +15,7 @@
 
 #include <coracle/raft/session.h>
 #include <coracle/raft/shared_bytes.h>
+#include <coracle/raft/state/log_clock.h>
 #include <coracle/raft/transport/messages.h>
 #include <coracle/raft/types.h>
 #include <coracle/runtime/random.h>
@@ -49,7 +50,7 @@ inline constexpr std::size_t kSessionCommandBytes = 24;  // before the command i
 struct SavedSession {
   SessionId id = 0;
   Duration idle_max{};
-  std::int64_t expires = 0;  // by the SessionClock
+  std::int64_t expires = 0;  // by the SteadyClock
   std::uint64_t lowest_unanswered = 1;
   std::vector<std::pair<std::uint64_t, SharedBytes>> results{};  // by their sequence numbers
 
@@ -57,25 +58,6 @@ struct SavedSession {
     return std::tie(self.id, self.idle_max, self.expires, self.lowest_unanswered, self.results);
   }
   friend bool operator==(const SavedSession&, const SavedSession&) = default;
-};
-
-// The time by which sessions age: that of the log while one leader follows itself. The step from
-// one leader's clock to the next one's does not count, however large it is. (R3)
-class SessionClock {
- public:
-  // To be called for each entry, in order.
-  //   Returns    the time at this entry.
-  std::int64_t at(Term term, std::int64_t log_time);
-  // The same before release 2, when sessions aged by log time.
-  std::int64_t set(Term term, std::int64_t log_time);
-
-  static auto fields(auto& self) { return std::tie(self.time_, self.term_, self.log_time_); }
-  friend bool operator==(const SessionClock&, const SessionClock&) = default;
-
- private:
-  std::int64_t time_ = 0;
-  Term term_ = 0;  // of the last entry, and its log time
-  std::int64_t log_time_ = 0;
 };
 
 class Sessions {
@@ -106,7 +88,7 @@ class Sessions {
     SharedBytes result{};
   };
 
-  // ---- To be called in the order of the log; `time` is that of the SessionClock at the entry ----
+  // ---- To be called in the order of the log; `time` is that of the SteadyClock at the entry ----
   // To be called first for each entry: ends the sessions that have expired by then. Sessions also
   // end by close(), by open() when there are too many, and by limit_results().
   void advance(std::int64_t time);
@@ -142,7 +124,7 @@ class Sessions {
   using Results = std::map<std::uint64_t, std::optional<SharedBytes>>;  // empty: still in progress
   struct Session {
     Duration idle_max{};
-    std::int64_t expires = 0;  // by the SessionClock
+    std::int64_t expires = 0;  // by the SteadyClock
     std::uint64_t used = 0;    // counts the uses of all sessions
     std::uint64_t lowest_unanswered = 1;
     Results results;

@@ -1,6 +1,7 @@
 // The term of each entry of a log. Takes memory only for each change of term.
 #pragma once
 
+#include <tuple>
 #include <vector>
 
 #include <coracle/raft/types.h>
@@ -12,6 +13,7 @@ struct TermRun {
   LogIndex first = 0;
   Term term = 0;
 
+  static auto fields(auto& self) { return std::tie(self.first, self.term); }
   friend bool operator==(const TermRun&, const TermRun&) = default;
 };
 
@@ -46,6 +48,8 @@ class TermRuns {
   // Keeps the entries up to `last`.
   //   Requires   beginning().index <= last <= last_index().
   void truncate_after(LogIndex last);
+
+  static auto fields(auto& self) { return std::tie(self.beginning_, self.runs_, self.last_index_); }
 
  private:
   LogPosition beginning_{};

@@ -244,10 +244,12 @@ struct RequestVoteReply {
   Term term = 0;
   bool granted = false;
   Refusal refusal = Refusal::none;
-  std::optional<LogPosition> committed{};  // as in PreVoteReply
+  std::optional<LogPosition> committed{};   // as in PreVoteReply
+  std::optional<std::int64_t> wall_time{};  // the voter's, in nanoseconds since 1970 (R8)
 
   static auto fields(auto& self) {
-    return std::tie(self.header, self.term, self.granted, self.refusal, self.committed);
+    return std::tie(self.header, self.term, self.granted, self.refusal, self.committed,
+                    self.wall_time);
   }
   friend bool operator==(const RequestVoteReply&, const RequestVoteReply&) = default;
 };
@@ -259,10 +261,12 @@ enum class EntryKind : std::uint8_t {
   configuration = 2,
   session = 3,          // opens, keeps or closes a session (state/sessions.h)
   session_command = 4,  // a command that is applied once, however often it is proposed
+  tick = 5,             // records the time (state/log_clock.h), and fires a timer if one is due
+  restore = 6,          // raises the fencing tokens (state/token_margin.h)
 };
-inline constexpr EntryKind kLastEntryKind = EntryKind::session_command;
+inline constexpr EntryKind kLastEntryKind = EntryKind::restore;
 
-// Returns the kind's name: "no-op", "command", "configuration", "session", "session command".
+// Returns the kind's name, such as "no-op" or "session command".
 [[nodiscard]] constexpr std::string_view to_string(EntryKind kind) {
   switch (kind) {
     case EntryKind::no_op: return "no-op";
@@ -270,6 +274,8 @@ inline constexpr EntryKind kLastEntryKind = EntryKind::session_command;
     case EntryKind::configuration: return "configuration";
     case EntryKind::session: return "session";
     case EntryKind::session_command: return "session command";
+    case EntryKind::tick: return "tick";
+    case EntryKind::restore: return "restore";
   }
   return "unknown";
 }
@@ -336,10 +342,11 @@ struct AppendEntriesReply {
   // The follower's disk is full. It stores entries in flight; the leader must accept no commands.
   bool is_full = false;
   std::optional<Fitness> fitness{};
+  std::optional<std::int64_t> wall_time{};  // as in RequestVoteReply
 
   static auto fields(auto& self) {
     return std::tie(self.header, self.term, self.success, self.refusal, self.matched, self.durable,
-                    self.conflict, self.read_round, self.is_full, self.fitness);
+                    self.conflict, self.read_round, self.is_full, self.fitness, self.wall_time);
   }
   friend bool operator==(const AppendEntriesReply&, const AppendEntriesReply&) = default;
 };

@@ -133,7 +133,9 @@ TEST(RandomScripts, SayWhatTheirFaultsAre) {
                                                          {"image", " latest\n"},
                                                          {"apply", " heal\n"},
                                                          {"priority", "priority 1 "},
-                                                         {"slowness", " as slow0\n"}};
+                                                         {"slowness", " as slow0\n"},
+                                                         {"service", " ttl="},
+                                                         {"database", "database all on"}};
   EXPECT_EQ(statements.size(), kFaultKinds);
   for (const auto& [kind, statement] : statements) {
     const RandomScript drawn(setup_of(2, 60s, *parse_fault_kinds(kind)));

@@ -34,6 +34,7 @@ fuzzed(fuzzed_net net core/address.cc msgpack/describe_value.cc core/host_port.c
   rpc/message_frame.cc msgpack/packer.cc rpc/read_buffer.cc rpc/rpc_fault.cc rpc/rpc_message.cc msgpack/unpacker.cc
   msgpack/value_header.cc msgpack/value_scanner.cc)
 file(GLOB state_sources RELATIVE ${root}/raft CONFIGURE_DEPENDS ${root}/raft/state/*.cc)
+list(REMOVE_ITEM state_sources state/timers.cc)  # it has coroutines
 fuzzed(fuzzed_raft raft ${state_sources} disk/entry_index.cc node/events.cc disk/hard_state.cc
   disk/log_record.cc disk/log_scan.cc disk/log_segment.cc state/membership.cc state/options.cc
   node/proposal_errors.cc map/map_command.cc transport/wire.cc)

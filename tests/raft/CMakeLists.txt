@@ -92,3 +92,13 @@ coracle_test(raft_sim_tests
   USES raft_sim rapidcheck)
 target_compile_definitions(raft_sim_tests PRIVATE
   SCENARIOS="${CMAKE_CURRENT_SOURCE_DIR}/scenarios" LESSONS="${PROJECT_SOURCE_DIR}/raft/lessons")
+
+coracle_test(raft_service_tests
+  SOURCES
+    service/clocks_test.cc
+    service/map_events_test.cc
+    service/quick_start_test.cc
+    service/timers_test.cc
+    service/watches_test.cc
+    service/while_leading_test.cc
+  USES raft net_sim)

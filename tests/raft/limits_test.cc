@@ -28,6 +28,7 @@ const std::map<std::string, std::uint64_t> kLimits{
     {"Replication::command_nesting_max", Replication().command_nesting_max},
     {"Replication::proposal_bytes_max", Replication().proposal_bytes_max},
     {"Replication::cache_bytes", Replication().cache_bytes},
+    {"Options::watch_history_bytes", Options().watch_history_bytes},
     {"Sessions::kSessionsMax", Sessions::kSessionsMax},
     {"Sessions::kWindow", Sessions::kWindow},
     {"Sessions::kResultBytesMax", Sessions::kResultBytesMax},

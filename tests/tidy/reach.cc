@@ -34,10 +34,11 @@ bool is_factory(const Source& source, std::string_view layer) {
 }
 
 bool knows_net(std::string_view path) {
-  constexpr std::array<std::string_view, 10> kPlaces = {"raft/client",
+  constexpr std::array<std::string_view, 11> kPlaces = {"raft/client",
                                                         "raft/transport/rpc_",
                                                         "raft/rpc_transport.h",
                                                         "raft/snapshot.h",
+                                                        "raft/watch.h",
                                                         "raft/transport/wire.",
                                                         "raft/disk/snapshot.cc",
                                                         "raft/metrics.h",
@@ -84,8 +85,8 @@ std::string forbidden_include(const Source& source, std::string_view target) {
     return "only tests and apps may include raft/sim/";
   }
   if (from == "raft" && to == "net" && !source.in("raft/sim") && !knows_net(source.path())) {
-    return "in raft, only the RPC transport, its messages, snapshots, metrics and the client may "
-           "include net";
+    return "in raft, only the RPC transport, its messages, snapshots, watches, metrics and the "
+           "client may include net";
   }
   const bool in_layer = to == "runtime" && target.find('/') == target.rfind('/');
   if (source.in("runtime/core") && in_layer && !is_below_core(target)) {

@@ -13,7 +13,7 @@ namespace tidy {
 using Findings = std::vector<Finding>;
 
 // Dependencies go one way: apps -> raft -> net -> runtime. Only its factory includes a back end,
-// and in raft only the RPC transport, snapshots, metrics and the client include net.
+// and in raft only the RPC transport, snapshots, watches, metrics and the client include net.
 [[nodiscard]] Findings check_directions(const Source& source);
 
 // If headers include each other in a circle, one of them is read before a header that it needs.

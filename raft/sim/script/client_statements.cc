@@ -8,6 +8,7 @@
 
 #include <coracle/raft/sim/script/condition.h>
 #include <coracle/raft/sim/script/statements.h>
+#include <coracle/raft/sim/service_invariants.h>
 
 namespace coracle::raft::sim {
 namespace {
@@ -58,13 +59,16 @@ Action parse_propose(Words& words) {
       number.lowest_unanswered = words.number_of(given->value) + 1;
     } else if (given->name == "times") {
       times = words.number_of(given->value);
+    } else if (given->name == "ttl") {
+      command.time_to_live = words.duration_of(given->value);
     } else if (given->name == "every") {
       every = words.duration_of(given->value);
     } else if (given->name == "bytes") {
       bytes = words.number_of(given->value);
       if (bytes > kMapValueBytesMax) words.fail("bytes= must be at most the size of a value");
     } else {
-      words.fail("a proposal can have session=, number=, discards=, times=, every= and bytes=");
+      words.fail(
+          "a proposal can have session=, number=, discards=, times=, every=, ttl= and bytes=");
     }
   }
   if (number.lowest_unanswered > number.sequence && number.sequence > 0) {
@@ -98,6 +102,15 @@ Action parse_write(Words& words) {
     }
     if (asked.command.value.size() < bytes) asked.command.value.resize(bytes, '.');
   }
+  const std::string name = read_name(words);
+  return [=](ScenarioRun& run) { ask(run, server, name, asked); };
+}
+
+Action parse_decide(Words& words) {
+  const ServerId server = words.server();
+  AskedCommand asked{.command = {.kind = MapCommand::Kind::put, .key = std::string(kDecisionKey)},
+                     .decides = true};
+  if (words.take("after")) asked.after = words.duration();
   const std::string name = read_name(words);
   return [=](ScenarioRun& run) { ask(run, server, name, asked); };
 }
@@ -182,7 +195,7 @@ Action parse_operator(Words& words) {
   };
 }
 
-constexpr std::array<Statement, 7> kClientStatements = {{
+constexpr std::array<Statement, 8> kClientStatements = {{
     {"clients",
      "clients N [rate=20]   (write and read; the rate is in operations per second, for all clients "
      "together) | clients stop | clients finish [A,B]   (write once more, then read everything "
@@ -190,7 +203,8 @@ constexpr std::array<Statement, 7> kClientStatements = {{
      parse_clients},
     {"propose",
      "propose A KEY=VALUE|KEY+=VALUE [session=S number=N [discards=N]] [times=N [every=5ms]] "
-     "[bytes=100] [as NAME]   (a client asks A; with discards=N it no longer needs the results up "
+     "[bytes=100] [ttl=2s] [as NAME]   (a client asks A; with discards=N it no longer needs the "
+     "results up "
      "to "
      "N; with bytes=N the value is filled up with dots)",
      parse_propose},
@@ -198,6 +212,10 @@ constexpr std::array<Statement, 7> kClientStatements = {{
      "write A KEY=VALUE [bytes=100] [as NAME]   (a client opens a session through A, and repeats "
      "the command until it is done)",
      parse_write},
+    {"decide",
+     "decide A [after 1s] [as NAME]   (A proposes through its latest leadership, at once or later: "
+     "the key ~decided gets that term)",
+     parse_decide},
     {"session", "session A [for 10s] as NAME   (a client opens a session through A)",
      parse_session},
     {"operator",

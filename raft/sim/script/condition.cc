@@ -22,6 +22,7 @@ constexpr std::string_view kUsage =
     "[leader=]\n"
     "map on A,B: KEY=VALUE ...   what they have applied; KEY=none if there is no such key\n"
     "logs equal [on A,B]         the same entries, and the same commit index\n"
+    "watched [events=N] [expiries=N]   the watch has reached the last event\n"
     "clients done                no client is waiting for an answer\n"
     "operator done               all operators have succeeded\n"
     "clones done                 all clones have ended, and said that they are copies\n"
@@ -284,6 +285,7 @@ Condition parse(Words& words) {
   if (words.take("up")) return is_up(words, true);
   if (words.take("answer")) return answer_condition(words);
   if (words.take("map")) return map_condition(words);
+  if (words.take("watched")) return watched_condition(words);
   if (words.take("logs")) return logs_condition(words);
   if (words.take("applied")) return applied_equal(words);
   if (words.take("clients")) return is_done<&ScenarioRun::clients_state>(words);

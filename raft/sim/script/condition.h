@@ -29,6 +29,8 @@ struct Condition {
 [[nodiscard]] Condition answer_condition(Words& words);
 [[nodiscard]] Condition map_condition(Words& words);
 [[nodiscard]] Condition logs_condition(Words& words);
+// On the watch (service_statements.cc):
+[[nodiscard]] Condition watched_condition(Words& words);
 // Conditions on what has happened since the last `mark`; with `none` it must not have happened
 // (history_condition.cc):
 [[nodiscard]] Condition event_condition(Words& words, bool none);

@@ -17,6 +17,7 @@
 #include <coracle/raft/sim/cluster.h>
 #include <coracle/raft/sim/script/script.h>
 #include <coracle/raft/sim/strangers.h>
+#include <coracle/raft/sim/watcher.h>
 #include <coracle/raft/sim/workload.h>
 
 namespace coracle::raft::sim {
@@ -81,6 +82,9 @@ class ScenarioRun final : private ClusterObserver {
   [[nodiscard]] std::string operator_state() const;
   [[nodiscard]] bool operators_are_idle() const;
 
+  [[nodiscard]] Watcher& watcher() { return watcher_; }
+  [[nodiscard]] const Watcher& watcher() const { return watcher_; }
+
   // Starts or stops two servers of another cluster that lists the address of one of ours.
   void set_strangers(bool on);
   // See Clones.
@@ -122,6 +126,7 @@ class ScenarioRun final : private ClusterObserver {
   std::vector<coracle::sim::Host*> operators_;
   std::optional<Strangers> strangers_;
   Clones clones_;
+  Watcher watcher_;
   bool keeps_messages_ = true;
   std::vector<MessageRecord> messages_;
   TimePoint marked_at_{};

@@ -261,8 +261,9 @@ constexpr std::string_view kClusterUsage =
 
 std::span<const Statement> play_statements() { return kBasicStatements; }
 
-std::array<std::span<const Statement>, 4> all_statements() {
-  return {play_statements(), fault_statements(), message_statements(), client_statements()};
+std::array<std::span<const Statement>, 5> all_statements() {
+  return {play_statements(), fault_statements(), message_statements(), client_statements(),
+          service_statements()};
 }
 
 Action parse_cluster(Words& words, Cast& cast) {

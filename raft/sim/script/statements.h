@@ -24,8 +24,9 @@ struct Statement {
 [[nodiscard]] std::span<const Statement> fault_statements();
 [[nodiscard]] std::span<const Statement> message_statements();
 [[nodiscard]] std::span<const Statement> client_statements();
+[[nodiscard]] std::span<const Statement> service_statements();
 // Returns    the tables of all of them.
-[[nodiscard]] std::array<std::span<const Statement>, 4> all_statements();
+[[nodiscard]] std::array<std::span<const Statement>, 5> all_statements();
 
 // `cluster` comes first, and names the servers that the other lines speak of.
 [[nodiscard]] Action parse_cluster(Words& words, Cast& cast);

@@ -171,7 +171,8 @@ TEST(Restore, IgnoresTheMembersInTheOldLog) {
   a.run(restore_log);
   a.run([]() -> Task<> {
     DiskStorage restored = co_await DiskStorage::open(kNewDirectory, 5);
-    EXPECT_EQ(restored.recovered().log.last().index, 10U);
+    EXPECT_EQ(restored.recovered().log.last().index, 11U)
+        << "with the entry that raises the tokens";
     const Configurations& found = restored.recovered().configurations;
     EXPECT_EQ(found.founders(), kFounders);
     EXPECT_EQ(found.at(9).release, kUnnamedRelease);

@@ -128,5 +128,25 @@ TEST(RaftCluster, SurvivesACrashInAnyDiskOperation) {
   }
 }
 
+// (R12) It would take new entries for those that its database includes, and skip them.
+TEST(Database, IsRefusedWithAnOldCopyOfTheOnlyLog) {
+  RaftCluster cluster({.servers = 1, .check_invariants = false});  // committed entries get lost
+  cluster.use_database(1);
+  cluster.run_for(std::chrono::seconds(1));
+  cluster.copy_directory(1);
+  const AskedCommand put{.command = {.kind = MapCommand::Kind::put, .key = "x"}};
+  for (int i = 0; i < 5; ++i) cluster.ask(1, put, [](const ClientAnswer&) {});
+  cluster.run_for(std::chrono::seconds(1));
+  cluster.copy_database(1);
+  cluster.crash_process(1);
+  cluster.restore_directory(1);
+  cluster.restore_database(1);
+  cluster.start(1);
+  cluster.run_for(std::chrono::seconds(1));
+  ASSERT_NE(cluster.host(1).failure(), nullptr);
+  EXPECT_NE(describe_exception(cluster.host(1).failure()).find("which the cluster's log lacks"),
+            std::string::npos);
+}
+
 }  // namespace
 }  // namespace coracle::raft::sim

@@ -292,7 +292,9 @@ TEST(Wire, KindsOfEntriesKeepTheirNumbers) {
   EXPECT_EQ(static_cast<int>(EntryKind::configuration), 2);
   EXPECT_EQ(static_cast<int>(EntryKind::session), 3);
   EXPECT_EQ(static_cast<int>(EntryKind::session_command), 4);
-  EXPECT_EQ(kLastEntryKind, EntryKind::session_command);
+  EXPECT_EQ(static_cast<int>(EntryKind::tick), 5);
+  EXPECT_EQ(static_cast<int>(EntryKind::restore), 6);
+  EXPECT_EQ(kLastEntryKind, EntryKind::restore);
   AppendEntries append{.term = 1};
   append.entries.push_back({.term = 1,
                             .kind = EntryKind::session_command,

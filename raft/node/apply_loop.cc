@@ -1,0 +1,130 @@
+#include <coracle/raft/node/apply_loop.h>
+
+#include <algorithm>
+
+#include <coracle/raft/proposal_errors.h>
+#include <coracle/runtime/core/scope_guard.h>
+
+namespace coracle::raft {
+
+ApplyLoop::ApplyLoop(NodeCore& node, StateMachine& machine, Snapshots& snapshots, Watches& watches,
+                     LeaderTasks& leader_tasks)
+    : node_(node),
+      state_(node.state),
+      snapshots_(snapshots),
+      watches_(watches),
+      leader_tasks_(leader_tasks) {
+  if (DurableStateMachine* const durable = machine.as_durable()) {
+    journal_.emplace(node, *durable, snapshots, watches);
+  }
+}
+
+// The leader may send a snapshot during any wait, so each step looks at everything again.
+Task<> ApplyLoop::run() {
+  const ScopeGuard at_end([this] { has_ended_ = true; });
+  snapshots_.schedule();
+  std::optional<LogIndex> checkpoint;
+  if (journal_) checkpoint = co_await journal_->load();
+  if (!checkpoint) co_await restore();
+  checkpoint_ = checkpoint.value_or(0);
+  for (;;) {
+    if (journal_) journal_->check_log();
+    const LogIndex applied = state_.applied_index();
+    if (std::max(applied, checkpoint_) < state_.log().beginning().index) {
+      co_await restore();
+    } else if (applied < std::min(checkpoint_, state_.commit_index())) {
+      state_.applied_up_to(std::min(checkpoint_, state_.commit_index()));
+      node_.applied.notify_all();
+    } else if (journal_ && journal_->needs_checkpoint()) {
+      const Mutex::Guard turn = co_await changing_.lock();
+      if (applied >= state_.log().beginning().index) co_await journal_->checkpoint();
+    } else if (snapshots_.is_due() && !(journal_ && journal_->is_ahead())) {
+      const Mutex::Guard turn = co_await changing_.lock();
+      if (applied >= state_.log().beginning().index) co_await snapshots_.take_image();
+      watches_.report_progress();
+    } else if (applied < state_.commit_index()) {
+      co_await apply_committed();
+    } else {
+      co_await node_.committed.wait();
+    }
+  }
+}
+
+Task<WatchPosition> ApplyLoop::pause_for(const std::function<Task<>()>& read) {
+  const Mutex::Guard turn = co_await changing_.lock();
+  if (has_ended_) throw NotLeader("read", kNobody);
+  co_await read();
+  co_return watches_.position();
+}
+
+Task<> ApplyLoop::restore() {
+  const Mutex::Guard turn = co_await changing_.lock();
+  if (journal_) {
+    // Until the log durably begins after a snapshot, a crash would discard that snapshot.
+    co_await node_.durable(state_.last_change());
+    co_await journal_->clear();
+  }
+  const std::optional<Snapshot> snapshot = co_await snapshots_.restore();
+  if (!snapshot) co_return;
+  if (journal_) co_await journal_->clear();  // ends the transaction, before anybody reads
+  state_.restored(snapshot->header.position, snapshot->bytes);
+  node_.applied.notify_all();
+  const LogIndex index = state_.applied_index();
+  watches_.restart({.begin = {.index = std::min(node_.applier.last_event(), index)}, .end = index});
+}
+
+Task<> ApplyLoop::apply_committed() {
+  const std::vector<Entry> entries = co_await committed_entries();
+  const Mutex::Guard turn = co_await changing_.lock();
+  const TimePoint began = now();
+  std::span<const Entry> rest = entries;
+  // A snapshot may have replaced them in the meantime, also while they were being read.
+  while (!rest.empty() && state_.applied_index() >= state_.log().beginning().index) {
+    const std::size_t count = Applier::first_part(state_.applied_index() + 1, rest);
+    co_await apply_next(rest.first(count));
+    rest = rest.subspan(count);
+  }
+  if (rest.size() == entries.size()) co_return;
+  node_.apply_time = now() - began;
+  node_.statistics.apply_seconds.observe(node_.apply_time);
+}
+
+Task<> ApplyLoop::apply_next(std::span<const Entry> entries) {
+  const LogIndex first = state_.applied_index() + 1;
+  const Release release = state_.configurations().at(first - 1).release;
+  std::vector<Applied> applied;
+  {
+    const Watchdog::Call call(node_.watchdog, "apply");
+    applied = co_await node_.applier.apply(first, entries, release);
+  }
+  if (journal_) co_await journal_->commit(first, entries, applied);
+  node_.statistics.applied_entries += entries.size();
+  state_.applied_up_to(first + entries.size() - 1);
+  snapshots_.applied(bytes_of(entries));
+  for (std::size_t i = 0; i < applied.size(); ++i) {
+    const Outcome outcome = applied[i].expired ? Outcome::expired : Outcome::applied;
+    state_.proposals().complete(first + i, outcome, applied[i].result);
+  }
+  watches_.publish(applied);
+  leader_tasks_.update();
+  if (node_.applier.take_new_first_timer()) node_.earlier_timer.notify_all();
+  node_.applied.notify_all();
+  node_.room.notify_all();
+  if (state_.hands_over()) node_.changed.notify_all();  // it waits for these results
+}
+
+// Returns the next entries to apply, from memory or from the disk. It may wait, because committed
+// entries never change; but a snapshot of the leader may replace them.
+Task<std::vector<Entry>> ApplyLoop::committed_entries() {
+  constexpr std::size_t kBytesMax = std::size_t{256} << 10;
+  const LogIndex first = state_.applied_index() + 1;
+  const LogIndex last = state_.commit_index();
+  if (first >= state_.log().first_cached()) {
+    co_return state_.log().entries(first, last, kBytesMax);
+  }
+  const LogIndex forgotten = std::min(last, state_.log().first_cached() - 1);
+  const Watchdog::Wait wait(node_.watchdog, "the disk to read the log");
+  co_return co_await node_.storage.read(first, forgotten, kBytesMax);
+}
+
+}  // namespace coracle::raft

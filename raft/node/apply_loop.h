@@ -1,0 +1,51 @@
+// The one task that changes the state machine: it applies committed entries, restores snapshots,
+// and takes images in between. (§5.3, §7)
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include <coracle/raft/node/core.h>
+#include <coracle/raft/node/leader_tasks.h>
+#include <coracle/raft/node/progress_journal.h>
+#include <coracle/raft/node/snapshots.h>
+#include <coracle/raft/node/watches.h>
+#include <coracle/runtime/mutex.h>
+#include <coracle/runtime/task.h>
+
+namespace coracle::raft {
+
+class ApplyLoop {
+ public:
+  ApplyLoop(NodeCore& node, StateMachine& machine, Snapshots& snapshots, Watches& watches,
+            LeaderTasks& leader_tasks);
+
+  // Runs until it is canceled.
+  //   Throws     Error when the state machine or the disk fails.
+  [[nodiscard]] Task<> run();
+
+  // Awaits `read()` while the state machine does not change.
+  //   Returns    the position of that state.
+  //   Throws     NotLeader when this task has ended.
+  [[nodiscard]] Task<WatchPosition> pause_for(const std::function<Task<>()>& read);
+
+ private:
+  [[nodiscard]] Task<> restore();
+  [[nodiscard]] Task<> apply_committed();
+  [[nodiscard]] Task<> apply_next(std::span<const Entry> entries);
+  [[nodiscard]] Task<std::vector<Entry>> committed_entries();
+
+  NodeCore& node_;
+  State& state_;
+  Snapshots& snapshots_;
+  Watches& watches_;
+  LeaderTasks& leader_tasks_;
+  std::optional<ProgressJournal> journal_;  // if the state machine is durable
+  LogIndex checkpoint_ = 0;                 // of the journal at the start: not applied again
+  Mutex changing_;
+  bool has_ended_ = false;  // perhaps in the middle of a change
+};
+
+}  // namespace coracle::raft

@@ -1,0 +1,67 @@
+#include <coracle/raft/node/timekeeper.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <optional>
+
+namespace coracle::raft {
+namespace {
+
+// How many timers fire in one round of replication.
+constexpr std::size_t kFirstBurst = 4;
+constexpr std::size_t kLargestBurst = 1024;
+
+// Soon after the election, and then at doubling intervals: so even leaders that last only a moment
+// advance the clock.
+TimePoint next_record(const State& state, TimePoint elected) {
+  const TimePoint last = state.log_clock().stamped_at();
+  const Duration pause = std::max<Duration>(last - elected, std::chrono::milliseconds(1));
+  return deadline_after(last, std::min(pause, state.options().tick_interval));
+}
+
+// Clients wait behind a burst, so it shrinks if apply() is slow. But the timers get as many entries
+// as the clients had, who could otherwise set timers faster than they fire.
+std::size_t next_burst(const NodeCore& node, std::size_t ticks, std::size_t other_entries) {
+  const bool is_slow = node.apply_time > node.state.options().timing.heartbeat;
+  const std::size_t own = is_slow ? (ticks + 1) / 2 : std::max(2 * ticks, kFirstBurst);
+  return std::max(std::min(own, kLargestBurst), other_entries);
+}
+
+}  // namespace
+
+Task<> keep_time(NodeCore& node, Epoch leadership) {
+  State& state = node.state;
+  const ReplicatedTimers& timers = node.applier.timers();
+  const TimePoint elected = now();
+  while (state.applied_index() < state.first_index_of_term()) co_await node.applied.wait();
+  for (std::size_t burst = kFirstBurst; state.still(leadership);) {
+    const std::optional<std::int64_t> deadline = timers.first_deadline();
+    if (!deadline) {
+      co_await node.earlier_timer.wait();
+      continue;
+    }
+    if (state.hands_over() || !state.full_disks().empty()) {
+      co_await node.changed.wait();
+      continue;
+    }
+    const TimePoint time = now();
+    const std::int64_t steady =
+        node.applier.steady_time_at(state.term(), state.log_clock().time_at(time));
+    const TimePoint next =
+        std::min(deadline_after(time, Duration(*deadline - steady)), next_record(state, elected));
+    if (time < next) {
+      co_await node.earlier_timer.wait_until(next);
+      continue;
+    }
+    const std::size_t ticks = std::max<std::size_t>(timers.count_due(steady, burst), 1);
+    const std::int64_t date = node.wall_clocks.date(time);
+    for (std::size_t i = 0; i < ticks; ++i) state.append_tick(time, date);
+    node.state_changed();
+    const LogIndex last = state.log().last().index;
+    while (state.applied_index() < last) co_await node.applied.wait();
+    burst = next_burst(node, ticks, state.log().last().index - last);
+  }
+}
+
+}  // namespace coracle::raft

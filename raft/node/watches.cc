@@ -1,0 +1,129 @@
+#include <coracle/raft/node/watches.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include <coracle/raft/proposal_errors.h>
+#include <coracle/runtime/combinators.h>
+#include <coracle/runtime/event.h>
+
+namespace coracle::raft {
+namespace {
+
+constexpr std::size_t kWatchBatchBytes = std::size_t{256} << 10;
+
+[[noreturn]] void expire(const WatchPosition& position, const std::string& why) {
+  throw WatchExpired("from " + position.to_string() + " (" + why +
+                     ": read the current state, and watch from there)");
+}
+
+}  // namespace
+
+// Waits for the next event with its prefix. It misses nothing meanwhile, so when it leaves, its
+// position moves to the end of the history: other keys cannot make it fall behind.
+class Watches::Reader {
+ public:
+  Reader(Watches& watches, std::string_view prefix, WatchPosition& position)
+      : watches_(watches),
+        position_(position),
+        group_(watches.readers_.try_emplace(prefix.size()).first),
+        place_(group_->second.emplace(prefix, this)) {
+    ++watches_.waiting_;
+  }
+  Reader(const Reader&) = delete;
+  Reader& operator=(const Reader&) = delete;
+  ~Reader() {
+    if (!woken.is_set()) leave();
+  }
+
+  void wake() {
+    leave();
+    woken.set();
+  }
+
+  coracle::Event woken;
+
+ private:
+  void leave() {
+    position_ = std::max(position_, watches_.history_.end());
+    group_->second.erase(place_);
+    if (group_->second.empty()) watches_.readers_.erase(group_);
+    --watches_.waiting_;
+  }
+
+  Watches& watches_;
+  WatchPosition& position_;
+  const std::map<std::size_t, Readers>::iterator group_;
+  const Readers::iterator place_;
+};
+
+Task<WatchBatch> Watches::watch(WatchPosition after, std::string prefix, Duration wait_max) {
+  const State& state = node_.state;
+  if (after == WatchPosition() || after.cluster != state.identity().cluster) {
+    co_await clients_.confirm_read();  // this server may be new, or left over from an old cluster
+    if (after == WatchPosition()) co_return WatchBatch{.position = position()};
+  }
+  if (after.cluster == 0 || after.cluster != state.identity().cluster) {
+    expire(after, "the position is from another cluster, or from before a restore");
+  }
+  const TimePoint deadline = deadline_after(now(), wait_max);
+  WatchPosition seen{.index = after.index, .offset = after.offset};
+  const std::size_t reports = reports_;
+  for (bool is_confirmed = false;;) {
+    if (node_.ended || node_.stops) throw NotLeader("watch", state.leader());
+    if (seen < history_.begin()) expire(after, "this server no longer has the next events");
+    if (is_confirmed && seen > history_.end()) expire(after, "the log is not that long");
+    WatchBatch batch = history_.read(seen, prefix, kWatchBatchBytes);
+    if (!batch.events.empty() || is_confirmed) co_return with_cluster(std::move(batch));
+    Reader reader(*this, prefix, seen);
+    const bool is_woken = co_await reader.woken.wait_until(reports == reports_ ? deadline : now());
+    if (is_woken) continue;
+    const auto first = co_await when_any(clients_.confirm_read(), reader.woken.wait());
+    is_confirmed = std::get<0>(first.results).has_value();
+  }
+}
+
+WatchPosition Watches::position() const {
+  return {.cluster = node_.state.identity().cluster, .index = history_.end().index};
+}
+
+WatchBatch Watches::with_cluster(WatchBatch batch) const {
+  batch.position.cluster = node_.state.identity().cluster;
+  for (WatchEvent& event : batch.events) event.position.cluster = batch.position.cluster;
+  return batch;
+}
+
+void Watches::publish(std::span<Applied> applied) {
+  for (Applied& entry : applied) {
+    for (const CommandEffects::Published& event : entry.effects.events) wake(event.key);
+    history_.append(std::move(entry.effects.events));
+  }
+  history_.trim(node_.state.options().watch_history_bytes);
+}
+
+void Watches::wake(std::string_view key) {
+  std::vector<Reader*> matching;
+  for (const auto& [length, readers] : readers_) {
+    if (length > key.size()) break;
+    const auto [first, end] = readers.equal_range(key.substr(0, length));
+    for (auto reader = first; reader != end; ++reader) matching.push_back(reader->second);
+  }
+  for (Reader* reader : matching) reader->wake();
+}
+
+void Watches::restart(EventHistory::Excerpt known) {
+  wake_all();
+  history_ = EventHistory(std::move(known));
+}
+
+void Watches::report_progress() {
+  ++reports_;
+  wake_all();
+}
+
+void Watches::wake_all() {
+  while (!readers_.empty()) readers_.begin()->second.begin()->second->wake();
+}
+
+}  // namespace coracle::raft

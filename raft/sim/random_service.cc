@@ -1,0 +1,72 @@
+// What a random script does with leadership, clocks, timers, watches and databases.
+#include <spdlog/fmt/fmt.h>
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+
+#include <coracle/raft/sim/random_script.h>
+#include <coracle/raft/sim/random_script_text.h>
+
+namespace coracle::raft::sim {
+
+using namespace std::chrono_literals;
+
+// One fault for each of the four, so that each can be left out.
+std::vector<RandomScript::Fault> RandomScript::draw_service(Random& random) const {
+  const auto span = [&](Duration longest) { return random.between(1ms, longest) / 1ms * 1ms; };
+  const auto any = [&] { return 1 + random.below(servers_); };
+  Fault timers{.kind = FaultKind::service};
+  Fault decisions = timers;
+  Fault clocks = timers;
+  Fault watches = timers;
+  for (Duration at = span(1s); at < time_; at += span(2s)) {
+    std::string text = fmt::format("try propose {}", any());
+    text += fmt::format(" lease{}={}", random.below(3), at / 1ms);
+    timers.lines.push_back({.at = at, .text = text + " ttl=" + milliseconds(span(5s))});
+  }
+  for (Duration at = span(1s); at < time_; at += span(2s)) {
+    const std::string text = fmt::format("try decide {} after ", any());
+    decisions.lines.push_back({.at = at, .text = text + milliseconds(span(3s))});
+  }
+  // Before cluster version 2, such steps would end all sessions.
+  for (Duration at = span(5s); at < time_ && release_ >= 2; at += span(15s)) {
+    constexpr std::array<Duration, 3> kSteps = {3s, 1h, 365 * 24h};
+    std::string step = random.below(2) == 0 ? "+" : "-";
+    step += milliseconds(span(kSteps[random.below(kSteps.size())]));
+    for (const ServerId id : random.below(3) == 0 ? all_ : std::vector<ServerId>{any()}) {
+      clocks.lines.push_back({.at = at, .text = fmt::format("clock {} time_of_day={}", id, step)});
+    }
+  }
+  std::vector<ServerId> order = all_;
+  for (Duration at = span(1s); at < time_; at += span(10s)) {
+    std::swap(order.front(), order[any() - 1]);
+    watches.lines.push_back(
+        {.at = at, .text = "watch " + (random.below(4) == 0 ? "stop" : list_of(order))});
+  }
+  return {timers, decisions, clocks, watches};
+}
+
+// Databases are lost, or set back, just before other faults start their servers again.
+RandomScript::Fault RandomScript::draw_databases(Random& random) const {
+  Fault databases{.kind = FaultKind::database, .preamble = "database all on\n"};
+  const bool changes_directories = std::ranges::any_of(faults_, [](const Fault& fault) {
+    return fault.kind == FaultKind::replace || fault.stops != kNobody;
+  });
+  for (const Fault& fault : faults_) {
+    for (const Line& line : fault.lines) {
+      if (line.starts == kNobody || line.at < 1ms || random.below(3) > 0) continue;
+      const bool is_lost = changes_directories || random.below(2) == 0;
+      const std::string begin = fmt::format("try database {} ", line.starts);
+      if (!is_lost) {
+        databases.lines.push_back(
+            {.at = random.between(0ms, line.at - 1ms) / 1ms * 1ms, .text = begin + "copied"});
+      }
+      databases.lines.push_back(
+          {.at = line.at - 1ms, .text = begin + (is_lost ? "lost" : "restored")});
+    }
+  }
+  return databases;
+}
+
+}  // namespace coracle::raft::sim

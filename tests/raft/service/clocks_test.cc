@@ -1,0 +1,92 @@
+// The steady clock and the date of commands. (R7, R8)
+#include <coracle/runtime/random.h>
+#include "tests/raft/service/service_world.h"
+
+namespace coracle::raft {
+namespace {
+
+constexpr Duration kYear = 365 * 24h;
+
+Duration error_of_date(ServiceWorld& service, ServerId right) {
+  const Duration date = service.propose("now").date;
+  return std::chrono::abs(date - service.host(right).wall_time().time_since_epoch());
+}
+
+TEST(SteadyTime, TakesOutEveryCorrectionOfTheLogTime) {
+  Random random(1);
+  LogClock leader;
+  SteadyClock steady;
+  TimePoint time{};
+  leader.begin(time, 0, kYear.count());
+  std::int64_t last = leader.stamp(time);
+  steady.at(1, last);
+  for (int entry = 0, ticks = 1; entry < 20'000; ++entry) {
+    time += random.between(0ns, entry % 3 == 0 ? 20ns : 1s);
+    std::optional<ClockCorrection> tick;
+    if (random.below(50) == 0) {
+      tick = leader.correct(time, last + (random.between(0s, 8s) - 4s).count(), ++ticks % 5 == 0);
+    }
+    const std::int64_t stamp = leader.stamp(time);
+    ASSERT_GE(stamp, std::exchange(last, stamp));
+    const Duration shown(tick ? steady.at(1, stamp, *tick) : steady.at(1, stamp));
+    ASSERT_LE(shown, time.time_since_epoch());
+    ASSERT_GE(shown, time.time_since_epoch() - ticks * 1ns);
+  }
+}
+
+TEST(SteadyTime, KeepsItsPaceWhileTheDateIsCorrected) {
+  for (const Duration step : {2s, -2s}) {
+    ServiceWorld service;
+    const Duration first = service.propose("first").steady;
+    const TimePoint begin = service.world.now();
+    for (ServerId id = 1; id <= 3; ++id) service.host(id).set_wall_time(step);
+    for (int i = 0; i < 10; ++i) {
+      service.world.run_for(2s);
+      const Duration passed = service.propose("later").steady - first;
+      EXPECT_LT(std::chrono::abs(passed - (service.world.now() - begin)), 10ms);
+    }
+    EXPECT_LT(error_of_date(service, 1), 20ms);
+    EXPECT_EQ(service.warnings, "");
+  }
+}
+
+TEST(LogTime, DoesNotFollowOneClockAgainstTwo) {
+  for (const Duration step : {kYear, -kYear}) {
+    ServiceWorld service;
+    service.host(2).set_wall_time(step);
+    for (const ServerId leader : {2U, 3U, 1U, 3U, 2U, 1U}) {
+      service.world.run_for(3s);
+      service.transfer_to(leader);
+      EXPECT_LT(error_of_date(service, 1), 20ms) << leader;
+    }
+    EXPECT_TRUE(mentions(service.warnings, "node=1 event=clocks_disagree peer=2"))
+        << service.warnings;
+    EXPECT_FALSE(mentions(service.warnings, "node=1 event=clocks_disagree peer=3"));
+  }
+}
+
+TEST(LogTime, CatchesUpWhenAThirdClockBreaksATie) {
+  ServiceWorld service;
+  const Duration first = service.propose("first").steady;
+  service.host(3).crash();
+  service.host(1).set_wall_time(-kYear);
+  service.world.run_for(10s);
+  service.transfer_to(2);
+  EXPECT_GT(error_of_date(service, 2), 9s);
+  service.host(3).restart();
+  service.world.run_for(2s);
+  EXPECT_LT(error_of_date(service, 2), 20ms);
+  EXPECT_LT(service.propose("last").steady - first, 3s) << "the step must not count";
+}
+
+TEST(LogTime, ASlowLinkIsNoDisagreement) {
+  ServiceWorld service;
+  service.host(3).pause();
+  service.world.run_for(1500ms);
+  service.host(3).resume();
+  service.world.run_for(1s);
+  EXPECT_FALSE(mentions(service.warnings, "clocks_disagree")) << service.warnings;
+}
+
+}  // namespace
+}  // namespace coracle::raft
