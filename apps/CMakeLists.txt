@@ -74,6 +74,11 @@ coracle_app(proxy SOURCES examples/proxy.cc examples/relay.cc USES net flags)
 coracle_app(udp_time SOURCES examples/udp_time.cc examples/time_service.cc USES net flags)
 coracle_app(udp_ask SOURCES examples/udp_ask.cc examples/time_service.cc USES net flags)
 
+if(TARGET PkgConfig::sqlite)
+  coracle_app(sqlite_documents SOURCES examples/sqlite_documents.cc examples/documents.cc
+    USES raft flags sqlite)
+endif()
+
 # These need client libraries, which are unpacked when somebody builds one of them.
 coracle_app(postgres_notes SOURCES examples/postgres_notes.cc USES net flags clients)
 coracle_app(redis_visits SOURCES examples/redis_visits.cc USES net flags clients)
@@ -104,6 +109,7 @@ add_library(coracle_commands STATIC
   cli/ten_steps.cc
   cli/ten_steps_command.cc
   cli/transfer_command.cc
+  cli/watch_command.cc
   cli/whole_file.cc
   cli/write_key.cc)
 coracle_compile_options(coracle_commands)

@@ -247,6 +247,7 @@ template Flag Flags::add(const std::string&, std::string&, const std::string&);
 template Flag Flags::add(const std::string&, Duration&, const std::string&);
 template Flag Flags::add(const std::string&, DurationRange&, const std::string&);
 template Flag Flags::add(const std::string&, std::optional<std::uint64_t>&, const std::string&);
+template Flag Flags::add(const std::string&, std::optional<Duration>&, const std::string&);
 template Flag Flags::add(const std::string&, std::optional<std::string>&, const std::string&);
 template Flag Flags::add(const std::string&, std::vector<std::uint64_t>&, const std::string&);
 template Flag Flags::add(const std::string&, std::vector<std::string>&, const std::string&);

@@ -72,7 +72,7 @@ class Flags {
   //   Borrows    `value` until parse() has returned.
   //   Requires   T is bool, int, std::uint64_t, double, std::string, Duration or DurationRange; or
   //              a std::optional<std::string>, std::optional<std::uint64_t>,
-  //              std::vector<std::string> or std::vector<std::uint64_t>.
+  //              std::optional<Duration>, std::vector<std::string> or std::vector<std::uint64_t>.
   template <class T>
   Flag add(const std::string& name, T& value, const std::string& help);
 

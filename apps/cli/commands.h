@@ -50,6 +50,7 @@ void add_get(Flags& program);
 void add_set(Flags& program);
 void add_delete(Flags& program);
 void add_dump(Flags& program);
+void add_watch(Flags& program);
 void add_members(Flags& program);
 void add_add(Flags& program);
 void add_remove(Flags& program);

@@ -24,6 +24,7 @@ int parse_and_run(int argc, char** argv, void (*add_simulations)(Flags&)) try {
   add_set(program);
   add_delete(program);
   add_dump(program);
+  add_watch(program);
   add_status(program);
   add_members(program);
   add_add(program);

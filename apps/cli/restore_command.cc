@@ -23,6 +23,7 @@ struct RestoreFlags {
   std::uint64_t cluster = 0;
   std::uint64_t id = 0;
   std::string members;
+  std::uint64_t token_margin = raft::kTokenMargin;
 };
 
 // Returns    "2026-12-22T03:12:45Z".
@@ -49,6 +50,9 @@ void print_what_was_made(const RestoreFlags& flags, const raft::Restored& made) 
         "Entries {} to {} come from the log of one server: the last of them may never have "
         "been acknowledged to a client.\n",
         made.committed + 1, made.last.index);
+  }
+  if (flags.token_margin != raft::kTokenMargin && made.fencing_token < flags.token_margin) {
+    fmt::print("Fencing tokens were not raised: the data is from before cluster version 3.\n");
   }
   if (others.empty()) {
     return fmt::print(
@@ -89,6 +93,7 @@ Task<> restore(const RestoreFlags& flags) {
     }
   }
   raft::NewServer server(flags.directory, flags.id, std::move(members));
+  server.set_token_margin(flags.token_margin);
   const bool is_directory = co_await is_servers_directory(flags.from);
   raft::Restored made;
   if (is_directory) {
@@ -118,6 +123,9 @@ void add_restore(Flags& program) {
       "--members", flags->members,
       "All servers of the new cluster, as for `coracle serve`, if they are not those of the "
       "old one");
+  command.add(
+      "--token-margin", flags->token_margin,
+      "Raises the fencing tokens by this much. Double it if you restore the same data again");
   command.add("--cluster", flags->cluster, "Has no effect any more: the servers draw a number")
       .hidden();
   command.explain(

@@ -17,6 +17,7 @@ struct SetFlags : ServersFlags {
   std::optional<std::string> expected;
   bool if_absent = false;
   bool append = false;
+  std::optional<Duration> time_to_live;
 };
 
 Task<int> set(const SetFlags& flags) {
@@ -24,6 +25,10 @@ Task<int> set(const SetFlags& flags) {
                            .key = flags.key,
                            .value = flags.value,
                            .expected = flags.expected};
+  if (flags.time_to_live) {
+    if (*flags.time_to_live <= Duration::zero()) throw FlagError("--ttl", "it must be above 0");
+    command.time_to_live = *flags.time_to_live;
+  }
   if (flags.append) command.kind = raft::MapCommand::Kind::append;
   if (flags.expected || flags.if_absent) command.kind = raft::MapCommand::Kind::compare_and_set;
   return write_key(flags, std::move(command));
@@ -42,6 +47,9 @@ void add_set(Flags& program) {
   command.add("--append", flags->append, "Appends to the current value")
       .excludes("--if")
       .excludes("--if-absent");
+  command.add("--ttl", flags->time_to_live,
+              "Time to live: deletes the key after this time, such as 30s. A later write replaces "
+              "or ends it; --append alone keeps it");
   flags->add_to(command);
   run_when_chosen(command, flags, set);
   command.explain(std::string(kWriteExplanation));

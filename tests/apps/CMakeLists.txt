@@ -53,6 +53,11 @@ coracle_test(examples_tests PART long:examples
   PROPERTIES ENVIRONMENT "APPS=$<TARGET_FILE_DIR:coracle>")
 add_dependencies(examples_tests chat_server echo_server proxy udp_ask udp_time)
 
+coracle_test(documents_test PART long:examples
+  SOURCES ${PROJECT_SOURCE_DIR}/apps/examples/documents.cc documents_test.cc
+  USES raft net_sim sqlite)
+add_dependencies(documents_test sqlite_documents)
+
 # Tests names as the system resolves them, if the kernel allows a private network.
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 add_test(NAME apps:names

@@ -92,6 +92,7 @@ TEST(Interrupted, CommandsEndByTheirSignal) {
            {"status", "--servers", at + "," + at, "--timeout", "1m"},
            {"backup", directory / "backup", "--servers", at + "," + at},
            {"dump", "--servers", at},
+           {"watch", "--servers", at},
            {"dump", "--local", "--servers", at},
            {"status", at, "--timeout", "1m"},
            {"status", at, "--check"},

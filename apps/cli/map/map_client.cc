@@ -70,9 +70,17 @@ Task<raft::MapResult> MapClient::compare_and_set(std::string key,
 
 Task<raft::MapResult> MapClient::apply(raft::MapCommand command) {
   const std::string kind(name_of(command.kind));
-  const raft::ClientMethod method("command", kind + " " + quote(command.key));
-  MapAnswer answer =
-      co_await client_.write<MapAnswer>(method, kind, command.key, command.value, command.expected);
+  const auto ttl = std::chrono::ceil<std::chrono::milliseconds>(command.time_to_live);
+  const raft::ClientMethod method(ttl.count() > 0 ? "command_with_ttl" : "command",
+                                  kind + " " + quote(command.key));
+  MapAnswer answer;
+  if (ttl.count() > 0) {
+    answer = co_await client_.write<MapAnswer>(method, kind, command.key, command.value,
+                                               command.expected, ttl);
+  } else {
+    answer = co_await client_.write<MapAnswer>(method, kind, command.key, command.value,
+                                               command.expected);
+  }
   co_return raft::MapResult{.done = answer.done, .found = std::move(answer.found)};
 }
 

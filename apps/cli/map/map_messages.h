@@ -1,6 +1,7 @@
 // The messages between clients of the key-value store and its servers. The methods (`command`,
-// `read` and `dump`), their errors and sessions are described in docs/reference/wire-protocol.md.
-// Every server accepts them: a follower forwards commands to the leader.
+// `command_with_ttl`, `read` and `dump`), their errors and sessions are described in
+// docs/reference/wire-protocol.md. Every server accepts them: a follower forwards commands to the
+// leader.
 #pragma once
 
 #include <cstdint>

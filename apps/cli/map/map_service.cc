@@ -3,7 +3,6 @@
 #include <utility>
 
 #include <coracle/net/rpc_fault.h>
-#include <coracle/runtime/check.h>
 #include <coracle/runtime/quote.h>
 
 namespace coracle::app {
@@ -14,6 +13,16 @@ namespace {
 constexpr std::size_t kPageBytes = std::size_t{64} << 10;
 constexpr std::size_t kPairOverhead = 64;
 
+raft::MapCommand command_of(const std::string& kind, std::string key, std::string value,
+                            std::optional<std::string> expected) {
+  const auto known = kind_named(kind);
+  if (!known) throw net::RpcError(kBadCommand, "unknown command " + quote(kind));
+  return {.kind = *known,
+          .key = std::move(key),
+          .value = std::move(value),
+          .expected = std::move(expected)};
+}
+
 }  // namespace
 
 void MapService::add_to(net::RpcServer& server) {
@@ -21,14 +30,19 @@ void MapService::add_to(net::RpcServer& server) {
   server.handle("command", [this](std::string kind, std::string key, std::string value,
                                   std::optional<std::string> expected,
                                   std::optional<raft::SessionCommand> once) {
-    const auto known = kind_named(kind);
-    if (!known) throw net::RpcError(kBadCommand, "unknown command " + quote(kind));
-    raft::MapCommand command{.kind = *known,
-                             .key = std::move(key),
-                             .value = std::move(value),
-                             .expected = std::move(expected)};
-    return carry_out(std::move(command), once);
+    return carry_out(command_of(kind, std::move(key), std::move(value), std::move(expected)), once);
   });
+  server.handle("command_with_ttl",
+                [this](std::string kind, std::string key, std::string value,
+                       std::optional<std::string> expected, std::chrono::milliseconds ttl,
+                       std::optional<raft::SessionCommand> once) {
+                  if (ttl.count() <= 0)
+                    throw net::RpcError(kBadCommand, "a time to live must be at least 1 ms");
+                  raft::MapCommand command =
+                      command_of(kind, std::move(key), std::move(value), std::move(expected));
+                  command.time_to_live = TimeSpan(ttl);
+                  return carry_out(std::move(command), once);
+                });
   server.handle("read", [this](std::string key) { return read(std::move(key)); });
   server.handle("dump", [this](net::RpcPeer& client, std::optional<std::string> after,
                                std::optional<bool> local) {
@@ -41,7 +55,10 @@ Task<MapAnswer> MapService::carry_out(raft::MapCommand command,
   const raft::SharedBytes bytes = encode(command);
   const raft::SharedBytes result = co_await clients_.propose(bytes, once);
   std::optional<raft::MapResult> decoded = decode_map_result(result);
-  CORACLE_CHECK(decoded.has_value(), "the result of a map command must decode as a map result");
+  if (!decoded) {
+    throw net::RpcError(kBadCommand,
+                        "a time to live needs cluster version 3: finish the upgrade first");
+  }
   if (decoded->too_long) {
     throw net::RpcError(
         kBadCommand, "value_too_large: a key has at most " + std::to_string(raft::kMapKeyBytesMax) +

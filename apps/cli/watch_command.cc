@@ -1,0 +1,107 @@
+// `coracle watch`: prints the changes of the key-value store.
+#include <spdlog/fmt/fmt.h>
+
+#include <cstdio>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include <coracle/runtime/quote.h>
+#include "apps/cli/commands.h"
+#include "apps/cli/flags/servers_flags.h"
+#include "apps/cli/map/map_client.h"
+#include "apps/cli/map/map_text.h"
+#include "apps/standard_output.h"
+
+namespace coracle::app {
+namespace {
+
+constexpr int kPositionExpired = 3;
+
+struct WatchFlags : ServersFlags {
+  std::string prefix;
+  std::string from;
+  bool existing = false;
+  bool progress = false;
+  std::optional<std::uint64_t> count;
+};
+
+// A script that keeps the position in a file may add a line end.
+raft::WatchPosition position_in(const std::string& flag) {
+  constexpr std::string_view kSpace = " \t\r\n";
+  std::string text = flag.substr(0, flag.find_last_not_of(kSpace) + 1);
+  text.erase(0, text.find_first_not_of(kSpace));
+  const std::optional<raft::WatchPosition> position = raft::WatchPosition::parse(text);
+  if (position) return *position;
+  throw FlagError("--from", quote(flag) + " is not a position: take the first word of a line");
+}
+
+void print_change(const raft::WatchEvent& event) {
+  const std::optional<raft::MapEvent> change = raft::decode_map_event(event.data);
+  // Another service has events of its own.
+  const raft::MapEvent shown =
+      change.value_or(raft::MapEvent{"event", std::string(event.data.text())});
+  fmt::print("{} {} {}{}\n", event.position.to_string(), map_text(shown.kind), map_text(event.key),
+             shown.value ? "=" + map_text(*shown.value) : "");
+}
+
+// The position comes first, so no change is missed, though the keys may include some already.
+Task<raft::WatchPosition> begin_watch(MapClient& client, const WatchFlags& flags) {
+  const raft::WatchBatch first = co_await client.watch({}, flags.prefix);
+  MapPairs pairs;
+  if (flags.existing) pairs = co_await client.dump();
+  for (const auto& [key, value] : pairs) {
+    if (key.starts_with(flags.prefix))
+      fmt::print("- exists {}={}\n", map_text(key), map_text(value));
+  }
+  fmt::print("{} watching\n", first.position.to_string());
+  co_return first.position;
+}
+
+Task<int> watch(const WatchFlags& flags) {
+  raft::WatchPosition position = position_in(flags.from);
+  MapClient client(flags.addresses(), flags.options());
+  if (position == raft::WatchPosition()) position = co_await begin_watch(client, flags);
+  for (std::uint64_t printed = 0; printed != flags.count;) {
+    if (std::fflush(stdout) != 0) co_return kOutputFailed;
+    try {
+      const raft::WatchBatch batch = co_await client.watch(position, flags.prefix);
+      for (const raft::WatchEvent& event : batch.events) {
+        print_change(event);
+        if (++printed == flags.count) break;
+      }
+      position = batch.position;
+      if (flags.progress && batch.events.empty()) fmt::print("{} watching\n", position.to_string());
+    } catch (const raft::WatchExpired& expired) {
+      fmt::print(stderr, "coracle: cannot watch {}; use --existing\n", expired.subject());
+      co_return kPositionExpired;
+    }
+  }
+  co_return 0;
+}
+
+}  // namespace
+
+void add_watch(Flags& program) {
+  Flags command = program.add_command("watch", "Prints the changes of the key-value store");
+  const auto flags = std::make_shared<WatchFlags>();
+  command.add("prefix", flags->prefix, "Only keys that begin with this");
+  command.add("--from", flags->from, "Continues after this position, instead of from now on");
+  command.add("--existing", flags->existing, "First prints the keys that exist").excludes("--from");
+  command.add(
+      "--progress", flags->progress,
+      "Prints the position each second without a change, so that a saved position stays recent");
+  command.add("--count", flags->count, "Exits after this many changes");
+  flags->add_to(command);
+  run_when_chosen(command, flags, watch);
+  command.explain(
+      "Each line is a position, and `set KEY=VALUE`, `deleted KEY` or `expired KEY`. Without "
+      "--from,\n"
+      "`POSITION watching` comes before the changes, and after any `- exists KEY=VALUE`; the "
+      "first\n"
+      "changes may repeat what these show. If a server fails, the watch continues on another.\n"
+      "Exit codes: 0 done; 1 no leader answered in time; 3 the changes after the position are "
+      "gone.");
+}
+
+}  // namespace coracle::app

@@ -1,0 +1,91 @@
+// Owners of SQLite's handles, for documents.h. All calls block, and throw std::runtime_error.
+#pragma once
+
+#include <sqlite3.h>
+
+#include <cstdint>
+#include <memory>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+
+namespace coracle::app {
+
+// For one thread at a time.
+class Sqlite {
+ public:
+  class Rows {
+   public:
+    // Returns    whether there is another row.
+    bool next() {
+      const int status = sqlite3_step(statement_.get());
+      if (status != SQLITE_ROW && status != SQLITE_DONE) fail(sqlite3_db_handle(statement_.get()));
+      return status == SQLITE_ROW;
+    }
+    [[nodiscard]] std::int64_t number(int column) const {
+      return sqlite3_column_int64(statement_.get(), column);
+    }
+    // Valid until next().
+    [[nodiscard]] std::string_view bytes(int column) const {
+      const void* const data = sqlite3_column_blob(statement_.get(), column);
+      const int size = sqlite3_column_bytes(statement_.get(), column);
+      return {static_cast<const char*>(data), static_cast<std::size_t>(size)};
+    }
+
+   private:
+    friend class Sqlite;
+    explicit Rows(sqlite3_stmt* statement) : statement_(statement, sqlite3_finalize) {}
+
+    std::unique_ptr<sqlite3_stmt, int (*)(sqlite3_stmt*)> statement_;
+  };
+
+  explicit Sqlite(const std::string& path) {
+    sqlite3* opened = nullptr;
+    const int status = sqlite3_open(path.c_str(), &opened);
+    database_.reset(opened);
+    if (status != SQLITE_OK) fail(opened);
+    sqlite3_busy_timeout(opened, 10'000);
+  }
+
+  // Each `?` stands for the next value: a number, or bytes.
+  template <class... Value>
+  [[nodiscard]] Rows query(const char* sql, const Value&... values) {
+    sqlite3_stmt* prepared = nullptr;
+    const int status = sqlite3_prepare_v2(database_.get(), sql, -1, &prepared, nullptr);
+    Rows rows(prepared);
+    [[maybe_unused]] int place = 0;
+    if (status != SQLITE_OK || ((bind(prepared, ++place, values) != SQLITE_OK) || ...)) {
+      fail(database_.get());
+    }
+    return rows;
+  }
+
+  // Returns    the first number of the last row; 0 if there is no row.
+  template <class... Value>
+  std::int64_t run(const char* sql, const Value&... values) {
+    std::int64_t number = 0;
+    for (Rows rows = query(sql, values...); rows.next();) number = rows.number(0);
+    return number;
+  }
+
+  // Begins a transaction, unless one is open.
+  void begin() {
+    if (sqlite3_get_autocommit(database_.get()) != 0) run("BEGIN IMMEDIATE");
+  }
+
+ private:
+  static int bind(sqlite3_stmt* statement, int place, std::int64_t value) {
+    return sqlite3_bind_int64(statement, place, value);
+  }
+  static int bind(sqlite3_stmt* statement, int place, std::string_view value) {
+    const char* const data = value.empty() ? "" : value.data();  // a null pointer would be NULL
+    return sqlite3_bind_blob64(statement, place, data, value.size(), SQLITE_TRANSIENT);
+  }
+  [[noreturn]] static void fail(sqlite3* database) {
+    throw std::runtime_error(std::string("SQLite: ") + sqlite3_errmsg(database));
+  }
+
+  std::unique_ptr<sqlite3, int (*)(sqlite3*)> database_{nullptr, sqlite3_close};
+};
+
+}  // namespace coracle::app
