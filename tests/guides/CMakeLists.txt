@@ -49,6 +49,8 @@ coracle_guide(net docs/guide/networking.md USES metrics tls)
 coracle_guide(http docs/guide/http.md USES http json)
 coracle_guide(simulation docs/guide/simulation.md)
 coracle_guide(raft docs/guide/raft.md)
+coracle_guide(leases docs/guide/leases-and-watches.md)
+coracle_guide(database docs/guide/state-in-a-database.md)
 coracle_guide(upgrades docs/guide/versioning-your-service.md)
 
 # The commands for operators work on the service of docs/guide/raft.md.
