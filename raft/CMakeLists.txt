@@ -70,6 +70,7 @@ coracle_library(raft
     state/log_clock.cc
     state/membership.cc
     state/options.cc
+    state/packed_map.cc
     state/patience.cc
     state/peers.cc
     state/progress.cc
@@ -172,6 +173,7 @@ coracle_library(raft
     state/lag.h
     state/log.h
     state/log_clock.h
+    state/packed_map.h
     state/patience.h
     state/peers.h
     state/progress.h

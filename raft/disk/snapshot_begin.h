@@ -15,7 +15,7 @@
 namespace coracle::raft {
 
 struct SnapshotEffects {
-  std::uint64_t timers = 0;        // how many records of a timer follow the sessions
+  std::uint64_t timers = 0;        // how many timers follow the sessions (state/timers.h)
   std::uint64_t token_offset = 0;  // what restores have added to the fencing tokens
   LogIndex last_event = std::numeric_limits<LogIndex>::max();  // no later entry has published
 

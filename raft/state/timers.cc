@@ -4,7 +4,6 @@
 #include <memory>
 #include <span>
 #include <utility>
-#include <vector>
 
 #include <coracle/runtime/error.h>
 
@@ -13,10 +12,11 @@ namespace {
 
 constexpr std::size_t kDeadlineBytes = 8;
 
-std::string sortable(std::int64_t deadline) {
+std::string sortable(std::uint64_t deadline) {
   std::string text(kDeadlineBytes, '\0');
-  auto rest = static_cast<std::uint64_t>(deadline);
-  for (std::size_t i = kDeadlineBytes; i-- > 0; rest >>= 8U) text[i] = static_cast<char>(rest);
+  for (std::size_t i = kDeadlineBytes; i-- > 0; deadline >>= 8U) {
+    text[i] = static_cast<char>(deadline);
+  }
   return text;
 }
 
@@ -30,72 +30,66 @@ std::int64_t deadline_in(std::string_view place) {
 
 class TimersImage final : public StateImage {
  public:
-  explicit TimersImage(CopyOnWriteMap queue) : groups_(std::move(queue).take_groups()) {}
+  explicit TimersImage(PackedMap::Blocks blocks) : blocks_(std::move(blocks)) {}
 
   Task<> write(SnapshotWriter& out) override {
-    for (std::shared_ptr<const CopyOnWriteMap::Group>& group : groups_) {
-      for (const auto& [place, command] : *group) {
-        const std::string_view key = std::string_view(place).substr(kDeadlineBytes);
-        co_await out.write(key, deadline_in(place), std::as_bytes(std::span(*command)));
-      }
-      group.reset();
+    for (std::shared_ptr<const std::string>& block : blocks_) {
+      co_await out.write(std::as_bytes(std::span(*block)));
+      block.reset();
     }
   }
 
  private:
-  std::vector<std::shared_ptr<const CopyOnWriteMap::Group>> groups_;
+  PackedMap::Blocks blocks_;
 };
+
+[[noreturn]] void refuse_timers() { throw Error(EBADMSG, "read", "the timers of the snapshot"); }
 
 }  // namespace
 
 void ReplicatedTimers::set(std::string_view key, std::int64_t deadline, std::string_view command) {
-  if (const std::string* const before = deadlines_.find(key)) {
-    queue_.erase(std::string(*before).append(key));
-  }
-  deadlines_.put(key, sortable(deadline));
-  queue_.put(sortable(deadline).append(key), std::string(command));
+  std::string place = sortable(static_cast<std::uint64_t>(deadline));
+  if (auto before = deadlines_.put(key, place)) queue_.erase(before->append(key));
+  queue_.put(place.append(key), command);
 }
 
 void ReplicatedTimers::cancel(std::string_view key) {
-  const std::string* const deadline = deadlines_.find(key);
-  if (deadline == nullptr) return;
-  queue_.erase(std::string(*deadline).append(key));
-  deadlines_.erase(key);
+  if (auto deadline = deadlines_.erase(key)) queue_.erase(deadline->append(key));
 }
 
 std::optional<ReplicatedTimers::Fired> ReplicatedTimers::take_due(std::int64_t time) {
-  const CopyOnWriteMap::Pair* const first = queue_.first();
-  if (first == nullptr || deadline_in(first->key) > time) return std::nullopt;
-  Fired fired{.key = first->key.substr(kDeadlineBytes), .command = *first->value};
+  const std::optional<PackedMap::Pair> first = queue_.first();
+  if (!first || deadline_in(first->key) > time) return std::nullopt;
+  Fired fired{.key = std::string(first->key.substr(kDeadlineBytes)),
+              .command = std::string(first->value)};
   cancel(fired.key);
   return fired;
 }
 
 std::optional<std::int64_t> ReplicatedTimers::first_deadline() const {
-  const CopyOnWriteMap::Pair* const first = queue_.first();
-  return first == nullptr ? std::nullopt : std::optional(deadline_in(first->key));
+  const std::optional<PackedMap::Pair> first = queue_.first();
+  return first ? std::optional(deadline_in(first->key)) : std::nullopt;
 }
 
 std::size_t ReplicatedTimers::count_due(std::int64_t time, std::size_t count_max) const {
-  std::size_t count = 0;
-  for (const auto& [place, command] : queue_) {
-    if (count == count_max || deadline_in(place) > time) break;
-    ++count;
-  }
-  return count;
+  return queue_.count_before(sortable(static_cast<std::uint64_t>(time) + 1), count_max);
 }
 
 std::unique_ptr<StateImage> ReplicatedTimers::image() const {
-  return std::make_unique<TimersImage>(queue_);
+  return std::make_unique<TimersImage>(queue_.blocks());
 }
 
 Task<> ReplicatedTimers::read(SnapshotReader& in, std::uint64_t count) {
-  for (; count > 0; --count) {
-    const auto timer = co_await in.read<std::string, std::int64_t, std::string>();
-    if (!timer || std::get<1>(*timer) < 0) {
-      throw Error(EBADMSG, "read", "the timers of the snapshot");
+  while (count > 0) {
+    const std::optional<std::string> block = co_await in.read<std::string>();
+    if (!block) refuse_timers();
+    for (std::string_view rest = *block; !rest.empty(); --count) {
+      const std::optional<PackedMap::Pair> timer = PackedMap::parse(rest);
+      const bool is_valid =
+          timer && timer->key.size() >= kDeadlineBytes && deadline_in(timer->key) >= 0;
+      if (!is_valid || count == 0) refuse_timers();
+      set(timer->key.substr(kDeadlineBytes), deadline_in(timer->key), timer->value);
     }
-    set(std::get<0>(*timer), std::get<1>(*timer), std::get<2>(*timer));
   }
 }
 

@@ -4,12 +4,13 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 
-#include <coracle/raft/copy_on_write_map.h>
 #include <coracle/raft/snapshot.h>
+#include <coracle/raft/state/packed_map.h>
 #include <coracle/runtime/task.h>
 
 namespace coracle::raft {
@@ -34,16 +35,16 @@ class ReplicatedTimers {
   // Returns    how many timers are due at `time`, up to `count_max`.
   [[nodiscard]] std::size_t count_due(std::int64_t time, std::size_t count_max) const;
 
-  // Returns    an image with one record for each timer: key, deadline and command.
+  // Returns    an image with one record for each block of `queue_` (PackedMap::Blocks).
   [[nodiscard]] std::unique_ptr<StateImage> image() const;
-  // Adds the timers of so many records.
+  // Adds so many timers from the records of an image.
   //   Throws     Error when they cannot be read.
   [[nodiscard]] Task<> read(SnapshotReader& in, std::uint64_t count);
 
  private:
   // Deadlines are 8 bytes in big endian, so that they sort as texts.
-  CopyOnWriteMap deadlines_;  // by key
-  CopyOnWriteMap queue_;      // commands, by deadline and key
+  PackedMap deadlines_;  // by key
+  PackedMap queue_;      // commands, by deadline and key
 };
 
 }  // namespace coracle::raft

@@ -98,6 +98,7 @@ coracle_test(raft_service_tests
     service/clocks_test.cc
     service/map_events_test.cc
     service/quick_start_test.cc
+    service/timer_store_test.cc
     service/timers_test.cc
     service/watches_test.cc
     service/while_leading_test.cc

@@ -15,32 +15,13 @@
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/run.h>
 #include <coracle/runtime/sim/simulation.h>
+#include "tests/raft/disk/memory_blocks.h"
 #include "tests/raft/state/server.h"
 
 namespace coracle::raft {
 namespace {
 
 // ---- Records ----
-
-// Keeps blocks in memory, and gives them back.
-class MemoryBlocks final : public SnapshotSink, public SnapshotSource {
- public:
-  Task<> write_block(std::span<const std::byte> block, bool /*is_last*/) override {
-    blocks.emplace_back(block.begin(), block.end());
-    co_return;
-  }
-  Task<bool> read_block(std::vector<std::byte>& out) override {
-    if (next_ == blocks.size()) co_return false;
-    out.insert(out.end(), blocks[next_].begin(), blocks[next_].end());
-    ++next_;
-    co_return true;
-  }
-
-  std::vector<std::vector<std::byte>> blocks;
-
- private:
-  std::size_t next_ = 0;
-};
 
 TEST(Snapshot, ReadsTheRecordsThatWereWritten) {
   run([]() -> Task<> {
