@@ -191,6 +191,7 @@ void Applier::carry_out_effects(const Command& command) {
     }
     const std::int64_t deadline = time_after(command.steady_time.count(), *timer.after);
     timers_.set(timer.key, deadline, timer.command.text());
+    if (!command.timer) ++timers_set_;
     if (timers_.first_deadline() == deadline) has_new_first_timer_ = true;
   }
 }

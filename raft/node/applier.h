@@ -78,6 +78,8 @@ class Applier {
 
   [[nodiscard]] const Sessions& sessions() const { return sessions_; }
   [[nodiscard]] const ReplicatedTimers& timers() const { return timers_; }
+  // Returns    how many timers have been set since the start, except by the commands of timers.
+  [[nodiscard]] std::size_t timers_set() const { return timers_set_; }
   // Returns    whether a timer was set ahead of all others since the last call.
   [[nodiscard]] bool take_new_first_timer() { return std::exchange(has_new_first_timer_, false); }
   // Returns    an index after which no entry has published an event.
@@ -105,6 +107,7 @@ class Applier {
   ReplicatedTimers timers_;
   std::uint64_t token_offset_ = 0;
   LogIndex last_event_ = 0;
+  std::size_t timers_set_ = 0;
   bool has_new_first_timer_ = false;
   Receipts receipts_;
   LogIndex last_receipt_ = 0;

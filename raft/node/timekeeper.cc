@@ -20,12 +20,13 @@ TimePoint next_record(const State& state, TimePoint elected) {
   return deadline_after(last, std::min(pause, state.options().tick_interval));
 }
 
-// Clients wait behind a burst, so it shrinks if apply() is slow. But the timers get as many entries
-// as the clients had, who could otherwise set timers faster than they fire.
-std::size_t next_burst(const NodeCore& node, std::size_t ticks, std::size_t other_entries) {
+// Clients wait behind a burst, so it shrinks if apply() is slow. But clients must not set timers
+// faster than they fire: a burst has as many entries as they had, and may grow by their new timers.
+std::size_t next_burst(const NodeCore& node, std::size_t ticks, std::size_t other_entries,
+                       std::size_t new_timers) {
   const bool is_slow = node.apply_time > node.state.options().timing.heartbeat;
   const std::size_t own = is_slow ? (ticks + 1) / 2 : std::max(2 * ticks, kFirstBurst);
-  return std::max(std::min(own, kLargestBurst), other_entries);
+  return std::max(std::min(own, kLargestBurst + new_timers), other_entries);
 }
 
 }  // namespace
@@ -59,8 +60,10 @@ Task<> keep_time(NodeCore& node, Epoch leadership) {
     for (std::size_t i = 0; i < ticks; ++i) state.append_tick(time, date);
     node.state_changed();
     const LogIndex last = state.log().last().index;
+    const std::size_t set_before = node.applier.timers_set();
     while (state.applied_index() < last) co_await node.applied.wait();
-    burst = next_burst(node, ticks, state.log().last().index - last);
+    burst = next_burst(node, ticks, state.log().last().index - last,
+                       node.applier.timers_set() - set_before);
   }
 }
 

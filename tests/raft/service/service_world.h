@@ -46,6 +46,7 @@ struct ScriptedMachine final : StateMachine {
       seen.push_back({command.timer ? "!" + std::string(*command.timer) : text, command.index,
                       command.term, Duration(command.log_time), command.steady_time,
                       command.fencing_token});
+      if (command.timer && is_periodic) command.set_timer(*command.timer, 1h);
       std::istringstream words(text);
       std::int64_t number = 0;
       for (std::string word, key; words >> word;) {
@@ -71,6 +72,7 @@ struct ScriptedMachine final : StateMachine {
 
   std::vector<Seen> seen;
   Duration delay{};
+  bool is_periodic = false;
 };
 
 class ServiceWorld {

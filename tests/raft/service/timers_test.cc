@@ -88,6 +88,34 @@ TEST(ReplicatedTimer, ManyThatAreDueLeaveRoomForClientsOfASlowService) {
   EXPECT_LT(until_fired(service, 1, "1499"), 5s);
 }
 
+TEST(ReplicatedTimer, FireAsFastAsCommandsSetThem) {
+  ServiceWorld service;
+  std::vector<std::size_t> backlog;
+  const auto set_many = [&](Node& node) -> Task<> {
+    for (int key = 0; backlog.size() < 20; backlog.push_back(node.status().timers)) {
+      std::string many;
+      for (int i = 0; i < 2000; ++i) many += "set " + std::to_string(++key) + " 0 ";
+      co_await node.propose(SharedBytes(many));
+    }
+  };
+  ASSERT_EQ(service.run(1, set_many), "");
+  EXPECT_LT(backlog[19], backlog[14]) << testing::PrintToString(backlog);
+}
+
+TEST(ReplicatedTimer, ThatSetThemselvesAgainFireInLimitedBursts) {
+  ServiceWorld service;
+  for (ServerId id = 1; id <= 3; ++id) service.machine(id).is_periodic = true;
+  std::string many;
+  for (int i = 0; i < 5000; ++i) many += "set " + std::to_string(i) + " 100 ";
+  service.propose(many);
+  service.world.run_for(1s);
+  ASSERT_EQ(service.machine(1).seen.size(), 5001U);
+  std::map<Duration, int> bursts;
+  for (const ScriptedMachine::Seen& fired : service.machine(1).seen) {
+    ASSERT_LE(++bursts[fired.steady], 1024);
+  }
+}
+
 // Restores the directory `from` of server 1, and returns the error.
 std::string restore_service(ServiceWorld& service, const std::string& from, const std::string& to,
                             std::uint64_t margin) {
