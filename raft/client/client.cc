@@ -128,8 +128,6 @@ class Operation {
   bool goes_on_at_once = false;  // another server can probably answer
   int silent_in_a_row = 0;       // attempts that ended without any answer in time
   int doublings = 0;             // of its timeouts (attempt_watch.h)
-  std::size_t second_opinions =
-      0;  // further servers to ask, if a server lacks events or the method
 
  private:
   const bool writes_;
@@ -187,14 +185,22 @@ class WatchCall final : public Call {
     batch = co_await server.call<WatchBatch>(method, after_, prefix_, wait_max());
   }
   [[nodiscard]] bool is_read() const override { return true; }
-  [[nodiscard]] Duration wait_max() const override { return after_ == WatchPosition() ? 0s : 1s; }
+  [[nodiscard]] Duration wait_max() const override {
+    return waits && after_ != WatchPosition() ? 1s : 0s;
+  }
 
   WatchBatch batch;
+  bool waits = true;
 
  private:
   WatchPosition after_;
   std::string prefix_;
 };
+
+// A server of 0.2 lacks the method.
+bool lacks_events(const net::RpcFault& fault) {
+  return fault.code == kWatchExpired || fault.code == net::kUnknownMethod;
+}
 
 }  // namespace
 
@@ -214,13 +220,7 @@ class Client::Core {
     ++core.watches_;
     WatchCall call(after, std::move(prefix));
     Operation operation("watch", false, deadline_after(now() + call.wait_max(), options_.timeout));
-    operation.second_opinions = given_.size() - 1;
-    try {
-      co_await core.persist(operation, call);
-    } catch (const net::RpcError& refusal) {
-      if (refusal.fault().code != kWatchExpired) throw;
-      throw WatchExpired(refusal.fault().text);
-    }
+    co_await core.persist_in_watch(operation, call);
     co_return std::move(call.batch);
   }
 
@@ -275,7 +275,7 @@ class Client::Core {
     operation.cluster = session.cluster;
     for (;;) {
       const SessionCommand once = number.command();
-      const bool done = co_await attempt(operation, call, once);
+      const bool done = co_await attempt(operation, servers_.target(), call, once);
       if (done) co_return true;
       if (operation.expired) co_return false;
       co_await operation.rest();
@@ -310,17 +310,64 @@ class Client::Core {
   Task<> persist(Operation& operation, Call& call) {
     const SessionCommand none;
     for (;;) {
-      const bool done = co_await attempt(operation, call, none);
+      const bool done = co_await attempt(operation, servers_.target(), call, none);
       if (done) co_return;
       co_await operation.rest();
     }
   }
 
-  // Tries once, with the server that is probably the leader.
+  Task<> persist_in_watch(Operation& operation, WatchCall& call) {
+    const SessionCommand none;
+    for (std::optional<net::RpcFault> fault;;) {
+      KnownServer& server = watch_target_ != nullptr ? *watch_target_ : servers_.target();
+      try {
+        const bool done = co_await attempt(operation, server, call, none);
+        if (done) co_return;
+      } catch (const net::RpcError& refusal) {
+        if (!lacks_events(refusal.fault())) throw;
+        fault = refusal.fault();
+      }
+      if (watch_target_ == &server) watch_target_ = nullptr;
+      if (fault) co_return co_await watch_elsewhere(operation, call, server, *fault);
+      co_await operation.rest();
+    }
+  }
+
+  // Asks all other servers, and once more those that cannot tell. It does not wait for them any
+  // longer: a server may be down for days, and the reader can always begin with the current state.
+  Task<> watch_elsewhere(Operation& operation, WatchCall& call, const KnownServer& first,
+                         net::RpcFault fault) {
+    const SessionCommand none;
+    call.waits = false;
+    std::vector<KnownServer*> left = servers_.in_order();
+    std::erase(left, &first);
+    for (int round = 0; round < 2 && !left.empty(); ++round) {
+      if (round > 0) co_await sleep_for(kLongestPause);
+      const std::vector<KnownServer*> asked = std::exchange(left, {});
+      for (KnownServer* const server : asked) {
+        if (now() >= operation.deadline()) break;
+        try {
+          const bool done = co_await attempt(operation, *server, call, none);
+          if (done) {
+            watch_target_ = server;
+            co_return;
+          }
+          left.push_back(server);
+        } catch (const net::RpcError& refusal) {
+          if (!lacks_events(refusal.fault())) throw;
+          if (fault.code != kWatchExpired) fault = refusal.fault();
+        }
+      }
+    }
+    if (fault.code == kWatchExpired) throw WatchExpired(fault.text);
+    throw net::RpcError(fault, first.address.to_string());
+  }
+
+  // Tries once.
   //   Returns    whether there is a result; if not, `operation` records why.
   //   Throws     net::RpcError when it is no use to try again.
-  Task<bool> attempt(Operation& operation, Call& call, const SessionCommand& once) {
-    KnownServer& server = servers_.target();
+  Task<bool> attempt(Operation& operation, KnownServer& server, Call& call,
+                     const SessionCommand& once) {
     Attempt attempt{.server = server,
                     .began = now() + call.wait_max(),
                     .deadline = operation.deadline(),
@@ -453,8 +500,7 @@ class Client::Core {
     } else if (fault.code == kNotLeader) {
       answer +=
           " (it knows of no leader: does a majority run? Start the servers; if they are lost for "
-          "good, "
-          "see docs/operate/restore.md)";
+          "good, see docs/operate/restore.md)";
     }
     using enum Operation::Reason;
     if (fault.code == kNotLeader) {
@@ -466,11 +512,6 @@ class Client::Core {
     if (fault.code == kSessionExpired && operation.writes()) {
       operation.expired = true;
       return;
-    }
-    const bool lacks_it = fault.code == kWatchExpired || fault.code == net::kUnknownMethod;
-    if (lacks_it && operation.second_opinions > 0) {
-      --operation.second_opinions;
-      return servers_.pass(server);
     }
     if (operation.may_have_effect && refuses_only_this_attempt(fault)) operation.give_up();
     const bool may_help_later = fault.code == kOutcomeUnknown || fault.code == net::kBusy ||
@@ -498,6 +539,7 @@ class Client::Core {
   const KnownServer* served_by_ = nullptr;
   TimePoint learned_at_{};
   int watches_ = 0;
+  KnownServer* watch_target_ = nullptr;  // if the server for other operations lacked events
   std::vector<std::unique_ptr<Core>> for_more_watches_;
 };
 

@@ -34,11 +34,16 @@ class Watches::Reader {
   Reader(const Reader&) = delete;
   Reader& operator=(const Reader&) = delete;
   ~Reader() {
-    if (!woken.is_set()) leave();
+    if (!woken.is_set()) {
+      leave();
+    } else if (const auto at = watches_.woken_.find(position_); --at->second == 0) {
+      watches_.woken_.erase(at);
+    }
   }
 
   void wake() {
     leave();
+    ++watches_.woken_[position_];
     woken.set();
   }
 
@@ -99,7 +104,8 @@ void Watches::publish(std::span<Applied> applied) {
     for (const CommandEffects::Published& event : entry.effects.events) wake(event.key);
     history_.append(std::move(entry.effects.events));
   }
-  history_.trim(node_.state.options().watch_history_bytes);
+  history_.trim(node_.state.options().watch_history_bytes,
+                woken_.empty() ? history_.end() : woken_.begin()->first);
 }
 
 void Watches::wake(std::string_view key) {

@@ -48,6 +48,8 @@ class Watches {
   Clients& clients_;
   EventHistory history_;
   std::map<std::size_t, Readers> readers_;  // by the length of their prefixes
+  // How many readers were woken at each position, and have not run yet: their events are kept.
+  std::map<WatchPosition, std::size_t> woken_;
   std::size_t waiting_ = 0;
   std::size_t reports_ = 0;  // calls of report_progress()
 };

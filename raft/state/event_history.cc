@@ -31,8 +31,8 @@ void EventHistory::append(std::vector<CommandEffects::Published> events) {
   if (!events.empty()) events_.back().position = end();
 }
 
-void EventHistory::trim(std::size_t bytes_max) {
-  for (; bytes_ > bytes_max; events_.pop_front()) {
+void EventHistory::trim(std::size_t bytes_max, WatchPosition needed) {
+  for (; bytes_ > bytes_max && events_.front().position <= needed; events_.pop_front()) {
     if (events_.front().position > WatchPosition{.index = events_.back().position.index - 1}) break;
     bytes_ -= memory_of(events_.front());
     begin_ = events_.front().position;

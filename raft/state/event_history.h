@@ -35,8 +35,8 @@ class EventHistory {
   // Adds the events of the next entry.
   void append(std::vector<CommandEffects::Published> events);
   // Drops the oldest events, until the rest take at most this much memory. Keeps those of the last
-  // command that has any, however large they are.
-  void trim(std::size_t bytes_max);
+  // command that has any, however large they are, and all after `needed`.
+  void trim(std::size_t bytes_max, WatchPosition needed);
 
   // Returns    the next events whose keys begin with `prefix`: at least one, as many as fit into
   //            `bytes_max`, and those of whole commands if possible.

@@ -1,5 +1,7 @@
 // Watches, on a node and through a client. (R10)
 #include <csignal>
+
+#include <coracle/runtime/combinators.h>
 #include "tests/raft/service/service_world.h"
 
 namespace coracle::raft {
@@ -166,6 +168,121 @@ TEST(Watch, OfManyTasksDelaysNeitherOtherCallsNorAShutdown) {
   service.propose("publish a 1");
   service.world.run_for(100ms);
   EXPECT_EQ(events, 100);
+}
+
+TEST(Watch, ThatWaitsGetsItsEventEvenIfTheSameBatchFillsTheHistory) {
+  ServiceWorld service({.watch_history_bytes = 1000});
+  const WatchPosition begin = service.watch(2).position;
+  service.spawn(1, [](Node& node) -> Task<> {
+    co_await sleep_for(50ms);
+    co_await when_all(node.propose(SharedBytes("publish quiet 1")),
+                      node.propose(SharedBytes("publish busy 2000")));
+  });
+  EXPECT_EQ(keys_of(service.watch(2, begin, "quiet")), "quiet ") << service.error;
+  service.propose("publish busy 1");
+  service.world.run_for(10ms);
+  service.watch(2, begin);
+  EXPECT_TRUE(mentions(service.error, "no longer has")) << service.error;
+}
+
+// The client is given only the leader, and has learned the other members. Its watches need several
+// connections.
+TEST(Watch, OfAClientExpiresOnlyIfNoMemberHasTheEvents) {
+  ServiceWorld service;
+  const WatchPosition begin = service.watch(1).position;
+  service.propose("publish a 1");
+  for (ServerId id = 1; id <= 3; ++id) {
+    service.take_snapshot(id);
+    service.host(id).crash();
+    service.host(id).restart();
+    service.world.run_for(2s);
+    service.transfer_to(1);
+    std::map<std::string, int> outcomes;
+    service.world.add_host("client" + std::to_string(id)).start([&]() -> Task<> {
+      Client client(std::vector<net::HostPort>(1, service.addresses.front()));
+      co_await client.members();
+      co_await sleep_for(6s);
+      co_await client.members();
+      const auto follow = [&]() -> Task<> {
+        try {
+          const WatchBatch batch = co_await client.watch(begin);
+          ++outcomes[keys_of(batch)];
+        } catch (const WatchExpired&) {
+          ++outcomes["expired"];
+        }
+      };
+      co_await task_group([&](TaskGroup& group) -> Task<> {
+        for (int i = 0; i < 40; ++i) group.spawn("watch", follow);
+        co_return;
+      });
+    });
+    service.world.run_for(7s);
+    EXPECT_EQ(outcomes[id < 3 ? "a " : "expired"], 40) << id;
+  }
+}
+
+TEST(Watch, OfAClientSkipsServersThatAreOldOrDown) {
+  ServiceWorld service({.watch_history_bytes = 1});
+  const WatchPosition gone = service.watch(1).position;
+  service.propose("publish a 1");
+  const WatchPosition kept = service.watch(1).position;
+  service.propose("publish b 1");
+  coracle::sim::Host& host = service.world.add_host("old");
+  const net::Address address = net::sim::Network::address_of(host, 7000);
+  host.start([&]() -> Task<> {
+    net::RpcServer server;
+    net::TcpListener listener = net::TcpListener::listen(address);
+    co_await server.serve(listener);
+  });
+  const auto ask = [&](const std::vector<net::HostPort>& servers, WatchPosition after) {
+    std::string said;
+    const std::string error = service.run(2, [&](Node&) -> Task<> {
+      Client client(servers);
+      try {
+        const WatchBatch batch = co_await client.watch(after);
+        said = keys_of(batch);
+      } catch (const WatchExpired&) {
+        said = "expired";
+      }
+    });
+    return said + error;
+  };
+  const net::HostPort old(address);
+  EXPECT_EQ(ask({old, service.addresses[0]}, kept), "b ");
+  EXPECT_EQ(ask({old, service.addresses[0]}, gone), "expired");
+  EXPECT_EQ(ask({service.addresses[0], old}, gone), "expired");
+  EXPECT_TRUE(mentions(ask({old}, kept), net::kUnknownMethod));
+
+  const net::HostPort down(net::sim::Network::address_of(host, 7001));
+  EXPECT_TRUE(mentions(ask({old, down}, kept), net::kUnknownMethod));
+  service.host(3).pause();
+  EXPECT_EQ(ask({service.addresses[0], service.addresses[2], down}, gone), "expired");
+
+  // Only the first batch waits for the server that hangs.
+  const std::vector<net::HostPort> servers{old, service.addresses[2], service.addresses[0]};
+  const auto twice = [&](Node&) -> Task<> {
+    Client client(servers);
+    co_await client.watch(kept);
+    const TimePoint begin = now();
+    co_await client.watch(kept);
+    EXPECT_LT(now() - begin, 5ms);
+  };
+  EXPECT_EQ(service.run(2, twice), "");
+
+  // A server that fails once is asked again.
+  service.world.add_host("flaky").start([&]() -> Task<> {
+    net::RpcServer server;
+    int calls = 0;
+    server.handle_reserved({.name = "watch"}, [&](WatchPosition, const std::string&, Duration) {
+      if (++calls == 1) throw net::RpcError(net::kBusy, "");
+      return WatchBatch{.events = {{.key = "late"}}};
+    });
+    net::TcpListener listener = net::TcpListener::listen(
+        net::sim::Network::address_of(*service.world.hosts().back(), 7000));
+    co_await server.serve(listener);
+  });
+  const net::HostPort flaky(net::sim::Network::address_of(*service.world.hosts().back(), 7000));
+  EXPECT_EQ(ask({service.addresses[0], flaky}, gone), "late ");
 }
 
 }  // namespace
