@@ -96,10 +96,6 @@ constexpr std::size_t kPercentForAccepted = 40;
 // How long a batch waits before it checks for space again.
 constexpr Duration kSpacePause = std::chrono::milliseconds(100);
 
-bool says_disk_is_full(const Error& error) {
-  return error.code() == std::errc::no_space_on_device || error.code().value() == EDQUOT;
-}
-
 // A program that knows only an earlier release refuses the segment, instead of misreading what
 // comes after a configuration with a later one.
 std::uint64_t format_for(const Change& change) {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include <coracle/raft/disk/little_endian.h>
+#include <coracle/raft/disk/segment_files.h>
 #include <coracle/raft/transport/wire.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
@@ -89,7 +90,7 @@ Task<> LogSummary::extend(std::uint64_t first) {
   try {
     co_await save();
   } catch (const Error& error) {
-    if (error.code() != std::errc::no_space_on_device && error.code().value() != EDQUOT) throw;
+    if (!says_disk_is_full(error)) throw;
   }
 }
 

@@ -29,6 +29,10 @@ bool is_unfinished(std::string_view name) {
 
 }  // namespace
 
+bool says_disk_is_full(const Error& error) {
+  return error.code() == std::errc::no_space_on_device || error.code().value() == EDQUOT;
+}
+
 std::string SegmentFiles::path_of(std::uint64_t number) const {
   return directory_ + "/" + segment_name(number);
 }

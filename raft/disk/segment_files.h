@@ -9,10 +9,13 @@
 #include <vector>
 
 #include <coracle/raft/disk/log_segment.h>
+#include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
 #include <coracle/runtime/task.h>
 
 namespace coracle::raft {
+
+[[nodiscard]] bool says_disk_is_full(const Error& error);
 
 // The files in a folder.
 struct SegmentNames {

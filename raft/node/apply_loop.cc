@@ -26,14 +26,14 @@ Task<> ApplyLoop::run() {
   std::optional<LogIndex> checkpoint;
   if (journal_) checkpoint = co_await journal_->load();
   if (!checkpoint) co_await restore();
-  checkpoint_ = checkpoint.value_or(0);
+  const LogIndex stored = checkpoint.value_or(0);  // not applied again
   for (;;) {
     if (journal_) journal_->check_log();
     const LogIndex applied = state_.applied_index();
-    if (std::max(applied, checkpoint_) < state_.log().beginning().index) {
+    if (std::max(applied, stored) < state_.log().beginning().index) {
       co_await restore();
-    } else if (applied < std::min(checkpoint_, state_.commit_index())) {
-      state_.applied_up_to(std::min(checkpoint_, state_.commit_index()));
+    } else if (applied < std::min(stored, state_.commit_index())) {
+      state_.applied_up_to(std::min(stored, state_.commit_index()));
       node_.applied.notify_all();
     } else if (journal_ && journal_->needs_checkpoint()) {
       const Mutex::Guard turn = co_await changing_.lock();

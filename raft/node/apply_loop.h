@@ -43,7 +43,6 @@ class ApplyLoop {
   Watches& watches_;
   LeaderTasks& leader_tasks_;
   std::optional<ProgressJournal> journal_;  // if the state machine is durable
-  LogIndex checkpoint_ = 0;                 // of the journal at the start: not applied again
   Mutex changing_;
   bool has_ended_ = false;  // perhaps in the middle of a change
 };

@@ -83,6 +83,7 @@ Task<std::optional<LogIndex>> ProgressJournal::load() {
     if (error.code() != std::errc::bad_message) throw;
     refuse("has progress records that are damaged, incomplete or out of order");
   }
+  checkpoint_bytes_ = total_bytes(records) / 2;  // the receipts are at most as large
   co_return checkpoint_;
 }
 

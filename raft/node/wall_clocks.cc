@@ -44,8 +44,7 @@ void WallClocks::note(ServerId peer, std::optional<std::int64_t> reading, TimePo
   next_warning_[peer] = deadline_after(time, kClockWarningEvery);
   log_warn(
       "node={} event=clocks_disagree peer={} peer_ahead={:.1f}s advice=\"check NTP on both "
-      "servers; "
-      "log time follows the majority, and timers are not affected\"",
+      "servers; log time follows the majority, and timers are not affected\"",
       state_.identity().self, peer, std::chrono::duration<double>(offset.least - own).count());
 }
 
