@@ -135,7 +135,7 @@ void add_certificates(Flags& program) {
       "The first run also makes the CA that issues all certificates of this cluster:\n"
       "ca.crt and ca.key. Each name gets a folder of its own: copy it to that machine, and start\n"
       "`coracle serve --tls FOLDER` or any client with it. To renew, run the same command again,\n"
-      "and copy the folders again: running servers use the new files within a second.");
+      "and copy tls.key, then tls.crt: running servers use the new files within a second.");
   command.on_chosen([flags] {
     if (flags->servers.empty() && flags->clients.empty()) {
       throw FlagError("--server", "name at least one server or client");

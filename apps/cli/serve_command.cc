@@ -147,7 +147,7 @@ void add_serve(Flags& program) {
       "A new cluster starts once all its members have connected. After that, --members does not\n"
       "change who belongs to it: `coracle add` and `coracle remove` do. Its addresses are tried\n"
       "before those that the cluster has recorded.\n"
-      "Exit code 78: the server must not run on this data, and restarting it does not help. The\n"
+      "Exit code 78: the server must not run with this data or these flags; no restart helps. The\n"
       "error message says why; \"Lost disk\" in docs/operate/cluster.md says what to do.");
   command.on_chosen([flags] {
     if (flags->cluster) {

@@ -27,7 +27,7 @@ Task<> transfer_leadership(const MemberFlags& flags) {
 void add_transfer(Flags& program) {
   Flags command = program.add_command("transfer", "Transfers leadership to another server");
   const auto flags = std::make_shared<MemberFlags>();
-  command.add("id", flags->id, "Which one (default: the one with the most up-to-date log)");
+  command.add("id", flags->id, "Which one (default: the follower best fit to lead)");
   flags->add_to(command);
   run_when_chosen(command, flags, transfer_leadership);
 }

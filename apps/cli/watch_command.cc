@@ -49,10 +49,9 @@ void print_change(const raft::WatchEvent& event) {
 Task<raft::WatchPosition> begin_watch(MapClient& client, const WatchFlags& flags) {
   const raft::WatchBatch first = co_await client.watch({}, flags.prefix);
   MapPairs pairs;
-  if (flags.existing) pairs = co_await client.dump();
+  if (flags.existing) pairs = co_await client.dump(flags.prefix);
   for (const auto& [key, value] : pairs) {
-    if (key.starts_with(flags.prefix))
-      fmt::print("- exists {}={}\n", map_text(key), map_text(value));
+    fmt::print("- exists {}={}\n", map_text(key), map_text(value));
   }
   fmt::print("{} watching\n", first.position.to_string());
   co_return first.position;
@@ -95,13 +94,11 @@ void add_watch(Flags& program) {
   flags->add_to(command);
   run_when_chosen(command, flags, watch);
   command.explain(
-      "Each line is a position, and `set KEY=VALUE`, `deleted KEY` or `expired KEY`. Without "
-      "--from,\n"
-      "`POSITION watching` comes before the changes, and after any `- exists KEY=VALUE`; the "
-      "first\n"
-      "changes may repeat what these show. If a server fails, the watch continues on another.\n"
-      "Exit codes: 0 done; 1 no leader answered in time; 3 the changes after the position are "
-      "gone.");
+      "Each line is a position, and `set KEY=VALUE`, `deleted KEY` or `expired KEY`.\n"
+      "Without --from, `POSITION watching` comes before the changes, and after any\n"
+      "`- exists KEY=VALUE`; the first changes may repeat what these show. If a server fails,\n"
+      "the watch continues on another.\n"
+      "Exit codes: 0 done; 1 no leader answered in time; 3 the next changes are gone.");
 }
 
 }  // namespace coracle::app

@@ -110,6 +110,29 @@ TEST_F(MapCommands, Delete) {
   expect({"dump"}, 0, "y=\"\"\n");
 }
 
+TEST_F(MapCommands, Watch) {
+  for (const char* key : {"a", "job", "job/1", "z"}) EXPECT_EQ(ask({"set", key, "1"}).status, 0);
+  Program watch({Program::path("coracle"), "watch", "job", "--existing", "--progress", "--count",
+                 "1", "--servers", servers_});
+  while (!std::regex_search(watch.printed(), std::regex("watching\n.* watching\n"))) {
+    ASSERT_TRUE(watch.read_on()) << watch.printed();
+  }
+  EXPECT_EQ(ask({"set", "z", "2"}).status, 0);
+  EXPECT_EQ(ask({"set", "job/2", "x", "--ttl", "10ms"}).status, 0);
+  EXPECT_EQ(watch.wait(), 0);
+  const std::string printed = watch.printed();
+  const std::regex lines(
+      "- exists job=1\n- exists job/1=1\n(?:\\S+ watching\n)+(\\S+) set job/2=x\n");
+  std::smatch found;
+  ASSERT_TRUE(std::regex_match(printed, found, lines)) << printed;
+
+  const Ended next = ask({"watch", "--from", found[1].str() + "\r\n", "--count", "1"});
+  EXPECT_TRUE(next.printed.ends_with(" expired job/2\n")) << next.printed;
+  const Ended foreign = ask({"watch", "--from", "1-1-0"});
+  EXPECT_EQ(foreign.status, 3);
+  EXPECT_TRUE(foreign.printed.ends_with("use --existing\n")) << foreign.printed;
+}
+
 TEST_F(MapCommands, StatusAndBackupGoOnAfterAServerThatIsDown) {
   expect({"set", "x", "1"}, 0, "x=1 (was absent)\n");
   const std::regex all_three("node=1 role=[^]*node=2 role=[^]*node=3 role=");

@@ -9,14 +9,18 @@
 namespace coracle::app {
 namespace {
 
-// Reads all pairs, page by page. `ask` returns the page that starts after a key.
+// Reads the pairs whose keys are `prefix` and more, or all pairs. `ask` returns the page that
+// starts after a key.
 template <class Ask>
-Task<MapPairs> all_pages(Ask ask) {
+Task<MapPairs> all_pages(Ask ask, std::optional<std::string> prefix) {
   MapPairs pairs;
-  std::optional<std::string> after;
+  std::optional<std::string> after = prefix;
+  const auto is_beyond = [&](const auto& pair) {
+    return prefix && !pair.first.starts_with(*prefix);
+  };
   for (bool more = true; more;) {
     MapPage page = co_await ask(after);
-    more = page.more && !page.pairs.empty();
+    more = std::erase_if(page.pairs, is_beyond) == 0 && page.more && !page.pairs.empty();
     if (more) after = page.pairs.rbegin()->first;
     pairs.merge(page.pairs);
   }
@@ -30,12 +34,16 @@ Task<std::optional<std::string>> MapClient::get(std::string key) {
   co_return co_await client_.read<std::optional<std::string>>(method, key);
 }
 
-Task<MapPairs> MapClient::dump() {
+Task<MapPairs> MapClient::dump(std::string prefix) {
   const raft::ClientMethod method("dump", "dump the map");
   const auto ask = [&](const std::optional<std::string>& after) {
     return client_.read<MapPage>(method, after);
   };
-  co_return co_await all_pages(ask);
+  if (prefix.empty()) co_return co_await all_pages(ask, std::nullopt);
+  const std::optional<std::string> own = co_await get(prefix);
+  MapPairs pairs = co_await all_pages(ask, prefix);
+  if (own) pairs[prefix] = *own;
+  co_return pairs;
 }
 
 Task<std::optional<std::string>> MapClient::put(std::string key, std::string value) {
@@ -94,7 +102,7 @@ Task<MapPairs> ask_held(net::HostPort server, Duration timeout, const net::Encry
   const auto ask = [&](const std::optional<std::string>& after) {
     return with_timeout(timeout, client.call<MapPage>("dump", after, true));
   };
-  co_return co_await all_pages(ask);
+  co_return co_await all_pages(ask, std::nullopt);
 }
 
 }  // namespace coracle::app

@@ -33,15 +33,15 @@ class MapClient {
                      const MapClientOptions& options = {})
       : client_(servers, options) {}
 
-  // Read one key, or the whole map. The result includes every write that was acknowledged before
-  // the call. A large map is read in pages, in the order of the keys. Each page shows its keys at
-  // one moment, and later pages at later moments. Each page may take up to `timeout`.
+  // Read one key, or all with a prefix. The result includes every write that was acknowledged
+  // before the call. A large map is read in pages, in the order of the keys. Each page shows its
+  // keys at one moment, and later pages at later moments. Each page may take up to `timeout`.
   //   Returns    the current value; nullopt if there is no such key.
   //   Throws     TimedOut when no server could answer; net::RpcError when the answer is too large
   //              for a message.
   //   Canceled   throws.
   [[nodiscard]] Task<std::optional<std::string>> get(std::string key);
-  [[nodiscard]] Task<MapPairs> dump();
+  [[nodiscard]] Task<MapPairs> dump(std::string prefix = {});
 
   // Write. `append` appends to the current value. `compare_and_set` writes only if the current
   // value is `expected` (nullopt: if there is no such key).
