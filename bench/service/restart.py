@@ -6,6 +6,7 @@ import tempfile
 import time
 
 from bench import processes, rounds
+from bench.servers import free_ports
 
 DOCUMENT_BYTES = 64 << 10
 PATIENCE = 120  # seconds
@@ -20,8 +21,7 @@ class Server:
     """A cluster of one, so that no election and no reconnection hides the time of its start."""
 
     def __init__(self, program: str, directory: str) -> None:
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            self.address = free.getsockname()
+        self.address = ("127.0.0.1", free_ports(1)[0])
         self.directory = directory
         self.command = [program, "--data", directory, f"127.0.0.1:{self.address[1]}"]
         self.start()
