@@ -21,8 +21,12 @@ std::size_t size_field(std::string_view pair, std::size_t offset) {
   return get_little_endian<std::uint32_t>(std::as_bytes(std::span(pair)), offset);
 }
 
+std::string_view first_key_of(std::string_view bytes) {
+  return {bytes.data() + kPairHeadBytes, size_field(bytes, 0)};
+}
+
 PackedMap::Pair first_pair_of(std::string_view bytes) {
-  const std::string_view key = bytes.substr(kPairHeadBytes, size_field(bytes, 0));
+  const std::string_view key = first_key_of(bytes);
   return {.key = key, .value = bytes.substr(kPairHeadBytes + key.size(), size_field(bytes, 4))};
 }
 
@@ -44,7 +48,7 @@ struct PackedMap::Block {
   }
   [[nodiscard]] std::size_t count_before(std::string_view key) const {
     const auto is_before = [&](std::uint32_t offset) {
-      return first_pair_of(std::string_view(bytes).substr(offset)).key < key;
+      return first_key_of(std::string_view(bytes).substr(offset)) < key;
     };
     return static_cast<std::size_t>(std::ranges::partition_point(offsets, is_before) -
                                     offsets.begin());
@@ -71,7 +75,8 @@ struct PackedMap::Block {
     put_little_endian(std::as_writable_bytes(out), 0, static_cast<std::uint32_t>(with.key.size()));
     put_little_endian(std::as_writable_bytes(out), 4,
                       static_cast<std::uint32_t>(with.value.size()));
-    std::ranges::copy(with.value, std::ranges::copy(with.key, out.data() + kPairHeadBytes).out);
+    with.key.copy(out.data() + kPairHeadBytes, with.key.size());
+    with.value.copy(out.data() + kPairHeadBytes + with.key.size(), with.value.size());
   }
   void erase(std::size_t first, std::size_t end) {
     const std::uint32_t length = offset_of(end) - offset_of(first);
