@@ -12,6 +12,7 @@ from bench.service import restart
 
 Trial = tuple[str, int]  # a mode of bench_service, and how many timers or watches
 Taken = dict[Trial, list[dict[str, float]]]
+RATIO = ["of the first row", "lowest", "highest"]
 
 
 def parse() -> argparse.Namespace:
@@ -29,15 +30,20 @@ def parse() -> argparse.Namespace:
     return chosen
 
 
-def take(chosen: argparse.Namespace, trials: list[Trial], milliseconds: int) -> Taken:
-    def run(trial: Trial) -> dict[str, float]:
-        with tempfile.TemporaryDirectory() as directory:
-            command = [os.path.join(chosen.binaries, "bench_service"), directory,
-                       *map(str, trial), str(milliseconds)]
-            return json.loads(subprocess.run(command, stdout=subprocess.PIPE, timeout=600,
-                                             check=True).stdout)
+def run(chosen: argparse.Namespace, trial: Trial, milliseconds: int) -> dict[str, float]:
+    with tempfile.TemporaryDirectory() as directory:
+        command = [os.path.join(chosen.binaries, "bench_service"), directory,
+                   *map(str, trial), str(milliseconds)]
+        return json.loads(subprocess.run(command, stdout=subprocess.PIPE, timeout=600,
+                                         check=True).stdout)
 
-    return rounds.take_turns(trials, chosen.rounds, run)
+
+def take(chosen: argparse.Namespace, trials: list[Trial], milliseconds: int, count: int) -> Taken:
+    return rounds.take_turns(trials, count, lambda trial: run(chosen, trial, milliseconds))
+
+
+def spread(ratios: list[float]) -> list[float]:
+    return [statistics.median(ratios), min(ratios), max(ratios)]
 
 
 def median(taken: Taken, trial: Trial, key: str) -> float:
@@ -50,28 +56,51 @@ def show(chosen: argparse.Namespace, name: str, title: str, headings: list[str],
     table.save(os.path.join(chosen.out, f"service-{name}.csv"), headings, rows)
 
 
-def measure_timers(chosen: argparse.Namespace) -> None:
-    counts = [max(chosen.timers // 10, 1), chosen.timers]
-    trials = [("commit", 0), ("commit", chosen.timers), *(("renew", count) for count in counts)]
-    taken = take(chosen, trials, chosen.milliseconds)
-    rows = [["renews a timer" if trial[0] == "renew" else "does nothing", trial[1],
-             median(taken, trial, "per_second"),
-             statistics.median(rounds.ratios(taken, trial, trials[0], "per_second")),
+def compare_commits(chosen: argparse.Namespace, name: str, title: str, trials: list[Trial],
+                    count: int, targets: str = "") -> None:
+    taken = take(chosen, trials, chosen.milliseconds, count)
+    rows = [[trial[1], median(taken, trial, "per_second"),
+             *spread(rounds.ratios(taken, trial, trials[0], "per_second")),
              median(taken, trial, "p99_ms"),
              median(taken, trial, "bytes") / 1e6 if trial[1] else None] for trial in trials]
-    show(chosen, "timers", f"Commits with 64 in flight; medians of {chosen.rounds} rounds",
-         ["each command", "timers", "commits/s", "of the first row", "p99 ms", "MB per server"],
-         rows, "required: 0.9 in the second row")
-    taken = take(chosen, [("fire", count) for count in counts], 0)
+    show(chosen, name, f"{title}, 64 in flight; medians of {count} rounds",
+         ["timers", "commits/s", *RATIO, "p99 ms", "MB per server"], rows, targets)
+
+
+def measure_timers(chosen: argparse.Namespace) -> None:
+    """The difference is smaller than that between two rounds, so it takes more of them."""
+    compare_commits(chosen, "timers", "Commands that touch no timer",
+                    [("commit", 0), ("commit", chosen.timers)], 3 * chosen.rounds, "required: 0.9")
+
+
+def measure_renewals(chosen: argparse.Namespace) -> None:
+    compare_commits(chosen, "renewals", "Commands that renew a timer",
+                    [("renew", max(chosen.timers // 10, 1)), ("renew", chosen.timers)],
+                    chosen.rounds)
+
+
+def measure_firing(chosen: argparse.Namespace) -> None:
+    """Ten small runs surround each large run, so that both meet the same changes of speed."""
+    def seconds(count: int, runs: int) -> float:
+        return sum(run(chosen, ("fire", count), 0)["seconds"] for _ in range(runs))
+
+    few = max(chosen.timers // 10, 1)
+    small, large = [], []
+    for _ in range(chosen.rounds):
+        before = seconds(few, 5)
+        large.append(seconds(chosen.timers, 1))
+        small.append((before + seconds(few, 5)) / 10)
+    rows = [[count, statistics.median(times), *spread([a / b for a, b in zip(times, small)])]
+            for count, times in ((few, small), (chosen.timers, large))]
     show(chosen, "firing", "Setting timers that are due at once, until all have fired",
-         ["timers", "seconds"], [[trial[1], median(taken, trial, "seconds")] for trial in taken])
+         ["timers", "seconds", *RATIO], rows)
 
 
 def measure_watches(chosen: argparse.Namespace) -> None:
     counts = [max(chosen.watches // 10, 1), chosen.watches]
     trials = [("watch-own", 1)]
     trials += [(mode, count) for mode in ("watch-own", "watch-same") for count in counts]
-    taken = take(chosen, trials, max(chosen.milliseconds // 4, 1))
+    taken = take(chosen, trials, max(chosen.milliseconds // 4, 1), chosen.rounds)
     rows = [[trial[1], "all" if trial[0] == "watch-same" else "one",
              *(median(taken, trial, key) for key in ("p50_ms", "p99_ms", "cpu_ms")),
              median(taken, trial, "bytes") / 1e6 if trial[1] > 1 else None] for trial in trials]
@@ -90,7 +119,8 @@ def measure_restart(chosen: argparse.Namespace) -> None:
          ["MiB of documents", "ms", "of the first row"], rows, "required: 2")
 
 
-PARTS = {"timers": measure_timers, "watches": measure_watches, "restart": measure_restart}
+PARTS = {"timers": measure_timers, "renewals": measure_renewals, "firing": measure_firing,
+         "watches": measure_watches, "restart": measure_restart}
 
 
 def main() -> None:
