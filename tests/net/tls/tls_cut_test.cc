@@ -101,8 +101,9 @@ void cut_handshakes(std::size_t every) {
   ASSERT_GT(all_down.forwarded, 500U);
   for (const bool cuts_client : {true, false}) {
     const std::size_t last = cuts_client ? all_up.forwarded : all_down.forwarded;
-    // The end marks, of 24 bytes each, come after the answer.
-    for (std::size_t bytes = 0; bytes + 24 < last; bytes += every) {
+    // The end marks, of 24 bytes each, come after the answer. ECDSA signatures vary in length, so
+    // another handshake may be a few bytes shorter: the last cut is inside the record with "hello".
+    for (std::size_t bytes = 0; bytes + 24 + 12 < last; bytes += every) {
       Cutter up{.left = cuts_client ? bytes : kEverything};
       Cutter down{.left = cuts_client ? kEverything : bytes};
       const Outcome outcome = world.say_through(up, down, /*with_reset=*/bytes % 2 == 1);
