@@ -73,6 +73,51 @@ TEST_F(QuickStart, ReadsAllSegmentsOnlyIfTheSummaryIsDamaged) {
   EXPECT_LE(segments_read_, 5);
 }
 
+TEST_F(QuickStart, StaysQuickIfANewSegmentNeverGetsItsFirstRecord) {
+  host_.start([&]() -> Task<> {
+    DiskStorage storage = co_await DiskStorage::open("/data", 1, kOptions);
+    const Entry large = entry_at(12'000);
+    host_.disk().observe([&](std::uint64_t, const FileCall& call) {
+      if (call.from.size() > large.data.size() && call.offset > 0) host_.disk().fail({});
+    });
+    const std::vector<Change> next{
+        {.number = 1000, .what = AppendedEntry{.index = kEntries + 1, .entry = large}}};
+    bool has_failed = false;
+    try {
+      co_await storage.write(next);
+    } catch (const Error&) {
+      has_failed = true;
+    }
+    EXPECT_TRUE(has_failed);
+    host_.disk().observe({});
+    co_await storage.reserve();
+  });
+  world_.run();
+  EXPECT_EQ(host_.failure(), nullptr);
+  EXPECT_EQ(start(), "");
+  EXPECT_LE(segments_read_, 6);
+}
+
+TEST_F(QuickStart, SummarizesSegmentsBeforeItDeletesThem) {
+  host_.start([]() -> Task<> {
+    DiskStorage storage = co_await DiskStorage::open("/data", 1, kOptions);
+    std::vector<Change> next(1);
+    for (LogIndex index = kEntries + 1; index <= kEntries + 20; ++index) {
+      next[0] = {.number = 1000 + index,
+                 .what = AppendedEntry{.index = index, .entry = entry_at(index)}};
+      co_await storage.write(next);
+    }
+    next[0] = {.number = 2000,
+               .what = Beginning{.position = {.term = 1, .index = kEntries + 12},
+                                 .configuration = encode(founded_by({{1, "a:1"}}))}};
+    co_await storage.write(next);
+    co_await storage.reserve();
+  });
+  world_.run();
+  EXPECT_EQ(host_.failure(), nullptr) << describe_exception(host_.failure());
+  EXPECT_LE(host_.disk().list("/data/log").size(), 7U);
+}
+
 TEST_F(QuickStart, NoticesThatTheFirstSegmentIsMissing) {
   EXPECT_NE(start(segment_name(1)).find("comes without segment 1"), std::string::npos);
 }

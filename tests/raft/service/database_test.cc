@@ -1,0 +1,84 @@
+// A single server whose state machine is durable. Scenarios test clusters. (R12)
+#include <coracle/raft/durable_state_machine.h>
+#include "tests/raft/service/service_world.h"
+
+namespace coracle::raft {
+namespace {
+
+// Outlives its server. Each command sets a timer, with itself as the timer's command.
+struct MemoryDatabase final : DurableStateMachine {
+  Task<std::vector<SharedBytes>> apply(std::span<const Command> commands) override {
+    for (const Command& command : commands) {
+      command.set_timer(std::to_string(command.index), 1h, SharedBytes(command.data));
+    }
+    co_return std::vector<SharedBytes>(commands.size());
+  }
+  Task<std::vector<SharedBytes>> load_progress() override { co_return records; }
+  Task<> commit(const ApplyProgress& progress) override {
+    if (progress.replaces) records.clear();
+    records.insert(records.end(), progress.records.begin(), progress.records.end());
+    checkpoints += progress.replaces ? 1 : 0;
+    co_return;
+  }
+
+  std::vector<SharedBytes> records;
+  int checkpoints = 0;
+};
+
+class ServerWithDatabase : public testing::Test {
+ protected:
+  // Runs the server until the job ends, and returns its error.
+  std::string serve(const ServiceWorld::Job& job) {
+    host_.start([&]() -> Task<> {
+      const net::Address address = net::sim::Network::address_of(host_, 7000);
+      const Addresses members{{1, address.to_string()}};
+      const DiskLogOptions small{.segment_bytes = 64 << 10};
+      DiskStorage storage = co_await DiskStorage::open("/data", 1, small);
+      RpcTransport transport(net::TcpListener::listen(address));
+      Node node(storage, members, transport, database_);
+      co_await task_group([&](TaskGroup& group) -> Task<> {
+        group.spawn("node", &Node::run, &node);
+        co_await sleep_for(1s);
+        co_await job(node);
+        group.cancel();
+      });
+    });
+    EXPECT_TRUE(world_.run_until([&] { return !host_.running(); }, 60s));
+    return host_.failure() == nullptr ? "" : describe_exception(host_.failure());
+  }
+
+  MemoryDatabase database_;
+  coracle::sim::Simulation world_{1};
+  net::sim::Network network_{world_};
+  coracle::sim::Host& host_ = world_.add_host("a");
+};
+
+// It would take new commands for those that the database includes, and skip them.
+TEST_F(ServerWithDatabase, RefusesAnOldCopyOfItsDataDirectory) {
+  const auto write = [](Node& node) -> Task<> { co_await node.propose(SharedBytes("x")); };
+  ASSERT_EQ(serve(write), "");
+  std::map<std::string, std::string> copy{{"/data/hard_state", ""}};
+  for (const std::string& name : host_.disk().list("/data/log")) copy["/data/log/" + name];
+  for (auto& [path, content] : copy) content = host_.disk().read_file(path).value();
+  ASSERT_EQ(serve(write), "");
+  for (const auto& [path, content] : copy) host_.disk().write_file(path, content);
+  const std::string error = serve(write);
+  EXPECT_TRUE(mentions(error, "which the cluster's log lacks")) << error;
+}
+
+TEST_F(ServerWithDatabase, AnswersWhileItWritesALargeCheckpoint) {
+  const auto fill = [&](Node& node) -> Task<> {
+    const SharedBytes command(std::string(300'000, 'x'));
+    for (int i = 0; i < 8; ++i) {
+      const int before = database_.checkpoints;
+      co_await node.propose(command);
+      EXPECT_EQ(database_.checkpoints, before) << i;
+      co_await sleep_for(10ms);
+    }
+  };
+  EXPECT_EQ(serve(fill), "");
+  EXPECT_GE(database_.checkpoints, 4);
+}
+
+}  // namespace
+}  // namespace coracle::raft
