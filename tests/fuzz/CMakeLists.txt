@@ -32,11 +32,12 @@ fuzzed(fuzzed_runtime runtime basics/error.cc core/frame_pool.cc core/home.cc ba
   ../tests/fuzz/failed_check.cc)
 fuzzed(fuzzed_net net core/address.cc msgpack/describe_value.cc core/host_port.cc rpc/message_decoder.cc
   rpc/message_frame.cc msgpack/packer.cc rpc/read_buffer.cc rpc/rpc_fault.cc rpc/rpc_message.cc msgpack/unpacker.cc
-  msgpack/value_header.cc msgpack/value_scanner.cc)
-file(GLOB state_sources RELATIVE ${root}/raft CONFIGURE_DEPENDS ${root}/raft/state/*.cc)
+  msgpack/stack_room.cc msgpack/value_header.cc msgpack/value_scanner.cc)
+file(GLOB state_sources RELATIVE ${root}/raft CONFIGURE_DEPENDS ${root}/raft/state/*.cc
+  ${root}/raft/identity/*.cc)
 list(REMOVE_ITEM state_sources state/timers.cc)  # it has coroutines
 fuzzed(fuzzed_raft raft ${state_sources} disk/entry_index.cc node/events.cc disk/hard_state.cc
-  disk/log_record.cc disk/log_scan.cc disk/log_segment.cc state/membership.cc state/options.cc
+  disk/log_record.cc disk/log_scan.cc disk/log_segment.cc disk/release_0_0.cc
   node/proposal_errors.cc map/map_command.cc transport/wire.cc)
 fuzzed(fuzzed_http net http/http_grammar.cc http/http_parser.cc http/http_range.cc
   http/http_reader.cc http/http_repair.cc http/http_url.cc http/http_message.cc)

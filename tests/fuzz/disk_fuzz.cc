@@ -65,7 +65,8 @@ LogRecord next_record(Choices& choices, Last& last, std::size_t offset) {
       choices.near(truncates ? last.position.index - 1 : last.position.index + 1);
   record.log_time = static_cast<std::int64_t>(choices.near(5));
   record.batch_offset = static_cast<std::uint32_t>(choices.near(offset));
-  if (!truncates) record.entry_kind = static_cast<EntryKind>(choices.byte() % 6);
+  constexpr unsigned kKinds = static_cast<unsigned>(kLastEntryKind) + 2;  // one is unknown
+  if (!truncates) record.entry_kind = static_cast<EntryKind>(choices.byte() % kKinds);
   if (!truncates) record.data = choices.bytes(choices.below(32));
   return record;
 }
