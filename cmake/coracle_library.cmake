@@ -212,6 +212,8 @@ function(coracle_test name)
   set(seconds 120)
   if(CMAKE_CROSSCOMPILING_EMULATOR)
     set(seconds 900)
+  elseif(test_PART MATCHES "^long:")
+    set(seconds 300)  # some need 20 s of CPU time, and share their core
   endif()
   gtest_discover_tests(${name} TEST_PREFIX "${name}:" NO_PRETTY_VALUES TEST_FILTER "-Long*:*/Long*"
     TEST_LIST ${name}_short DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60
