@@ -48,6 +48,8 @@ class RecordSource final : public SnapshotSource {
     co_return true;
   }
 
+  [[nodiscard]] std::span<const SharedBytes> rest() const { return rest_; }
+
  private:
   std::span<const SharedBytes> rest_;
 };
@@ -75,19 +77,18 @@ Task<std::optional<LogIndex>> ProgressJournal::load() {
     fail_in_database("read", failure);
   }
   if (records.empty()) co_return std::nullopt;
-  RecordSource source(records);
-  SnapshotReader in(source);
   try {
-    co_await read(in);
+    co_await read(records);
   } catch (const Error& error) {
     if (error.code() != std::errc::bad_message) throw;
     refuse("has progress records that are damaged, incomplete or out of order");
   }
-  checkpoint_bytes_ = total_bytes(records) / 2;  // the receipts are at most as large
   co_return checkpoint_;
 }
 
-Task<> ProgressJournal::read(SnapshotReader& in) {
+Task<> ProgressJournal::read(std::span<const SharedBytes> records) {
+  RecordSource source(records);
+  SnapshotReader in(source);
   const std::optional<Header> header = co_await in.read<Header>();
   if (!header) throw Error(EBADMSG, "read", "the header");
   if (header->format != kFormat) refuse("was written by a later release of Coracle");
@@ -103,6 +104,8 @@ Task<> ProgressJournal::read(SnapshotReader& in) {
   if (!events) throw Error(EBADMSG, "read", "the events");
   watches_.restart(*std::move(events));
   if (header->snapshot == newest_snapshot()) snapshots_.applied(header->log_bytes);
+  bytes_since_ = total_bytes(source.rest());  // commit() counts the entries again
+  checkpoint_bytes_ = total_bytes(records) - bytes_since_;
 
   stored_ = *header->position;
   Receipts receipts;

@@ -65,7 +65,7 @@ class ProgressJournal {
     }
   };
 
-  [[nodiscard]] Task<> read(SnapshotReader& in);
+  [[nodiscard]] Task<> read(std::span<const SharedBytes> records);
   [[nodiscard]] Task<> store(const ApplyProgress& progress);
   [[nodiscard]] LogIndex newest_snapshot() const;
   [[noreturn]] void refuse(const std::string& why) const;

@@ -80,5 +80,20 @@ TEST_F(ServerWithDatabase, AnswersWhileItWritesALargeCheckpoint) {
   EXPECT_GE(database_.checkpoints, 4);
 }
 
+// Each command adds 300 kB to a checkpoint, and twice as much to the log and the receipts.
+TEST_F(ServerWithDatabase, CheckpointsAreDueAtTheSameEntriesDespiteRestarts) {
+  std::vector<int> checkpoints_after;
+  for (int i = 1; i <= 14; ++i) {
+    const auto write = [&](Node& node) -> Task<> {
+      const int before = database_.checkpoints;
+      co_await node.propose(SharedBytes(std::string(300'000, 'x')));
+      co_await sleep_for(10ms);
+      if (database_.checkpoints > before) checkpoints_after.push_back(i);
+    };
+    ASSERT_EQ(serve(write), "");
+  }
+  EXPECT_EQ(checkpoints_after, (std::vector{2, 4, 6, 9, 14}));
+}
+
 }  // namespace
 }  // namespace coracle::raft
