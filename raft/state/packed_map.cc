@@ -147,7 +147,7 @@ std::optional<std::string> PackedMap::put(std::string_view key, std::string_view
       own(place.block).overwrite(place.pair, pair);
       return before;
     }
-    erase(key);
+    erase_at(place);
     place = place_of(key);
   }
   place = make_room(place, key, packed_size(key, value));
@@ -156,17 +156,22 @@ std::optional<std::string> PackedMap::put(std::string_view key, std::string_view
   return before;
 }
 
-std::optional<std::string> PackedMap::erase(std::string_view key) {
+std::optional<std::string> PackedMap::take(std::string_view key) {
   const Place place = place_of(key);
   if (!place.found) return std::nullopt;
   std::string before(place.block->second->at(place.pair).value);
+  erase_at(place);
+  return before;
+}
+
+void PackedMap::erase_at(const Place& place) {
+  if (!place.found) return;
   if (place.block->second->size() == 1) {
     blocks_.erase(place.block);
   } else {
     own(place.block).erase(place.pair, place.pair + 1);
   }
   --size_;
-  return before;
 }
 
 PackedMap::Block& PackedMap::own(Index::iterator block) {

@@ -34,7 +34,8 @@ class PackedMap {
   // Returns    the value that the key had.
   //   Requires   arguments that do not point into this map; less than 4 GiB.
   std::optional<std::string> put(std::string_view key, std::string_view value);
-  std::optional<std::string> erase(std::string_view key);
+  [[nodiscard]] std::optional<std::string> take(std::string_view key);
+  void erase(std::string_view key) { erase_at(place_of(key)); }
 
   // Returns    all pairs, in order. Later changes of the map do not affect them.
   [[nodiscard]] Blocks blocks() const;
@@ -55,6 +56,7 @@ class PackedMap {
 
   // Returns    where the key is, or where it belongs.
   [[nodiscard]] Place place_of(std::string_view key);
+  void erase_at(const Place& place);
   [[nodiscard]] static Block& own(Index::iterator block);
   [[nodiscard]] Place make_room(Place place, std::string_view key, std::size_t bytes);
   [[nodiscard]] Index::iterator begin_at(Index::iterator block, std::string_view key);

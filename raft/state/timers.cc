@@ -54,7 +54,7 @@ void ReplicatedTimers::set(std::string_view key, std::int64_t deadline, std::str
 }
 
 void ReplicatedTimers::cancel(std::string_view key) {
-  if (auto deadline = deadlines_.erase(key)) queue_.erase(deadline->append(key));
+  if (auto deadline = deadlines_.take(key)) queue_.erase(deadline->append(key));
 }
 
 std::optional<ReplicatedTimers::Fired> ReplicatedTimers::take_due(std::int64_t time) {

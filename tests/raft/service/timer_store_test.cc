@@ -41,7 +41,7 @@ TEST(PackedMaps, AgreeWithStdMapAndLeaveEarlierBlocksAlone) {
       const auto held = model.extract(key);
       const auto before = held ? std::optional(held.mapped()) : std::nullopt;
       if (random() % 4 < round % 10) {
-        ASSERT_EQ(map.erase(key), before);
+        ASSERT_EQ(map.take(key), before);
       } else {
         model[key].assign(random() % 20 == 0 ? random() % 6000 : random() % 3 * 40,
                           static_cast<char>(i));
