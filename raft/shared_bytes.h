@@ -9,6 +9,8 @@
 #include <string_view>
 #include <vector>
 
+#include <coracle/runtime/core/copy_bytes.h>
+
 namespace coracle::raft {
 
 // The data of a log entry, or a state machine's result. Copying it copies only a pointer, so log,
@@ -20,7 +22,7 @@ class SharedBytes {
   explicit SharedBytes(std::span<const std::byte> bytes) : size_(bytes.size()) {
     if (bytes.empty()) return;
     const auto own = std::make_shared_for_overwrite<std::byte[]>(bytes.size());
-    std::ranges::copy(bytes, own.get());
+    bytes_detail::copy_bytes(bytes, own.get());
     bytes_ = own;
   }
   explicit SharedBytes(std::string_view text) : SharedBytes(std::as_bytes(std::span(text))) {}

@@ -71,6 +71,7 @@ coracle_library(runtime
     core/back_end.h
     core/build_mode.h
     core/child.h
+    core/copy_bytes.h
     core/describe_fiber.h
     core/fair_order.h
     core/fiber.h

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <coracle/runtime/check.h>
+#include <coracle/runtime/core/copy_bytes.h>
 #include <coracle/runtime/error.h>
 
 namespace coracle::net {
@@ -147,7 +148,7 @@ void BufferedReader::make_room() {
 // Switches to a larger buffer, in which the buffered bytes begin at `offset`.
 void BufferedReader::move_to(std::unique_ptr<std::byte[]> buffer, std::size_t offset) {
   const std::span<const std::byte> bytes = buffered();
-  std::ranges::copy(bytes, buffer.get() + offset);
+  bytes_detail::copy_bytes(bytes, buffer.get() + offset);
   end_ = offset + bytes.size();
   begin_ = offset;
   buffer_ = std::move(buffer);
@@ -155,7 +156,7 @@ void BufferedReader::move_to(std::unique_ptr<std::byte[]> buffer, std::size_t of
 
 std::size_t BufferedReader::take_buffered(std::span<std::byte> into) {
   const std::size_t bytes = std::min(into.size(), end_ - begin_);
-  std::ranges::copy(buffered().first(bytes), into.begin());
+  bytes_detail::copy_bytes(buffered().first(bytes), into.data());
   begin_ += bytes;
   return bytes;
 }
@@ -170,7 +171,7 @@ void BufferedReader::put_back(std::span<const std::byte> bytes) {
     move_to(std::make_unique_for_overwrite<std::byte[]>(capacity_), bytes.size());
   }
   begin_ -= bytes.size();
-  std::ranges::copy(bytes, buffer_.get() + begin_);
+  bytes_detail::copy_bytes(bytes, buffer_.get() + begin_);
 }
 
 void BufferedReader::throw_framing(FramingError error) const {

@@ -1,8 +1,8 @@
 #include <coracle/net/datagram.h>
 
-#include <algorithm>
 
 #include <coracle/runtime/check.h>
+#include <coracle/runtime/core/copy_bytes.h>
 
 namespace coracle::net {
 
@@ -41,7 +41,7 @@ bool DatagramBatch::add(std::span<const std::byte> bytes, const Address& to) {
   if (size_ == slots_.size()) return false;
   ++size_;
   resize(size_ - 1, bytes.size());
-  std::ranges::copy(bytes, slots_[size_ - 1].space.begin());
+  bytes_detail::copy_bytes(bytes, slots_[size_ - 1].space.data());
   slots_[size_ - 1].address = to;
   return true;
 }

@@ -7,6 +7,7 @@
 
 #include <coracle/raft/disk/little_endian.h>
 #include <coracle/runtime/check.h>
+#include <coracle/runtime/core/copy_bytes.h>
 
 namespace coracle::raft {
 namespace {
@@ -63,7 +64,7 @@ void append_record(std::vector<std::byte>& out, const LogRecord& record, std::ui
   put_little_endian(bytes, kIndex, record.position.index);
   put_little_endian(bytes, kLogTime, static_cast<std::uint64_t>(record.log_time));
   put_little_endian(bytes, kHardState, record.hard_state);
-  std::ranges::copy(record.data, bytes.begin() + kRecordHeaderBytes);
+  bytes_detail::copy_bytes(record.data, bytes.data() + kRecordHeaderBytes);
   put_little_endian(bytes, kChecksum, checksum_of(bytes, seed));
 }
 

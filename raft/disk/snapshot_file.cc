@@ -2,12 +2,12 @@
 
 #include <xxhash.h>
 
-#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <utility>
 
 #include <coracle/raft/disk/little_endian.h>
+#include <coracle/runtime/core/copy_bytes.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/sleep.h>
 
@@ -79,8 +79,7 @@ Task<> SnapshotFileWriter::write_block(std::span<const std::byte> block, bool is
   buffer_.resize(kBlockHeaderBytes + block.size());
   put_little_endian(buffer_, kBlockData, static_cast<std::uint32_t>(block.size()));
   put_little_endian(buffer_, kBlockIsLast, std::uint32_t{is_last});
-  // With g++ 12, std::ranges::copy() would copy byte by byte.
-  std::copy_n(block.data(), block.size(), buffer_.data() + kBlockHeaderBytes);
+  bytes_detail::copy_bytes(block, buffer_.data() + kBlockHeaderBytes);
   put_little_endian(buffer_, 0, checksum_of(buffer_, id_, blocks_++));
   const TimePoint begin = now();
   co_await file_.write_durably_at(buffer_, offset_);
