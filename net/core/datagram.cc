@@ -1,6 +1,5 @@
 #include <coracle/net/datagram.h>
 
-
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/core/copy_bytes.h>
 

@@ -40,7 +40,7 @@ constexpr int kDoublingsMax = 4;
 constexpr Duration kLearnEvery = 5s;
 constexpr Duration kLearnWithin = 100ms;
 
-constexpr int kWatchesPerConnection = 16;
+constexpr std::size_t kWatchesPerConnection = 16;
 
 struct Session {
   const SessionId id;
@@ -182,6 +182,7 @@ class WatchCall final : public Call {
 
   Task<> send(net::RpcClient& server, const SessionCommand& /*once*/) override {
     const std::string method = net::reserved_name("watch");
+    held_until = now() + wait_max();
     batch = co_await server.call<WatchBatch>(method, after_, prefix_, wait_max());
   }
   [[nodiscard]] bool is_read() const override { return true; }
@@ -189,8 +190,11 @@ class WatchCall final : public Call {
     return waits && after_ != WatchPosition() ? 1s : 0s;
   }
 
+  [[nodiscard]] ClusterId cluster() const { return after_.cluster; }
+
   WatchBatch batch;
   bool waits = true;
+  TimePoint held_until{};  // by the server, at most
 
  private:
   WatchPosition after_;
@@ -220,7 +224,12 @@ class Client::Core {
     ++core.watches_;
     WatchCall call(after, std::move(prefix));
     Operation operation("watch", false, deadline_after(now() + call.wait_max(), options_.timeout));
-    co_await core.persist_in_watch(operation, call);
+    try {
+      co_await core.persist_in_watch(operation, call);
+    } catch (const Canceled&) {
+      core.canceled_watches_.push_back(call.held_until);
+      throw;
+    }
     co_return std::move(call.batch);
   }
 
@@ -256,13 +265,22 @@ class Client::Core {
  private:
   // A server runs only so many calls of one connection, and a watch takes its place for long.
   Core& core_for_watch() {
-    if (watches_ < kWatchesPerConnection) return *this;
-    for (const std::unique_ptr<Core>& core : for_more_watches_) {
-      if (core->watches_ < kWatchesPerConnection) return *core;
-    }
-    Core& added = *for_more_watches_.emplace_back(std::make_unique<Core>(given_, options_));
-    added.servers_.learn_from(servers_);
-    return added;
+    if (has_room_for_watch()) return *this;
+    auto found = std::ranges::find_if(for_more_watches_, [](const std::unique_ptr<Core>& core) {
+      return core->watches_ == 0 || core->has_room_for_watch();
+    });
+    if (found == for_more_watches_.end()) found = for_more_watches_.emplace(found);
+    std::unique_ptr<Core>& core = *found;
+    // Canceled watches end with their connection.
+    if (!core || !core->has_room_for_watch()) core = std::make_unique<Core>(given_, options_);
+    if (core->watches_ == 0) core->servers_.learn_from(servers_);
+    return *core;
+  }
+
+  // A server is not told when a call is canceled.
+  bool has_room_for_watch() {
+    std::erase_if(canceled_watches_, [](TimePoint until) { return until <= now(); });
+    return watches_ + canceled_watches_.size() < kWatchesPerConnection;
   }
 
   // Returns false when the session has expired.
@@ -317,50 +335,61 @@ class Client::Core {
   }
 
   Task<> persist_in_watch(Operation& operation, WatchCall& call) {
-    const SessionCommand none;
-    for (std::optional<net::RpcFault> fault;;) {
+    for (;;) {
       KnownServer& server = watch_target_ != nullptr ? *watch_target_ : servers_.target();
-      try {
-        const bool done = co_await attempt(operation, server, call, none);
-        if (done) co_return;
-      } catch (const net::RpcError& refusal) {
-        if (!lacks_events(refusal.fault())) throw;
-        fault = refusal.fault();
-      }
+      std::optional<net::RpcFault> fault;
+      bool done = co_await attempt_watch(operation, server, call, fault);
+      if (done) co_return;
       if (watch_target_ == &server) watch_target_ = nullptr;
-      if (fault) co_return co_await watch_elsewhere(operation, call, server, *fault);
+      if (fault) done = co_await watch_elsewhere(operation, call, server, *fault);
+      if (done) co_return;
       co_await operation.rest();
     }
   }
 
-  // Asks all other servers, and once more those that cannot tell. It does not wait for them any
-  // longer: a server may be down for days, and the reader can always begin with the current state.
-  Task<> watch_elsewhere(Operation& operation, WatchCall& call, const KnownServer& first,
-                         net::RpcFault fault) {
-    const SessionCommand none;
+  // Asks all other servers, and once more those that cannot tell. After an expiry, it does not wait
+  // for them any longer: a server may be down for days, and the reader can begin with the state.
+  Task<bool> watch_elsewhere(const Operation& operation, WatchCall& call, const KnownServer& first,
+                             net::RpcFault fault) {
     call.waits = false;
     std::vector<KnownServer*> left = servers_.in_order();
     std::erase(left, &first);
+    const bool is_restored = fault.code == kWatchExpired && first.cluster_id() != 0 &&
+                             first.cluster_id() != call.cluster();
+    if (is_restored) left.clear();  // a server of the old cluster may still run
     for (int round = 0; round < 2 && !left.empty(); ++round) {
-      if (round > 0) co_await sleep_for(kLongestPause);
+      if (round > 0) co_await sleep_until(std::min(now() + kLongestPause, operation.deadline()));
       const std::vector<KnownServer*> asked = std::exchange(left, {});
+      auto shares = std::ssize(asked);  // a server that hangs must leave time for the others
       for (KnownServer* const server : asked) {
-        if (now() >= operation.deadline()) break;
-        try {
-          const bool done = co_await attempt(operation, *server, call, none);
-          if (done) {
-            watch_target_ = server;
-            co_return;
-          }
-          left.push_back(server);
-        } catch (const net::RpcError& refusal) {
-          if (!lacks_events(refusal.fault())) throw;
-          if (fault.code != kWatchExpired) fault = refusal.fault();
+        Operation part("watch", false, now() + (operation.deadline() - now()) / shares--);
+        std::optional<net::RpcFault> lack;
+        bool done = false;
+        if (now() < part.deadline()) done = co_await attempt_watch(part, *server, call, lack);
+        if (done) {
+          watch_target_ = server;
+          co_return true;
         }
+        if (!lack) left.push_back(server);
+        if (lack && fault.code != kWatchExpired) fault = *lack;
       }
     }
     if (fault.code == kWatchExpired) throw WatchExpired(fault.text);
-    throw net::RpcError(fault, first.address.to_string());
+    if (left.empty()) throw net::RpcError(fault, first.address.to_string());
+    co_return false;
+  }
+
+  // As attempt(), but sets `lack` if the server does not have the events.
+  Task<bool> attempt_watch(Operation& operation, KnownServer& server, WatchCall& call,
+                           std::optional<net::RpcFault>& lack) {
+    const SessionCommand none;
+    try {
+      co_return co_await attempt(operation, server, call, none);
+    } catch (const net::RpcError& refusal) {
+      if (!lacks_events(refusal.fault())) throw;
+      lack = refusal.fault();
+    }
+    co_return false;
   }
 
   // Tries once.
@@ -456,7 +485,10 @@ class Client::Core {
       servers_.leave(server);
       return false;
     }
-    if (admission == KnownServers::Admission::new_cluster) session_.reset();
+    if (admission == KnownServers::Admission::new_cluster) {
+      session_.reset();
+      watch_target_ = nullptr;
+    }
     const ClusterId cluster = server.cluster_id();
     if (!operation.writes()) operation.cluster = cluster;
     operation.expired = operation.cluster != 0 && cluster != 0 && cluster != operation.cluster;
@@ -468,7 +500,8 @@ class Client::Core {
   // A client that is used only for a moment need not know the members.
   bool is_due_to_learn(const KnownServer& server) {
     const bool is_first = served_by_ == nullptr;
-    const bool is_another = std::exchange(served_by_, &server) != &server;
+    const bool is_another =
+        &server != watch_target_ && std::exchange(served_by_, &server) != &server;
     if (!is_first && !is_another && now() - learned_at_ < kLearnEvery) return false;
     learned_at_ = now();
     return !is_first;
@@ -538,8 +571,9 @@ class Client::Core {
   std::string delayed_by_;
   const KnownServer* served_by_ = nullptr;
   TimePoint learned_at_{};
-  int watches_ = 0;
-  KnownServer* watch_target_ = nullptr;  // if the server for other operations lacked events
+  std::size_t watches_ = 0;
+  std::vector<TimePoint> canceled_watches_;  // until when the server holds each
+  KnownServer* watch_target_ = nullptr;      // if the server for other operations lacked events
   std::vector<std::unique_ptr<Core>> for_more_watches_;
 };
 

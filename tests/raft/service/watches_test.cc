@@ -2,6 +2,7 @@
 #include <csignal>
 
 #include <coracle/runtime/combinators.h>
+#include <coracle/runtime/timeout.h>
 #include "tests/raft/service/service_world.h"
 
 namespace coracle::raft {
@@ -254,7 +255,7 @@ TEST(Watch, OfAClientSkipsServersThatAreOldOrDown) {
   EXPECT_TRUE(mentions(ask({old}, kept), net::kUnknownMethod));
 
   const net::HostPort down(net::sim::Network::address_of(host, 7001));
-  EXPECT_TRUE(mentions(ask({old, down}, kept), net::kUnknownMethod));
+  EXPECT_TRUE(mentions(ask({old, down}, kept), "not done in time"));
   service.host(3).pause();
   EXPECT_EQ(ask({service.addresses[0], service.addresses[2], down}, gone), "expired");
 
@@ -283,6 +284,98 @@ TEST(Watch, OfAClientSkipsServersThatAreOldOrDown) {
   });
   const net::HostPort flaky(net::sim::Network::address_of(*service.world.hosts().back(), 7000));
   EXPECT_EQ(ask({service.addresses[0], flaky}, gone), "late ");
+}
+
+TEST(Watch, ThatIsCanceledAgainAndAgainDelaysNothing) {
+  ServiceWorld service;
+  const WatchPosition begin = service.watch(1).position;
+  const auto poll = [&](Node& node) -> Task<> {
+    Client client(service.addresses);
+    for (int i = 0; i < 150; ++i) static_cast<void>(co_await try_for(5ms, client.watch(begin)));
+    EXPECT_LE(node.status().watches, 32U);
+    const TimePoint asked = now();
+    co_await client.members();
+    co_await client.watch({});
+    EXPECT_LT(now() - asked, 20ms);
+  };
+  EXPECT_EQ(service.run(1, poll), "");
+}
+
+// Server 1 lacks the event, and the others have it.
+class WatchOfAClient : public testing::Test {
+ protected:
+  WatchOfAClient() {
+    service_.propose("publish a 1");
+    service_.take_snapshot(1);
+    service_.host(1).crash();
+    service_.host(1).restart();
+    service_.world.run_for(2s);
+    service_.transfer_to(1);
+  }
+
+  ServiceWorld service_;
+  const WatchPosition begin_ = service_.watch(1).position;
+};
+
+TEST_F(WatchOfAClient, AsksEachServerDespiteAShortTimeoutAndAServerThatHangs) {
+  service_.host(2).pause();
+  const auto read = [&](Node&) -> Task<> {
+    Client client(service_.addresses, {.timeout = 20ms});
+    const WatchBatch batch = co_await client.watch(begin_);
+    EXPECT_EQ(keys_of(batch), "a ");
+  };
+  EXPECT_EQ(service_.run(1, read), "");
+}
+
+TEST_F(WatchOfAClient, UsesMembersThatWereLearnedWhileItsConnectionWasIdle) {
+  const auto read = [&](Node&) -> Task<> {
+    Client client(std::vector<net::HostPort>(1, service_.addresses.front()));
+    WatchPosition position;
+    const auto one = [&]() -> Task<> { co_await client.watch(position); };
+    const auto burst = [&](TaskGroup& group) -> Task<> {
+      for (int i = 0; i < 17; ++i) group.spawn("watch", one);
+      co_return;
+    };
+    co_await task_group(burst);
+    co_await sleep_for(6s);
+    co_await client.members();
+    position = begin_;
+    co_await task_group(burst);
+  };
+  EXPECT_EQ(service_.run(1, read), "");
+}
+
+TEST_F(WatchOfAClient, OnAnotherServerDoesNotMakeEachCallAskForTheMembers) {
+  const auto alternate = [&](Node& node) -> Task<> {
+    Client client(service_.addresses);
+    for (int i = 0; i < 20; ++i) {
+      co_await client.watch(begin_);
+      co_await client.read<net::Packed>("coracle.status");
+    }
+    EXPECT_LE(node.statistics().reads.seconds.count(), 2U);
+  };
+  EXPECT_EQ(service_.run(1, alternate), "");
+}
+
+TEST_F(WatchOfAClient, DoesNotReturnToTheClusterFromBeforeARestore) {
+  coracle::sim::Host& host = service_.world.add_host("restored");
+  const net::Address address = net::sim::Network::address_of(host, 7000);
+  host.start([&]() -> Task<> {
+    net::RpcServer server;
+    server.handle_reserved({.name = "cluster"},
+                           [&](bool) { return ClusterInfo{begin_.cluster + 1, kNewestRelease}; });
+    server.handle_reserved({.name = "watch"}, [](WatchPosition, const std::string&, Duration) {
+      throw net::RpcError(kWatchExpired, "(another cluster)");
+    });
+    net::TcpListener listener = net::TcpListener::listen(address);
+    co_await server.serve(listener);
+  });
+  const std::vector<net::HostPort> servers{net::HostPort(address), service_.addresses[1]};
+  const auto read = [&](Node&) -> Task<> {
+    Client client(servers);
+    co_await client.watch(begin_);
+  };
+  EXPECT_TRUE(mentions(service_.run(1, read), "another cluster"));
 }
 
 }  // namespace
