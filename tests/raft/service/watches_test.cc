@@ -317,10 +317,12 @@ class WatchOfAClient : public testing::Test {
   const WatchPosition begin_ = service_.watch(1).position;
 };
 
-TEST_F(WatchOfAClient, AsksEachServerDespiteAShortTimeoutAndAServerThatHangs) {
+TEST_F(WatchOfAClient, AsksEachServerDespiteAShortTimeoutAndServersThatHang) {
   service_.host(2).pause();
   const auto read = [&](Node&) -> Task<> {
-    Client client(service_.addresses, {.timeout = 20ms});
+    std::vector<net::HostPort> servers = service_.addresses;
+    servers.insert(servers.begin() + 1, 8, service_.addresses[1]);
+    Client client(servers, {.timeout = 20ms});
     const WatchBatch batch = co_await client.watch(begin_);
     EXPECT_EQ(keys_of(batch), "a ");
   };
