@@ -229,6 +229,8 @@ std::string RandomScript::restore_all(const std::string& limit) const {
       "propose 1 new=1 session=old number=2 as late\nrun until answer late is=expired within 10s\n"
       "propose 1 found+=1; session=young number=1 as young1\n"
       "run until answer young1 is=done within 10s\n";
+  // Until then, the cluster does not survive the failure of a server.
+  text += fmt::format("run until on {0}: voters={0} within 10s\n", list_of(all_));
   text += fmt::format("run until applied equal on {} within 10s\n", list_of(all_));
   return text + fmt::format("expect map on {}: found=1; new=none lost=none{}\n", list_of(all_),
                             restore_.only_snapshot ? "" : " before=1");

@@ -144,6 +144,14 @@ TEST(RandomScripts, SayWhatTheirFaultsAre) {
   }
 }
 
+// A restored cluster begins with one voter, so it may need every server.
+TEST(RandomScript, StopsNoServerOfARestoredClusterBeforeAllAreVoters) {
+  const std::string text = RandomScript(setup_of(3546, 60s, *parse_fault_kinds("all"))).text();
+  const std::size_t voters = text.find(": voters=", text.rfind("\nrestore "));
+  ASSERT_TRUE(contains(text, " as slow0\n"));
+  EXPECT_LT(voters, text.find(" as slow0\n"));
+}
+
 TEST(FaultKinds, AreReadAsTheyAreWritten) {
   for (const std::string_view text : {"all", "none", "crash", "crash,machine,damage"}) {
     EXPECT_EQ(print_fault_kinds(*parse_fault_kinds(text)), text);
