@@ -6,6 +6,8 @@ coracle_library(raft
     client/client.cc
     client/client_backup.cc
     client/client_service.cc
+    client/client_watches.cc
+    client/dispatcher.cc
     client/known_servers.cc
     client/server_status.cc
     disk/disk_log.cc

@@ -255,7 +255,9 @@ TEST(Watch, OfAClientSkipsServersThatAreOldOrDown) {
   EXPECT_TRUE(mentions(ask({old}, kept), net::kUnknownMethod));
 
   const net::HostPort down(net::sim::Network::address_of(host, 7001));
-  EXPECT_TRUE(mentions(ask({old, down}, kept), "not done in time"));
+  const std::string timeout = ask({old, down}, kept);
+  EXPECT_TRUE(mentions(timeout, "not done in time"));
+  EXPECT_TRUE(mentions(timeout, net::kUnknownMethod));
   service.host(3).pause();
   EXPECT_EQ(ask({service.addresses[0], service.addresses[2], down}, gone), "expired");
 
@@ -329,6 +331,16 @@ TEST_F(WatchOfAClient, AsksEachServerDespiteAShortTimeoutAndServersThatHang) {
   EXPECT_EQ(service_.run(1, read), "");
 }
 
+TEST_F(WatchOfAClient, FindsAnotherServerWithAnEndlessTimeout) {
+  const auto read = [&](Node&) -> Task<> {
+    Client client(std::vector(service_.addresses.begin(), service_.addresses.end() - 1),
+                  {.timeout = Duration::max()});
+    const WatchBatch batch = co_await client.watch(begin_);
+    EXPECT_EQ(keys_of(batch), "a ");
+  };
+  EXPECT_EQ(service_.run(1, read), "");
+}
+
 TEST_F(WatchOfAClient, UsesMembersThatWereLearnedWhileItsConnectionWasIdle) {
   const auto read = [&](Node&) -> Task<> {
     Client client(std::vector<net::HostPort>(1, service_.addresses.front()));
@@ -378,6 +390,26 @@ TEST_F(WatchOfAClient, DoesNotReturnToTheClusterFromBeforeARestore) {
     co_await client.watch(begin_);
   };
   EXPECT_TRUE(mentions(service_.run(1, read), "another cluster"));
+
+  // Nor to a server that it has turned to before, once another call has found the new cluster.
+  const std::vector<net::HostPort> three{service_.addresses[0], servers[0], servers[1]};
+  std::string said;
+  service_.spawn(3, [&](Node&) -> Task<> {
+    Client client(three);
+    const WatchBatch batch = co_await client.watch(begin_);
+    said = keys_of(batch);
+    co_await sleep_for(2s);
+    co_await client.read<ClusterInfo>("coracle.cluster", false);
+    try {
+      co_await client.watch(begin_);
+    } catch (const WatchExpired&) {
+      said += "expired";
+    }
+  });
+  service_.world.run_for(1s);
+  service_.host(1).crash();
+  service_.world.run_for(5s);
+  EXPECT_EQ(said, "a expired");
 }
 
 }  // namespace
