@@ -140,7 +140,8 @@ Task<std::vector<Applied>> Applier::apply(LogIndex first, std::span<const Entry>
 std::int64_t Applier::advance_clock(const Entry& entry, const Release& release) {
   if (release.number < 2) return clock_.set(entry.term, entry.log_time);
   if (entry.kind == EntryKind::restore) return clock_.time();  // no leader has stamped it
-  if (entry.kind != EntryKind::tick) return clock_.at(entry.term, entry.log_time);
+  if (entry.kind != EntryKind::tick || entry.data.empty())
+    return clock_.at(entry.term, entry.log_time);
   return clock_.at(entry.term, entry.log_time,
                    decode_correction(entry.data).value_or(ClockCorrection()));
 }

@@ -56,8 +56,7 @@ Task<> keep_time(NodeCore& node, Epoch leadership) {
       continue;
     }
     const std::size_t ticks = std::max<std::size_t>(timers.count_due(steady, burst), 1);
-    const std::int64_t date = node.wall_clocks.date(time);
-    for (std::size_t i = 0; i < ticks; ++i) state.append_tick(time, date);
+    state.append_tick(time, node.wall_clocks.date(time), ticks);
     node.state_changed();
     const LogIndex last = state.log().last().index;
     const std::size_t set_before = node.applier.timers_set();

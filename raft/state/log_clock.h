@@ -22,7 +22,8 @@ namespace coracle::raft {
 // Two clocks agree if they differ by no more than this.
 inline constexpr Duration kClockTolerance = std::chrono::seconds(1);
 
-// The data of an entry of the kind `tick`, in nanoseconds.
+// The data of an entry of the kind `tick`, in nanoseconds. A tick without data lets the correction
+// before it go on.
 struct ClockCorrection {
   std::int64_t step = 0;   // the tick's own stamp has jumped forward by this much
   std::int64_t ahead = 0;  // later stamps lose this much, or gain it if it is negative
@@ -65,7 +66,7 @@ class LogClock {
 // the step from one leader's clock to the next one's does not count, however large it is.
 class SteadyClock {
  public:
-  // To be called for each entry, in order; the second form for a tick.
+  // To be called for each entry, in order; the second form for a tick with data.
   //   Returns    the time at this entry.
   std::int64_t at(Term term, std::int64_t log_time);
   std::int64_t at(Term term, std::int64_t log_time, const ClockCorrection& correction);

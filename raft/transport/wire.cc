@@ -25,7 +25,7 @@ bool is_known(EntryKind kind, const SharedBytes& data) {
     case EntryKind::configuration: return decode_membership(data).has_value();
     case EntryKind::session: return decode_change(data).has_value();
     case EntryKind::session_command: return decode_command(data).has_value();
-    case EntryKind::tick: return decode_correction(data).has_value();
+    case EntryKind::tick: return data.empty() || decode_correction(data).has_value();
     case EntryKind::restore: return decode_token_margin(data).has_value();
   }
   return false;

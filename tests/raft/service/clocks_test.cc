@@ -42,7 +42,7 @@ TEST(SteadyTime, KeepsItsPaceWhileTheDateIsCorrected) {
     for (ServerId id = 1; id <= 3; ++id) service.host(id).set_wall_time(step);
     for (int i = 0; i < 10; ++i) {
       service.world.run_for(2s);
-      const Duration passed = service.propose("later").steady - first;
+      const Duration passed = service.propose("set a 100 set b 100").steady - first;
       EXPECT_LT(std::chrono::abs(passed - (service.world.now() - begin)), 10ms);
     }
     EXPECT_LT(error_of_date(service, 1), 20ms);

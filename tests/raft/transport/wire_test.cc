@@ -300,7 +300,11 @@ TEST(Wire, KindsOfEntriesKeepTheirNumbers) {
                             .kind = EntryKind::session_command,
                             .data = encode(SessionCommand{.session = 7, .sequence = 1}, {})});
   EXPECT_EQ(decoded<AppendEntries>(encoded(append)).message, append);
-  append.entries.push_back({.term = 1, .kind = static_cast<EntryKind>(5)});
+  append.entries.push_back({.term = 1, .kind = EntryKind::tick});
+  EXPECT_EQ(decoded<AppendEntries>(encoded(append)).message, append);
+  append.entries.back().data = SharedBytes("short");
+  EXPECT_NE(decoded<AppendEntries>(encoded(append)).error, "");
+  append.entries.back() = {.term = 1, .kind = static_cast<EntryKind>(100)};
   EXPECT_NE(decoded<AppendEntries>(encoded(append)).error, "");
 }
 
