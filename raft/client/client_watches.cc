@@ -65,6 +65,7 @@ Task<bool> watch_elsewhere(Dispatcher& dispatcher, Operation& operation, WatchCa
   const bool is_restored = fault.code == kWatchExpired && first.cluster_id() != 0 &&
                            first.cluster_id() != call.cluster();
   if (is_restored) left.clear();  // a server of the old cluster may still run
+  const int doublings = operation.doublings;
   for (int round = 0; round < 2 && !left.empty(); ++round) {
     if (round > 0) co_await sleep_until(std::min(now() + kLongestPause, operation.deadline()));
     const std::vector<KnownServer*> asked = std::exchange(left, {});
@@ -72,6 +73,9 @@ Task<bool> watch_elsewhere(Dispatcher& dispatcher, Operation& operation, WatchCa
     for (KnownServer* const server : asked) {
       const TimePoint time = now();
       const TimePoint until = deadline_after(time, (operation.deadline() - time) / shares--);
+      // One server's silence says nothing about the next one.
+      operation.doublings = std::min(doublings + round, kDoublingsMax);
+      operation.silent_in_a_row = 0;
       std::optional<net::RpcFault> lack;
       bool done = false;
       if (time < until)

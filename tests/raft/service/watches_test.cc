@@ -272,6 +272,17 @@ TEST(Watch, OfAClientSkipsServersThatAreOldOrDown) {
   };
   EXPECT_EQ(service.run(2, twice), "");
 
+  // Patience grows with each round, not with each server that hangs.
+  const auto time_with = [&](std::size_t hung) {
+    std::vector<net::HostPort> listed(hung + 1, service.addresses[2]);
+    listed.front() = service.addresses[0];
+    const TimePoint begin = service.world.now();
+    EXPECT_EQ(ask(listed, gone), "expired");
+    return service.world.now() - begin;
+  };
+  const Duration for_one = time_with(1);
+  EXPECT_LT(time_with(4), 5 * for_one);
+
   // A server that fails once is asked again.
   service.world.add_host("flaky").start([&]() -> Task<> {
     net::RpcServer server;
