@@ -145,8 +145,8 @@ TEST(RandomScripts, SayWhatTheirFaultsAre) {
 }
 
 // A restored cluster begins with one voter, so it may need every server.
-TEST(RandomScript, StopsNoServerOfARestoredClusterBeforeAllAreVoters) {
-  const std::string text = RandomScript(setup_of(3546, 60s, *parse_fault_kinds("all"))).text();
+TEST(RandomScripts, StopNoServerOfARestoredClusterBeforeAllAreVoters) {
+  const std::string text = RandomScript(setup_of(3546, 60s, all_faults())).text();
   const std::size_t voters = text.find(": voters=", text.rfind("\nrestore "));
   ASSERT_TRUE(contains(text, " as slow0\n"));
   EXPECT_LT(voters, text.find(" as slow0\n"));

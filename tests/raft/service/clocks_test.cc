@@ -34,7 +34,7 @@ TEST(SteadyTime, TakesOutEveryCorrectionOfTheLogTime) {
   }
 }
 
-TEST(SteadyTime, KeepsItsPaceWhileTheDateIsCorrected) {
+void expect_steady_pace_with(const std::string& command) {
   for (const Duration step : {2s, -2s}) {
     ServiceWorld service;
     const Duration first = service.propose("first").steady;
@@ -42,12 +42,18 @@ TEST(SteadyTime, KeepsItsPaceWhileTheDateIsCorrected) {
     for (ServerId id = 1; id <= 3; ++id) service.host(id).set_wall_time(step);
     for (int i = 0; i < 10; ++i) {
       service.world.run_for(2s);
-      const Duration passed = service.propose("set a 100 set b 100").steady - first;
+      const Duration passed = service.propose(command).steady - first;
       EXPECT_LT(std::chrono::abs(passed - (service.world.now() - begin)), 10ms);
     }
     EXPECT_LT(error_of_date(service, 1), 20ms);
     EXPECT_EQ(service.warnings, "");
   }
+}
+
+TEST(SteadyTime, KeepsItsPaceWhileTheDateIsCorrected) { expect_steady_pace_with("later"); }
+
+TEST(SteadyTime, KeepsItsPaceAcrossBurstsOfTicks) {
+  expect_steady_pace_with("set a 100 set b 100");
 }
 
 TEST(LogTime, DoesNotFollowOneClockAgainstTwo) {
