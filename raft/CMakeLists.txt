@@ -181,6 +181,7 @@ coracle_library(raft
     state/progress.h
     state/proposals.h
     state/read_rounds.h
+    state/replay_window.h
     state/sessions.h
     state/state.h
     state/term_runs.h

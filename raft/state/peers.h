@@ -14,6 +14,7 @@
 #include <coracle/raft/state/lag.h>
 #include <coracle/raft/state/progress.h>
 #include <coracle/raft/state/read_rounds.h>
+#include <coracle/raft/state/replay_window.h>
 #include <coracle/raft/types.h>
 #include <coracle/runtime/time.h>
 
@@ -23,7 +24,7 @@ struct Peer {
   std::uint64_t directory = 0;     // the only one that it may run on (D8)
   KnownStart known;                // its latest checkpoint; stored here (D8)
   std::uint64_t life = 0;          // its start that has sent the last message
-  RequestId last_propose = 0;      // the last request of this life that forwarded commands
+  ReplayWindow proposals{};        // the requests of this life that forwarded commands
   std::optional<Binary> binary{};  // as this life has introduced itself (U1)
   std::string address{};           // where it has answered last; empty if that is not known
   bool timing_reported = false;

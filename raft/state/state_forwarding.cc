@@ -12,14 +12,12 @@ Outgoing<Propose> State::compose_propose(std::vector<ForwardedCommand> commands)
   return {.message = std::move(request), .durable_first = known_change_, .epoch = epoch_};
 }
 
-// A repeated request must not append commands again. Each server numbers its requests, and sends
-// these in order, so one that comes late is ignored, too: its sender then does not know the
-// outcome. The same applies to a server that was removed: its numbers are forgotten.
+// A repeated request must not append commands again. A server that was removed is ignored, too,
+// because its numbers are forgotten: it then does not know the outcome.
 std::optional<bool> State::handle(const Propose& request, TimePoint now) {
   if (!accept(request.header)) return std::nullopt;
   Peer* const sender = peers_.find(request.header.from);
-  if (sender == nullptr || request.header.request <= sender->last_propose) return std::nullopt;
-  sender->last_propose = request.header.request;
+  if (sender == nullptr || !sender->proposals.admit(request.header.request)) return std::nullopt;
   if (request.term > term()) update_term(request.term, request.header.from, now);
   return role_ == Role::leader;
 }

@@ -35,11 +35,24 @@ TEST(ForwardedCommands, AreTakenOnce) {
   const TimePoint now = become_leader(server);
   EXPECT_TRUE(server.state.handle(forwarded(2, 7), now));
   EXPECT_FALSE(server.state.handle(forwarded(2, 7), now)) << "a copy";
-  EXPECT_FALSE(server.state.handle(forwarded(2, 6), now)) << "from an earlier connection";
   EXPECT_TRUE(server.state.handle(forwarded(3, 6), now)) << "of another server";
   Propose restarted = forwarded(2, 1);
   restarted.header.incarnation = life(2, 2);
   EXPECT_TRUE(server.state.handle(restarted, now)) << "a restarted server counts from 1 again";
+}
+
+// A busy follower sends several requests at once, each in a task of its own.
+TEST(ForwardedCommands, MayOvertakeEachOther) {
+  Server server;
+  const TimePoint now = become_leader(server);
+  EXPECT_TRUE(server.state.handle(forwarded(2, 7), now));
+  EXPECT_TRUE(server.state.handle(forwarded(2, 6), now));
+  for (RequestId later = 8; later < 1000; ++later) {
+    ASSERT_TRUE(server.state.handle(forwarded(2, later), now));
+    ASSERT_FALSE(server.state.handle(forwarded(2, 6), now)) << "a copy";
+    ASSERT_FALSE(server.state.handle(forwarded(2, 7), now)) << "a copy";
+  }
+  EXPECT_FALSE(server.state.handle(forwarded(2, 5), now)) << "too old to tell";
 }
 
 // Otherwise anything that a peer sends would get into the log.
