@@ -25,6 +25,7 @@ coracle_library(net
     core/unix.cc
     core/unix_core.cc
     msgpack/describe_value.cc
+    msgpack/named_fields.cc
     msgpack/packer.cc
     msgpack/stack_room.cc
     msgpack/unpacker.cc
@@ -78,6 +79,7 @@ coracle_library(net
     core/unix_core.h
     datagram.h
     encryption.h
+    fields.h
     host_port.h
     keep_alive.h
     listener.h
@@ -168,18 +170,26 @@ if(DEFINED CORACLE_DEPENDENCY_llhttp)
       http/http_url.cc
       http/http_client.cc
       http/http_files.cc
+      http/http_json.cc
       http/http_message.cc
       http/http_request.cc
       http/http_server.cc
+      json/base64.cc
+      json/json_reader.cc
+      json/json_writer.cc
+      json/shape.cc
       ${coracle_llhttp_objects}
     HEADERS
       http.h
       http_client.h
       http_files.h
+      http_json.h
       http_message.h
       http_request.h
       http_server.h
-    USES net llhttp spdlog)
+      json.h
+      json/shape.h
+    USES net llhttp spdlog json)
 endif()
 
 # The same numbers as text for Prometheus, and those of services.

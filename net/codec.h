@@ -26,6 +26,8 @@
 //     static auto fields(auto& self) { return std::tie(self.term, self.voter); }
 //   };
 //
+// CORACLE_FIELDS (fields.h) does the same with names, and notices a field that is missing.
+//
 // You can add fields at the end of a struct: a reader skips elements that it does not know, and
 // std::optional fields at the end may be missing. A struct that will grow, such as the result of a
 // method, should also say how many fields it had at first. Later ones may be missing, too, whatever
@@ -106,7 +108,9 @@ concept Unpackable =
 // Appends `value` as one MessagePack value.
 template <typename T>
 void pack_value(Packer& out, const T& value) {
-  static_assert(Packable<T>, "give this type fields(), or specialize coracle::net::Codec for it");
+  static_assert(Packable<T>,
+                "give this type fields(), or specialize coracle::net::Codec for it, or write "
+                "CORACLE_FIELDS after it");
   if constexpr (requires { sizeof(Codec<T>); }) {
     Codec<T>::pack(out, value);
   } else if constexpr (Packable<T>) {

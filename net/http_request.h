@@ -8,6 +8,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <coracle/net/http_message.h>
@@ -47,6 +48,10 @@ class HttpRequest {
   //            there. If it is there several times, the first one.
   //   Throws   HttpError(400) if its percent-encoding is invalid.
   [[nodiscard]] std::optional<std::string> query(std::string_view name) const;
+
+  // Returns    all names and values of the query, decoded and in order.
+  //   Throws   as query().
+  [[nodiscard]] std::vector<std::pair<std::string, std::string>> query_parameters() const;
 
   [[nodiscard]] HttpHeaders headers() const { return headers_; }
   // Returns    the value of the first header of that name; nullopt if there is none.

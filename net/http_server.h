@@ -10,6 +10,7 @@
 #include <chrono>
 #include <concepts>
 #include <cstddef>
+#include <exception>
 #include <functional>
 #include <list>
 #include <memory>
@@ -154,6 +155,21 @@ class HttpServer : public ConnectionServer {
   // and 503 if the server has stopped.
   void on_response(HttpResponseHook hook) { response_hooks_.push_back(std::move(hook)); }
 
+  // Has `respond(request, exception)` make the response when a handler or a filter throws an
+  // Exception before the response has begun. The first such function that fits the exception and
+  // does not return nullopt decides. If it throws, the answer is 500.
+  template <std::derived_from<std::exception> Exception, class Function>
+  void on_exception(Function respond) {
+    exception_hooks_.emplace_back(
+        [respond = std::move(respond)](
+            const HttpRequest& request,
+            const std::exception& thrown) mutable -> std::optional<HttpResponse> {
+          const auto* fitting = dynamic_cast<const Exception*>(&thrown);
+          if (fitting == nullptr) return std::nullopt;
+          return respond(request, *fitting);
+        });
+  }
+
   // Serves one connection, until the client or the server closes it. Once `stopping` is set, it
   // answers only one more request, and closes the connection. The other forms of
   // serve(), for a whole listener too, are in serve.h.
@@ -192,6 +208,8 @@ class HttpServer : public ConnectionServer {
   std::unique_ptr<HttpRoutes> routes_;
   std::list<std::function<Task<std::optional<HttpResponse>>(HttpRequest&)>> filters_;
   std::list<HttpResponseHook> response_hooks_;
+  std::list<std::function<std::optional<HttpResponse>(const HttpRequest&, const std::exception&)>>
+      exception_hooks_;
   LogThrottle refused_;  // malformed requests
   LogThrottle failed_;   // handlers that threw
   std::string date_;

@@ -28,6 +28,9 @@ class RpcPeer {
   // Stream::proves_name(). Always false for a call that arrived as a datagram.
   [[nodiscard]] virtual bool proves_name(std::string_view /*name*/) const { return false; }
 
+  // Returns whom its certificate was issued for: see Stream::peer_subject().
+  [[nodiscard]] virtual std::string subject() const { return {}; }
+
   // Runs `function` after the connection and all its calls have ended: use it to clean up what a
   // service keeps for each client. Several functions run in reverse order. What one of them throws
   // is logged.

@@ -79,6 +79,7 @@ class Unpacker {
   // Structs may have more fields than their reader knows, which are skipped. After this call, that
   // is an error: for a reader that would do something else than was meant.
   void refuse_unknown_fields() { knows_all_fields_ = true; }
+  [[nodiscard]] bool refuses_unknown_fields() const { return knows_all_fields_; }
   bool skip_unknown_fields(std::uint64_t fields);
 
   // After this call, what other languages send for "nothing" is understood: JavaScript's

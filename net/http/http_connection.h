@@ -88,6 +88,7 @@ class HttpConnection {
   [[nodiscard]] Task<bool> passes_filters(HttpResponse& refusal);
   [[nodiscard]] HttpResponse describe_missing_page(const std::string& allowed) const;
   [[nodiscard]] HttpResponse describe_failure(std::string_view why);
+  [[nodiscard]] HttpResponse respond_to(const std::exception& thrown);
   void report_failure(std::string_view why);
   void report_unanswered();
   void show_to_hooks(HttpResponse& response);

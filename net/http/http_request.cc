@@ -17,6 +17,19 @@ std::string decode(std::string_view text, bool is_query) {
   return *std::move(decoded);
 }
 
+std::string_view query_of(std::string_view target) {
+  return target.substr(std::min(target.find('?'), target.size()));
+}
+
+// Removes the first name and its value from the rest of a query.
+std::pair<std::string_view, std::string_view> take_parameter(std::string_view& rest) {
+  rest.remove_prefix(1);  // the `?` or `&`
+  const std::string_view pair = rest.substr(0, rest.find('&'));
+  rest.remove_prefix(pair.size());
+  const std::size_t equals = std::min(pair.find('='), pair.size());
+  return {pair.substr(0, equals), pair.substr(std::min(equals + 1, pair.size()))};
+}
+
 }  // namespace
 
 std::string HttpRequest::parameter(std::string_view name) const {
@@ -27,16 +40,21 @@ std::string HttpRequest::parameter(std::string_view name) const {
 }
 
 std::optional<std::string> HttpRequest::query(std::string_view name) const {
-  std::string_view rest = target_.substr(std::min(target_.find('?'), target_.size()));
-  while (!rest.empty()) {
-    rest.remove_prefix(1);  // the `?` or `&`
-    const std::string_view pair = rest.substr(0, rest.find('&'));
-    rest.remove_prefix(pair.size());
-    const std::size_t equals = std::min(pair.find('='), pair.size());
-    if (decode(pair.substr(0, equals), /*is_query=*/true) != name) continue;
-    return decode(pair.substr(std::min(equals + 1, pair.size())), /*is_query=*/true);
+  for (std::string_view rest = query_of(target_); !rest.empty();) {
+    const auto [key, value] = take_parameter(rest);
+    if (decode(key, /*is_query=*/true) == name) return decode(value, /*is_query=*/true);
   }
   return std::nullopt;
+}
+
+std::vector<std::pair<std::string, std::string>> HttpRequest::query_parameters() const {
+  std::vector<std::pair<std::string, std::string>> all;
+  for (std::string_view rest = query_of(target_); !rest.empty();) {
+    const auto [key, value] = take_parameter(rest);
+    if (!key.empty())
+      all.emplace_back(decode(key, /*is_query=*/true), decode(value, /*is_query=*/true));
+  }
+  return all;
 }
 
 const std::string& HttpRequest::peer_name() const { return connection_.peer_name(); }

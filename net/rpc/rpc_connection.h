@@ -28,6 +28,7 @@ class RpcConnection final : public RpcPeer {
   ~RpcConnection() override { end(); }
 
   [[nodiscard]] const std::string& name() const override { return stream_.peer_name(); }
+  [[nodiscard]] std::string subject() const override { return stream_.peer_subject(); }
   [[nodiscard]] bool proves_name(std::string_view dns_name) const override {
     return stream_.proves_name(dns_name);
   }

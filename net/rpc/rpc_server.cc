@@ -80,6 +80,7 @@ std::optional<PooledBuffer> RpcServer::start(TaskGroup& group, RpcReply& reply,
   reply.set_estimate(called.result_size);
   reply.set_counted(CountedRequest(*called.statistics, Loop::current().work_began()));
   try {
+    for (const auto& guard : guards_) guard(reply.peer(), called.name);
     if (called.guard) called.guard(reply.peer());
   } catch (...) {
     return reply.with_failure(std::current_exception());

@@ -1,0 +1,79 @@
+// Converts between JSON and every type that has a MessagePack codec (codec.h). Part of
+// Coracle::http.
+//
+//   C++                                      JSON
+//   structs with CORACLE_FIELDS (fields.h)   object
+//   std::map with strings or integers        object; with other keys, an array of pairs
+//   std::variant                             object with one field, named by the tag
+//   std::optional                            null, or the value
+//   bytes                                    string in base64
+//   enums, durations                         number
+//   pairs, tuples, structs with fields()     array
+#pragma once
+
+#include <cstddef>
+#include <span>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <coracle/net/fields.h>
+#include <coracle/net/json/shape.h>
+
+namespace coracle::net {
+
+// The text is not JSON, or does not fit the type: `field "token": expected integer, got string`.
+class JsonError : public std::runtime_error {
+ public:
+  using std::runtime_error::runtime_error;
+};
+
+// Returns    the value as one line of JSON. In strings, bytes that are not UTF-8 become U+FFFD.
+//            Numbers that are not finite become null.
+template <class T>
+[[nodiscard]] std::string print_json(const T& value);
+
+// What to do with a field that the struct does not have. In a request it is probably a typo, and in
+// a response it may come from a newer server.
+enum class UnknownFields : std::uint8_t { refuse, skip };
+
+// Reads JSON in UTF-8 or UTF-16, with or without a byte order mark.
+//   Throws     JsonError; also if it is nested deeper than 100 levels, or if its lists and maps
+//              would take more than 16 MiB plus 32 times its size.
+template <class T>
+[[nodiscard]] T parse_json(std::string_view text, UnknownFields unknown = UnknownFields::refuse);
+
+// ---- Mechanism ----
+
+namespace json_detail {
+
+// Convert between JSON and MessagePack. Texts that differ only in spaces and in the order of fields
+// give the same bytes. What does not have the expected shape is converted as it is.
+//   Throw      JsonError.
+[[nodiscard]] std::vector<std::byte> to_packed(std::string_view text, const Shape& shape);
+[[nodiscard]] std::string to_text(std::span<const std::byte> packed, const Shape& shape);
+
+// Returns    an Unpacker for bytes from a client.
+[[nodiscard]] Unpacker wary_unpacker(std::span<const std::byte> packed, UnknownFields unknown);
+
+}  // namespace json_detail
+
+template <class T>
+std::string print_json(const T& value) {
+  std::vector<std::byte> packed;
+  Packer out(packed);
+  pack_value(out, value);
+  return json_detail::to_text(packed, json_detail::shape_of<T>());
+}
+
+template <class T>
+T parse_json(std::string_view text, UnknownFields unknown) {
+  const std::vector<std::byte> packed = json_detail::to_packed(text, json_detail::shape_of<T>());
+  Unpacker in = json_detail::wary_unpacker(packed, unknown);
+  T value{};
+  if (!unpack_value(in, value)) throw JsonError(in.error());
+  return value;
+}
+
+}  // namespace coracle::net

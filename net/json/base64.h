@@ -1,0 +1,16 @@
+// Bytes as text (RFC 4648).
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace coracle::net {
+
+[[nodiscard]] std::string encode_base64(std::string_view bytes);
+
+// Also accepts the alphabet for URLs, line ends, and missing padding.
+//   Returns    nothing for any other text.
+[[nodiscard]] std::optional<std::string> decode_base64(std::string_view text);
+
+}  // namespace coracle::net

@@ -1,0 +1,151 @@
+// Describes a type at run time, so that one function converts all types between MessagePack and
+// JSON. Internal.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <limits>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <variant>
+#include <vector>
+
+#include <coracle/net/fields.h>
+
+namespace coracle::net::json_detail {
+
+struct Shape;
+// A function, because a type may contain itself.
+using ShapeOf = const Shape& (*)();
+
+struct Shape {
+  enum class Kind : std::uint8_t {
+    any,
+    nil,
+    boolean,
+    integer,
+    real,
+    string,
+    bytes,
+    list,
+    map,
+    optional,
+    tuple,
+    record,
+    variant
+  };
+
+  Kind kind = Kind::any;  // a type with a Codec of the user's is `any`
+  std::span<const ShapeOf> parts{};
+  std::span<const std::string_view> names{};  // of the parts of a record or variant
+  std::string_view title{};                   // of a record
+  std::size_t required = 0;                   // fields of a record
+  std::int64_t lowest = 0;                    // of an integer
+  std::uint64_t highest = 0;
+
+  // Returns    `any` if there is no such part.
+  [[nodiscard]] const Shape& part(std::size_t index) const;
+  [[nodiscard]] const Shape& part(std::string_view name) const;
+  [[nodiscard]] const Shape& without_optional() const;
+  // Returns    whether JSON has this map as an object, and not as an array of pairs.
+  [[nodiscard]] bool has_plain_keys() const;
+};
+
+template <class T>
+const Shape& shape_of();
+
+template <class... T>
+struct Parts {
+  static constexpr std::array<ShapeOf, sizeof...(T)> kShapes{&shape_of<std::remove_cvref_t<T>>...};
+  static constexpr Shape as(Shape::Kind kind) { return {.kind = kind, .parts = kShapes}; }
+};
+
+struct PartsOfFields {
+  template <class... T>
+  Parts<T...> operator()(const T&... /*fields*/) const {
+    return {};
+  }
+};
+
+template <class... T>
+inline constexpr std::array<std::string_view, sizeof...(T)> kTags{kVariantTag<T>...};
+
+template <class T>
+using Is = std::type_identity<T>;
+
+template <class T>
+concept LacksCodec = !requires { sizeof(Codec<T>); };
+
+template <class T>
+constexpr Shape describe(Is<std::vector<T>>) {
+  return Parts<T>::as(std::is_same_v<T, std::byte> ? Shape::Kind::bytes : Shape::Kind::list);
+}
+template <class T, std::size_t n>
+constexpr Shape describe(Is<std::array<T, n>>) {
+  return describe(Is<std::vector<T>>());
+}
+template <class Key, class Value>
+constexpr Shape describe(Is<std::map<Key, Value>>) {
+  return Parts<Key, Value>::as(Shape::Kind::map);
+}
+template <class T>
+constexpr Shape describe(Is<std::optional<T>>) {
+  return Parts<T>::as(Shape::Kind::optional);
+}
+template <class... T>
+constexpr Shape describe(Is<std::tuple<T...>>) {
+  return Parts<T...>::as(Shape::Kind::tuple);
+}
+template <class First, class Second>
+constexpr Shape describe(Is<std::pair<First, Second>>) {
+  return Parts<First, Second>::as(Shape::Kind::tuple);
+}
+template <class... T>
+  requires LacksCodec<std::variant<T...>>
+constexpr Shape describe(Is<std::variant<T...>>) {
+  return {.kind = Shape::Kind::variant, .parts = Parts<T...>::kShapes, .names = kTags<T...>};
+}
+
+template <class T>
+constexpr Shape describe(Is<T>) {
+  using Kind = Shape::Kind;
+  if constexpr (WireInteger<T>) {
+    return {.kind = Kind::integer,
+            .lowest = std::numeric_limits<T>::min(),
+            .highest = std::numeric_limits<T>::max()};
+  } else if constexpr (requires { typename Codec<T>::Number; }) {  // an enum
+    return describe(Is<typename Codec<T>::Number>());
+  } else if constexpr (requires { typename Codec<T>::Span::rep; }) {  // a duration
+    return describe(Is<typename T::rep>());
+  } else if constexpr (HasFields<T>) {
+    return describe(Is<decltype(T::fields(std::declval<T&>()))>());
+  } else if constexpr (fields_detail::Named<T> && LacksCodec<T>) {
+    using Fields = decltype(coracle_visit(Is<T>(), std::declval<const T&>(), PartsOfFields()));
+    return {.kind = Kind::record,
+            .parts = Fields::kShapes,
+            .names = {fields_detail::kNames<T>.data() + 1, Fields::kShapes.size()},
+            .title = fields_detail::kNames<T>[0],
+            .required = fields_detail::required<T>()};
+  } else if constexpr (LacksCodec<T> && requires { typename FallbackCodec<T>::Element; }) {
+    return Parts<typename T::value_type>::as(Kind::list);
+  } else {
+    if (std::is_same_v<T, std::monostate>) return {.kind = Kind::nil};
+    if (std::is_same_v<T, bool>) return {.kind = Kind::boolean};
+    if (std::is_floating_point_v<T>) return {.kind = Kind::real};
+    return {.kind = std::is_same_v<T, std::string> ? Kind::string : Kind::any};
+  }
+}
+
+template <class T>
+const Shape& shape_of() {
+  static constexpr Shape kShape = json_detail::describe(Is<T>());
+  return kShape;
+}
+
+}  // namespace coracle::net::json_detail
