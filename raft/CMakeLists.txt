@@ -46,6 +46,7 @@ coracle_library(raft
     node/explain.cc
     node/follower.cc
     node/forwarding.cc
+    node/idempotency_keys.cc
     node/leader.cc
     node/leader_tasks.cc
     node/members.cc
@@ -68,6 +69,7 @@ coracle_library(raft
     state/configurations.cc
     state/durable_changes.cc
     state/event_history.cc
+    state/keyed_command.cc
     state/log.cc
     state/log_clock.cc
     state/membership.cc
@@ -131,6 +133,7 @@ coracle_library(raft
     durable_state_machine.h
     events.h
     explain.h
+    idempotency_key.h
     identity/binary.h
     identity/bootstrap.h
     identity/cluster_version.h
@@ -146,6 +149,7 @@ coracle_library(raft
     node/clients.h
     node/core.h
     node/forwarding.h
+    node/idempotency_keys.h
     node/leader_tasks.h
     node/members.h
     node/progress_journal.h
@@ -172,6 +176,7 @@ coracle_library(raft
     state/durable_changes.h
     state/event_history.h
     state/founding.h
+    state/keyed_command.h
     state/lag.h
     state/log.h
     state/log_clock.h

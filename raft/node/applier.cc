@@ -1,7 +1,9 @@
 #include <coracle/raft/node/applier.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <exception>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -39,10 +41,12 @@ std::string text_of(const Command& entry) {
 class WholeImage final : public StateImage {
  public:
   WholeImage(SnapshotBegin begin, std::vector<SavedSession> sessions,
-             std::unique_ptr<StateImage> timers, std::unique_ptr<StateImage> machine)
+             std::unique_ptr<StateImage> timers, std::unique_ptr<StateImage> keys,
+             std::unique_ptr<StateImage> machine)
       : begin_(std::move(begin)),
         sessions_(std::move(sessions)),
         timers_(std::move(timers)),
+        keys_(std::move(keys)),
         machine_(std::move(machine)) {}
 
   Task<> write(SnapshotWriter& out) override {
@@ -50,6 +54,7 @@ class WholeImage final : public StateImage {
     for (const SavedSession& session : sessions_) co_await out.write(session);
     sessions_ = {};
     co_await timers_->write(out);
+    co_await keys_->write(out);
     if (machine_ != nullptr) co_await machine_->write(out);
   }
 
@@ -57,6 +62,7 @@ class WholeImage final : public StateImage {
   SnapshotBegin begin_;
   std::vector<SavedSession> sessions_;
   std::unique_ptr<StateImage> timers_;
+  std::unique_ptr<StateImage> keys_;
   std::unique_ptr<StateImage> machine_;
 };
 
@@ -67,6 +73,7 @@ struct Applier::Waiting {
   std::vector<Command> commands;
   std::vector<std::size_t> places;  // the place of each among the entries
   std::vector<std::optional<SessionCommand>> sessions;
+  std::map<std::size_t, KeyedCommand> keyed;     // by place
   bool in_session = false;                       // whether one of them belongs to a session
   std::optional<ReplicatedTimers::Fired> timer;  // that the first of them belongs to
 
@@ -88,7 +95,8 @@ Task<std::vector<Applied>> Applier::apply(LogIndex first, std::span<const Entry>
     const std::int64_t time = advance_clock(entry, release);
     sessions_.advance(time);
     if (index % kEntriesPerLimit == 0) {
-      if (waiting.in_session) co_await flush(waiting, applied);
+      if (waiting.in_session || !waiting.keyed.empty()) co_await flush(waiting, applied);
+      keys_.collect(time);
       if (release.number >= 1) sessions_.limit_results();  // the first release had no limit
     }
     if (entry.kind == EntryKind::configuration) release = release_of_membership(entry.data);
@@ -114,6 +122,8 @@ Task<std::vector<Applied>> Applier::apply(LogIndex first, std::span<const Entry>
     }
     if (entry.kind == EntryKind::command) waiting.add(command, place, {});
     if (entry.kind == EntryKind::session) applied[place] = change_session(index, entry, time);
+    if (entry.kind == EntryKind::keyed_command)
+      co_await take_keyed(command, place, waiting, applied);
     if (entry.kind != EntryKind::session_command) continue;
 
     const std::optional<SessionCommand> session = decode_command(command.data);
@@ -137,6 +147,22 @@ Task<std::vector<Applied>> Applier::apply(LogIndex first, std::span<const Entry>
   co_return applied;
 }
 
+Task<> Applier::take_keyed(Command command, std::size_t place, Waiting& waiting,
+                           std::vector<Applied>& applied) {
+  std::optional<KeyedCommand> keyed = decode_keyed(command.data);
+  applied[place].expired = !keyed;
+  if (!keyed) co_return;
+  const auto has_same_key = [&](const auto& earlier) { return earlier.second.key == keyed->key; };
+  if (std::ranges::any_of(waiting.keyed, has_same_key)) co_await flush(waiting, applied);
+  if (std::optional<SharedBytes> known = keys_.look_up(*keyed, command.steady_time.count())) {
+    applied[place].result = *std::move(known);
+    co_return;
+  }
+  command.data = keyed->command;
+  waiting.add(command, place, {});
+  waiting.keyed.emplace(place, *std::move(keyed));
+}
+
 std::int64_t Applier::advance_clock(const Entry& entry, const Release& release) {
   if (release.number < 2) return clock_.set(entry.term, entry.log_time);
   if (entry.kind == EntryKind::restore) return clock_.time();  // no leader has stamped it
@@ -150,7 +176,7 @@ std::size_t Applier::first_part(LogIndex first, std::span<const Entry> entries) 
   bool in_session = false;
   for (std::size_t place = 0; place < entries.size(); ++place) {
     if (in_session && (first + place) % kEntriesPerLimit == 0) return place;
-    in_session = in_session || entries[place].kind == EntryKind::session_command;
+    in_session = in_session || keeps_result(entries[place].kind);
   }
   return entries.size();
 }
@@ -178,6 +204,10 @@ Task<> Applier::flush(Waiting& waiting, std::vector<Applied>& applied) {
     entry.has_run = i >= skipped;
     if (entry.has_run) entry.result = std::move(results[i - skipped]);
     if (waiting.sessions[i]) sessions_.answered(*waiting.sessions[i], entry.result);
+    if (const auto keyed = waiting.keyed.find(waiting.places[i]); keyed != waiting.keyed.end()) {
+      if (entry.has_run) entry.result = keyed_result(KeyVerdict::applied, entry.result);
+      keys_.answered(keyed->second, waiting.commands[i].steady_time.count(), entry.result);
+    }
     carry_out_effects(waiting.commands[i]);
   }
   waiting = {};
@@ -205,8 +235,11 @@ void Applier::use_receipts(Receipts receipts, LogIndex last) {
 // ---- Snapshots ----
 
 SnapshotBegin Applier::first_record() const {
-  const SnapshotEffects effects{
-      .timers = timers_.size(), .token_offset = token_offset_, .last_event = last_event_};
+  const SnapshotEffects effects{.timers = timers_.size(),
+                                .token_offset = token_offset_,
+                                .last_event = last_event_,
+                                .keys = keys_.size(),
+                                .refuses_keys = keys_.is_full()};
   return {.sessions = sessions_.size(), .clock = clock_, .effects = effects};
 }
 
@@ -214,15 +247,17 @@ Task<std::unique_ptr<StateImage>> Applier::image(const Membership& configuration
   SnapshotBegin begin = first_record();
   begin.configuration = encode(configuration);
   if (configuration.release.number < 2) begin.clock.reset();
-  if (!has_steady_clock(configuration.release) && timers_.size() == 0) begin.effects.reset();
+  if (!has_steady_clock(configuration.release) && timers_.size() + keys_.size() == 0)
+    begin.effects.reset();
   std::unique_ptr<StateImage> machine = co_await machine_.image();
   if (machine == nullptr) co_return nullptr;
   co_return std::make_unique<WholeImage>(std::move(begin), sessions_.save(), timers_.image(),
-                                         std::move(machine));
+                                         keys_.image(), std::move(machine));
 }
 
 std::unique_ptr<StateImage> Applier::own_image() const {
-  return std::make_unique<WholeImage>(first_record(), sessions_.save(), timers_.image(), nullptr);
+  return std::make_unique<WholeImage>(first_record(), sessions_.save(), timers_.image(),
+                                      keys_.image(), nullptr);
 }
 
 Task<> Applier::restore(SnapshotReader& in) {
@@ -243,6 +278,8 @@ Task<> Applier::restore_own(SnapshotReader& in) {
   const SnapshotEffects effects = begin.effects.value_or(SnapshotEffects());
   timers_ = {};
   co_await timers_.read(in, effects.timers);
+  keys_ = {};
+  co_await keys_.read(in, effects.keys, effects.refuses_keys);
   sessions_ = std::move(sessions);
   clock_ = begin.clock.value_or(SteadyClock());
   token_offset_ = effects.token_offset;

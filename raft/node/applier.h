@@ -11,6 +11,7 @@
 #include <vector>
 
 #include <coracle/raft/membership.h>
+#include <coracle/raft/node/idempotency_keys.h>
 #include <coracle/raft/snapshot.h>
 #include <coracle/raft/state/sessions.h>
 #include <coracle/raft/state/timers.h>
@@ -37,6 +38,11 @@ struct Receipt {
   static auto fields(auto& self) { return std::tie(self.result, self.effects); }
 };
 using Receipts = std::map<LogIndex, Receipt>;
+
+// Returns    whether the result of such an entry becomes a part of the replicated state.
+[[nodiscard]] constexpr bool keeps_result(EntryKind kind) {
+  return kind == EntryKind::session_command || kind == EntryKind::keyed_command;
+}
 
 struct SnapshotBegin;
 
@@ -96,6 +102,8 @@ class Applier {
   struct Waiting;
 
   [[nodiscard]] Task<> flush(Waiting& waiting, std::vector<Applied>& applied);
+  [[nodiscard]] Task<> take_keyed(Command command, std::size_t place, Waiting& waiting,
+                                  std::vector<Applied>& applied);
   [[nodiscard]] std::int64_t advance_clock(const Entry& entry, const Release& release);
   void carry_out_effects(const Command& command);
   [[nodiscard]] SnapshotBegin first_record() const;
@@ -105,6 +113,7 @@ class Applier {
   Sessions sessions_;
   SteadyClock clock_;
   ReplicatedTimers timers_;
+  IdempotencyKeys keys_;
   std::uint64_t token_offset_ = 0;
   LogIndex last_event_ = 0;
   std::size_t timers_set_ = 0;

@@ -5,6 +5,7 @@
 
 #include <coracle/raft/node/clients.h>
 #include <coracle/raft/proposal_errors.h>
+#include <coracle/raft/state/keyed_command.h>
 #include <coracle/raft/transport/nesting.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/log.h>
@@ -25,6 +26,32 @@ Task<SharedBytes> Clients::propose(SharedBytes command, SessionCommand in_sessio
   SharedBytes data = encode(in_session, command);
   const Done done = co_await propose_entry(EntryKind::session_command, std::move(data));
   co_return done.result;
+}
+
+Task<SharedBytes> Clients::propose_once(SharedBytes command, IdempotencyKey key) {
+  check_size(command);
+  if (key.text.size() > IdempotencyKey::kBytesMax)
+    throw Error(E2BIG, "propose", "(the idempotency key is too long)");
+  // Only a version that is committed cannot be undone, so that every later leader knows such
+  // entries.
+  const auto knows_keys = [this] {
+    if (!state_.has_configuration()) return false;
+    const Membership& committed =
+        state_.configurations().at(std::max(state_.commit_index(), state_.log().beginning().index));
+    return has_steady_clock(committed.release);
+  };
+  if (!knows_keys()) co_await confirm_read();  // this server may be behind
+  if (!knows_keys())
+    throw Error(EAGAIN, "propose", "(idempotency keys need cluster version 3: finish the upgrade)");
+  SharedBytes data = encode_keyed(key, std::exchange(command, {}));
+  const Done done = co_await propose_entry(EntryKind::keyed_command, std::move(data));
+  if (done.result.empty()) throw OutcomeUnknown("propose");
+  const auto verdict = static_cast<KeyVerdict>(done.result.view().front());
+  if (verdict == KeyVerdict::reused) throw IdempotencyKeyReused();
+  if (verdict != KeyVerdict::applied)
+    throw Error(EAGAIN, "propose",
+                "(there is no room for more idempotency keys until some expire)");
+  co_return SharedBytes(done.result.view().subspan(1));
 }
 
 Task<SharedBytes> Clients::propose_in_term(SharedBytes command, Term term) {

@@ -6,6 +6,7 @@
 #include <optional>
 #include <vector>
 
+#include <coracle/raft/idempotency_key.h>
 #include <coracle/raft/node/core.h>
 #include <coracle/raft/node/forwarding.h>
 #include <coracle/raft/state/sessions.h>
@@ -20,6 +21,7 @@ class Clients {
 
   [[nodiscard]] Task<SharedBytes> propose(SharedBytes command);
   [[nodiscard]] Task<SharedBytes> propose(SharedBytes command, SessionCommand in_session);
+  [[nodiscard]] Task<SharedBytes> propose_once(SharedBytes command, IdempotencyKey key);
   [[nodiscard]] Task<SharedBytes> propose_in_term(SharedBytes command, Term term);
   [[nodiscard]] Task<SessionId> open_session(Duration idle_max);
   [[nodiscard]] Task<> keep_session(SessionId session);

@@ -27,6 +27,10 @@ Task<SharedBytes> Node::propose(SharedBytes command) {
   return server_->clients_.propose(std::move(command));
 }
 
+Task<SharedBytes> Node::propose_once(SharedBytes command, IdempotencyKey key) {
+  return server_->clients_.propose_once(std::move(command), std::move(key));
+}
+
 Task<SharedBytes> Node::propose(SharedBytes command, SessionCommand in_session) {
   return server_->clients_.propose(std::move(command), in_session);
 }

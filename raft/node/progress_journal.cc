@@ -150,7 +150,7 @@ Task<> ProgressJournal::commit(LogIndex first, std::span<const Entry> entries,
     if (!applied[i].has_run) continue;
     has_changed = true;
     Receipt receipt{.effects = applied[i].effects};
-    if (entries[i].kind == EntryKind::session_command) receipt.result = applied[i].result;
+    if (keeps_result(entries[i].kind)) receipt.result = applied[i].result;
     const bool is_empty =
         receipt.result.empty() && receipt.effects.timers.empty() && receipt.effects.events.empty();
     if (!is_empty) receipts.emplace(first + i, std::move(receipt));

@@ -1,5 +1,6 @@
 #include <coracle/raft/proposal_errors.h>
 
+#include <coracle/raft/idempotency_key.h>
 #include <cerrno>
 #include <string>
 
@@ -19,5 +20,8 @@ OutcomeUnknown::OutcomeUnknown(std::string_view operation, std::string_view subj
 
 SessionExpired::SessionExpired(std::string_view operation)
     : Error(ESTALE, operation, "(its session is no longer known)") {}
+
+IdempotencyKeyReused::IdempotencyKeyReused()
+    : Error(EEXIST, "propose", "(the idempotency key is in use for another command)") {}
 
 }  // namespace coracle::raft

@@ -97,6 +97,12 @@ std::optional<PackedMap::Pair> PackedMap::first() const {
   return blocks_.begin()->second->at(0);
 }
 
+std::optional<std::string_view> PackedMap::find(std::string_view key) {
+  const Place place = place_of(key);
+  if (!place.found) return std::nullopt;
+  return place.block->second->at(place.pair).value;
+}
+
 std::size_t PackedMap::count_before(std::string_view key, std::size_t count_max) const {
   std::size_t count = 0;
   for (const auto& [begin, block] : blocks_) {
@@ -153,6 +159,7 @@ std::optional<std::string> PackedMap::put(std::string_view key, std::string_view
   place = make_room(place, key, packed_size(key, value));
   own(place.block).insert(place.pair, pair);
   ++size_;
+  bytes_ += packed_size(key, value);
   return before;
 }
 
@@ -166,6 +173,8 @@ std::optional<std::string> PackedMap::take(std::string_view key) {
 
 void PackedMap::erase_at(const Place& place) {
   if (!place.found) return;
+  const Pair pair = place.block->second->at(place.pair);
+  bytes_ -= packed_size(pair.key, pair.value);
   if (place.block->second->size() == 1) {
     blocks_.erase(place.block);
   } else {

@@ -26,8 +26,12 @@ class PackedMap {
   using Blocks = std::vector<std::shared_ptr<const std::string>>;
 
   [[nodiscard]] std::size_t size() const { return size_; }
+  // Returns    the size of all blocks().
+  [[nodiscard]] std::size_t bytes() const { return bytes_; }
   // Returns    the pair with the smallest key. Valid until the map changes.
   [[nodiscard]] std::optional<Pair> first() const;
+  // Returns    the value of a key. Valid until the map changes.
+  [[nodiscard]] std::optional<std::string_view> find(std::string_view key);
   // Returns    how many keys are smaller than `key`, up to `count_max`.
   [[nodiscard]] std::size_t count_before(std::string_view key, std::size_t count_max) const;
 
@@ -63,6 +67,7 @@ class PackedMap {
 
   Index blocks_;  // none is empty
   std::size_t size_ = 0;
+  std::size_t bytes_ = 0;
 };
 
 }  // namespace coracle::raft

@@ -66,6 +66,13 @@ std::optional<ReplicatedTimers::Fired> ReplicatedTimers::take_due(std::int64_t t
   return fired;
 }
 
+std::optional<std::string_view> ReplicatedTimers::find_pending(std::string_view key,
+                                                               std::int64_t time) {
+  const std::optional<std::string_view> deadline = deadlines_.find(key);
+  if (!deadline || deadline_in(*deadline) <= time) return std::nullopt;
+  return queue_.find(std::string(*deadline).append(key));
+}
+
 std::optional<std::int64_t> ReplicatedTimers::first_deadline() const {
   const std::optional<PackedMap::Pair> first = queue_.first();
   return first ? std::optional(deadline_in(first->key)) : std::nullopt;

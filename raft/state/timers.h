@@ -30,7 +30,12 @@ class ReplicatedTimers {
   // Removes the first timer, if it is due at `time`.
   [[nodiscard]] std::optional<Fired> take_due(std::int64_t time);
 
+  // Returns    the command of a timer that is not due at `time`. Valid until the timers change.
+  [[nodiscard]] std::optional<std::string_view> find_pending(std::string_view key,
+                                                             std::int64_t time);
+
   [[nodiscard]] std::size_t size() const { return queue_.size(); }
+  [[nodiscard]] std::size_t bytes() const { return deadlines_.bytes() + queue_.bytes(); }
   [[nodiscard]] std::optional<std::int64_t> first_deadline() const;
   // Returns    how many timers are due at `time`, up to `count_max`.
   [[nodiscard]] std::size_t count_due(std::int64_t time, std::size_t count_max) const;

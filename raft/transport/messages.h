@@ -263,8 +263,9 @@ enum class EntryKind : std::uint8_t {
   session_command = 4,  // a command that is applied once, however often it is proposed
   tick = 5,             // records the time (state/log_clock.h), and fires a timer if one is due
   restore = 6,          // raises the fencing tokens (state/token_margin.h)
+  keyed_command = 7,    // a command with an idempotency key (state/keyed_command.h)
 };
-inline constexpr EntryKind kLastEntryKind = EntryKind::restore;
+inline constexpr EntryKind kLastEntryKind = EntryKind::keyed_command;
 
 // Returns the kind's name, such as "no-op" or "session command".
 [[nodiscard]] constexpr std::string_view to_string(EntryKind kind) {
@@ -276,6 +277,7 @@ inline constexpr EntryKind kLastEntryKind = EntryKind::restore;
     case EntryKind::session_command: return "session command";
     case EntryKind::tick: return "tick";
     case EntryKind::restore: return "restore";
+    case EntryKind::keyed_command: return "keyed command";
   }
   return "unknown";
 }

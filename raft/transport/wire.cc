@@ -5,6 +5,7 @@
 #include <string>
 
 #include <coracle/raft/membership.h>
+#include <coracle/raft/state/keyed_command.h>
 #include <coracle/raft/state/log_clock.h>
 #include <coracle/raft/state/sessions.h>
 #include <coracle/raft/state/token_margin.h>
@@ -25,6 +26,7 @@ bool is_known(EntryKind kind, const SharedBytes& data) {
     case EntryKind::configuration: return decode_membership(data).has_value();
     case EntryKind::session: return decode_change(data).has_value();
     case EntryKind::session_command: return decode_command(data).has_value();
+    case EntryKind::keyed_command: return decode_keyed(data).has_value();
     case EntryKind::tick: return data.empty() || decode_correction(data).has_value();
     case EntryKind::restore: return decode_token_margin(data).has_value();
   }
@@ -105,7 +107,8 @@ std::string_view objection_to(const InstallSnapshot& request) {
 std::string_view objection_to(const Propose& request) {
   const bool all_known = std::ranges::all_of(request.commands, [](const ForwardedCommand& each) {
     const bool is_clients = each.kind == EntryKind::command || each.kind == EntryKind::session ||
-                            each.kind == EntryKind::session_command;
+                            each.kind == EntryKind::session_command ||
+                            each.kind == EntryKind::keyed_command;
     return is_clients && is_known(each.kind, each.data);
   });
   return all_known ? std::string_view() : "a command that this version does not know";

@@ -294,7 +294,8 @@ TEST(Wire, KindsOfEntriesKeepTheirNumbers) {
   EXPECT_EQ(static_cast<int>(EntryKind::session_command), 4);
   EXPECT_EQ(static_cast<int>(EntryKind::tick), 5);
   EXPECT_EQ(static_cast<int>(EntryKind::restore), 6);
-  EXPECT_EQ(kLastEntryKind, EntryKind::restore);
+  EXPECT_EQ(static_cast<int>(EntryKind::keyed_command), 7);
+  EXPECT_EQ(kLastEntryKind, EntryKind::keyed_command);
   AppendEntries append{.term = 1};
   append.entries.push_back({.term = 1,
                             .kind = EntryKind::session_command,

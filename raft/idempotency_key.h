@@ -1,0 +1,36 @@
+// A name that a client gives a command, so that it is applied once without a session
+// (Node::propose_once()).
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include <coracle/runtime/error.h>
+#include <coracle/runtime/time.h>
+
+namespace coracle::raft {
+
+struct IdempotencyKey {
+  static constexpr std::size_t kBytesMax = 2048;
+
+  explicit IdempotencyKey(std::string key, Duration kept_for = std::chrono::hours(1))
+      : text(std::move(key)), lifetime(kept_for) {}
+
+  std::string text;
+  // The key and its result are kept at least this long after the command was applied.
+  Duration lifetime;
+  // A hash of what the client has asked for. By default, that of the command's bytes.
+  std::optional<std::uint64_t> fingerprint;
+};
+
+// The command was not applied, because its key is in use for a command with another fingerprint.
+class IdempotencyKeyReused : public Error {
+ public:
+  IdempotencyKeyReused();
+};
+
+}  // namespace coracle::raft

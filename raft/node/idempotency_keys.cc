@@ -1,0 +1,45 @@
+#include <coracle/raft/node/idempotency_keys.h>
+
+#include <string>
+
+#include <coracle/raft/disk/little_endian.h>
+#include <coracle/raft/state/log_clock.h>
+
+namespace coracle::raft {
+namespace {
+
+std::string fingerprint_of(const KeyedCommand& command) {
+  std::string bytes(sizeof(command.fingerprint), '\0');
+  put_little_endian(std::as_writable_bytes(std::span(bytes)), 0, command.fingerprint);
+  return bytes;
+}
+
+}  // namespace
+
+std::optional<SharedBytes> IdempotencyKeys::look_up(const KeyedCommand& command,
+                                                    std::int64_t time) {
+  const std::optional<std::string_view> kept = expiries_.find_pending(command.key, time);
+  if (!kept) return is_full_ ? std::optional(keyed_result(KeyVerdict::no_room)) : std::nullopt;
+  if (!kept->starts_with(fingerprint_of(command))) return keyed_result(KeyVerdict::reused);
+  return SharedBytes(kept->substr(sizeof(command.fingerprint)));
+}
+
+void IdempotencyKeys::answered(const KeyedCommand& command, std::int64_t time,
+                               const SharedBytes& result) {
+  expiries_.set(command.key, time_after(time, command.lifetime),
+                fingerprint_of(command).append(result.text()));
+}
+
+void IdempotencyKeys::collect(std::int64_t time) {
+  constexpr int kDroppedMax =
+      64;  // more than come between two calls, and too few to block the loop
+  for (int dropped = 0; dropped < kDroppedMax && expiries_.take_due(time);) ++dropped;
+  is_full_ = expiries_.bytes() > kBytesMax;
+}
+
+Task<> IdempotencyKeys::read(SnapshotReader& in, std::uint64_t count, bool is_full) {
+  is_full_ = is_full;
+  return expiries_.read(in, count);
+}
+
+}  // namespace coracle::raft
