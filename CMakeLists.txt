@@ -47,7 +47,7 @@ add_subdirectory(runtime)
 add_subdirectory(net)
 add_subdirectory(raft)
 
-# The headers of programs, tests and benches are included from the root: "apps/flags.h".
+# The headers of programs, tests and benches are included from the root: "apps/cli/commands.h".
 include_directories(${PROJECT_SOURCE_DIR})
 if(CORACLE_APPS)
   add_subdirectory(apps)

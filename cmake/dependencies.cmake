@@ -32,8 +32,8 @@ set(CORACLE_DEPENDENCY_spdlog spdlog::spdlog)
 set(CORACLE_DEPENDENCY_threads Threads::Threads)
 set(CORACLE_DEPENDENCY_msgpack $<BUILD_INTERFACE:coracle_dependency_msgpack>)
 
-# Each of the following is used by only one of our libraries: tls, http or metrics. If it is missing,
-# that library is left out. The programs need all of them.
+# Each of the following is used by only one of our libraries: tls, http, metrics or flags. If it is
+# missing, that library is left out. Coracle::service and the programs need all of them.
 find_package(OpenSSL 3.0 QUIET)
 if(OPENSSL_FOUND)
   set(CORACLE_DEPENDENCY_openssl OpenSSL::SSL)
@@ -44,6 +44,10 @@ if(prometheus_FOUND)
   set(CORACLE_DEPENDENCY_prometheus PkgConfig::prometheus)
 endif()
 include(${CMAKE_CURRENT_LIST_DIR}/llhttp.cmake)
+find_package(CLI11 QUIET)
+if(CLI11_FOUND)
+  set(CORACLE_DEPENDENCY_cli11 $<BUILD_INTERFACE:CLI11::CLI11>)
+endif()
 
 # The same libraries for pkg-config and Debian, without those that only our sources include.
 set(CORACLE_PKG_CONFIG_uv "libuv >= 1.44")
@@ -56,13 +60,13 @@ set(CORACLE_DEBIAN_DEPENDS "libuv1-dev (>= 1.44)" libxxhash-dev "libspdlog-dev (
 coracle_need(OPENSSL_FOUND "OpenSSL 3" libssl-dev)
 coracle_need(prometheus_FOUND prometheus-cpp prometheus-cpp-dev)
 coracle_need(CORACLE_DEPENDENCY_llhttp llhttp "libllhttp-dev or node-llhttp")
-if(CORACLE_APPS)
-  find_package(CLI11 QUIET)
-  coracle_need(CLI11_FOUND CLI11 libcli11-dev)
+coracle_need(CLI11_FOUND CLI11 libcli11-dev)
+if(coracle_missing)
+  list(JOIN coracle_missing ", " coracle_names)
+  message(STATUS "There is no Coracle::service, because it needs ${coracle_names}")
 endif()
 coracle_leave_out_unless_complete(CORACLE_APPS "the programs")
 if(CORACLE_APPS)
-  set(CORACLE_DEPENDENCY_cli11 CLI11::CLI11)
   include(${CMAKE_CURRENT_LIST_DIR}/client_libraries.cmake)
 endif()
 set(coracle_missing_for_programs ${coracle_missing})

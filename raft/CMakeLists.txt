@@ -1,5 +1,5 @@
 # raft: consensus. Of net/, only the RPC transport (rpc_*, wire) and the client (client*) use
-# sockets; snapshots and watches use its codec.
+# sockets; snapshots and watches use its codec. service/ builds a program from all of net/.
 coracle_library(raft
   SOURCES
     client/attempt_watch.cc
@@ -240,6 +240,7 @@ coracle_library(raft_sim
     sim/linearizability/history.h
     sim/linearizability/linearizability.h
     sim/rehearsal.h
+    sim/workload.h
   USES raft net_sim spdlog xxhash json)
 
 # Code that reads and writes text, once per script: not optimized, which halves the compile time.
@@ -267,3 +268,119 @@ coracle_compile_options(coracle_raft_scripts)
 target_compile_options(coracle_raft_scripts PRIVATE $<$<CONFIG:Release>:-O0>)
 coracle_use(coracle_raft_scripts raft net_sim spdlog json)
 target_sources(coracle_raft_sim PRIVATE $<TARGET_OBJECTS:coracle_raft_scripts>)
+
+# ---- service/: the whole program around a state machine ----
+
+if(NOT (TARGET coracle_flags AND TARGET coracle_tls AND TARGET coracle_http AND TARGET coracle_metrics))
+  return()
+endif()
+
+# The page that shows a cluster in the browser: its files become part of the program. Each module
+# comes after those that it imports.
+set(page_files elements.js words.js model.js release.js recording.js statistics.js paper.js
+  election_model.js series.js frames.js flights.js pace.js ring.js server_panel.js latency.js logs.js
+  timeline.js view.js controls.js live.js lesson.js player.js main.js)
+set(page_document ${CMAKE_CURRENT_BINARY_DIR}/service/page/document.cc)
+list(TRANSFORM page_files PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/service/page/ OUTPUT_VARIABLE page_paths)
+list(JOIN page_files "," page_files)
+add_custom_command(OUTPUT ${page_document}
+  COMMAND ${CMAKE_COMMAND} -D FILES=${page_files} -D OUTPUT=${page_document} -P service/page/embed.cmake
+  WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
+  DEPENDS ${page_paths} service/page/embed.cmake service/page/index.html service/page/style.css
+  VERBATIM)
+set_source_files_properties(${page_document} PROPERTIES COMPILE_OPTIONS -Wno-overlength-strings)
+
+# What each command passes through. The rest has -O1, which is a quarter faster to compile. (With -O0,
+# the linker would take inline functions from there that are not optimized, for the other libraries, too.)
+add_library(coracle_requests OBJECT
+  service/definition.cc
+  service/struct_machine.cc
+  service/server/service_server.cc
+  service/server/rpc_methods.cc)
+coracle_compile_options(coracle_requests)
+coracle_use(coracle_requests raft_metrics http)
+
+# The server, the commands and the demo.
+coracle_library(program
+  SOURCES
+    service/service.cc
+    service/service_client.cc
+    service/commands/add_command.cc
+    service/commands/backup_command.cc
+    service/commands/call_command.cc
+    service/commands/certificates_command.cc
+    service/commands/commands.cc
+    service/commands/log_command.cc
+    service/commands/members_command.cc
+    service/commands/members_flag.cc
+    service/commands/membership_flags.cc
+    service/commands/remove_command.cc
+    service/commands/replace_command.cc
+    service/commands/restore_command.cc
+    service/commands/serve_command.cc
+    service/commands/servers_flags.cc
+    service/commands/status_command.cc
+    service/commands/timing_flags.cc
+    service/commands/tls_flag.cc
+    service/commands/transfer_command.cc
+    service/commands/whole_file.cc
+    service/demo/demo_cluster.cc
+    service/demo/demo_command.cc
+    service/demo/demo_console.cc
+    service/demo/demo_log.cc
+    service/demo/demo_page.cc
+    service/demo/demo_server.cc
+    service/demo/demo_trials.cc
+    service/demo/local_cluster.cc
+    service/demo/pipe_lines.cc
+    service/page/json.cc
+    service/page/leader_gaps.cc
+    service/page/page.cc
+    service/page/page_index.cc
+    service/page/records.cc
+    service/server/access_control.cc
+    service/server/http_routes.cc
+    service/server/open_api.cc
+    service/server/run_server.cc
+    service/server/status_pages.cc
+    service/view/browser_feed.cc
+    service/view/live_view.cc
+    service/view/server_observer.cc
+    service/view/server_status.cc
+    ${page_document}
+    $<TARGET_OBJECTS:coracle_requests>
+  HEADERS
+    local_cluster.h
+    program.h
+    servers_flags.h
+    service.h
+    service/method.h
+    service_client.h
+    service_server.h
+    timing_flags.h
+    tls_flag.h
+  USES raft_metrics raft http tls flags json xxhash)
+target_compile_options(coracle_program PRIVATE $<$<CONFIG:Release>:-O1>)
+
+# The same with the simulator.
+coracle_library(service
+  SOURCES
+    service/recorder/cables.cc
+    service/recorder/fault_sentences.cc
+    service/recorder/messages_in_flight.cc
+    service/recorder/recorder.cc
+    service/recorder/recording.cc
+    service/recorder/tree_changes.cc
+    service/sim/baseline.cc
+    service/sim/model.cc
+    service/sim/replica.cc
+    service/sim/report.cc
+    service/sim/scenario_command.cc
+    service/sim/scenario_pages.cc
+    service/sim/script_process.cc
+    service/sim/service_clients.cc
+    service/sim/service_load.cc
+    service/sim/simulate_command.cc
+    service/sim/simulated_program.cc
+  USES program raft_sim json)
+target_compile_options(coracle_service PRIVATE $<$<CONFIG:Release>:-O1>)

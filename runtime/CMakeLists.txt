@@ -104,6 +104,7 @@ coracle_library(runtime
     descriptor.h
     directory_lock.h
     dump_tasks.h
+    duration_text.h
     error.h
     event.h
     file.h
@@ -144,6 +145,17 @@ coracle_library(runtime
   USES uv spdlog threads)
 set_source_files_properties(basics/version.cc PROPERTIES
   COMPILE_DEFINITIONS CORACLE_VERSION="${PROJECT_VERSION}")
+
+# The command-line parser of all programs. Only flags.cc includes CLI11, which is slow to compile.
+if(DEFINED CORACLE_DEPENDENCY_cli11)
+  coracle_library(flags SOURCES flags/flags.cc flags/standard_output.cc
+    HEADERS
+      flags.h
+      run_command.h
+      standard_output.h
+    USES runtime cli11)
+  target_compile_options(coracle_flags PRIVATE -O0)  # halves the compile time; runs only once per start
+endif()
 
 # Simulated hosts, with clocks and disks, for tests: the other back end of the runtime.
 coracle_library(runtime_sim

@@ -1,11 +1,11 @@
 // The program `coracle`: servers that replicate a map with Raft, clients, a demo cluster, and
 // simulations.
 #include "apps/cli/commands.h"
+#include "apps/cli/map/map_load.h"
 
 int main(int argc, char** argv) {
-  return coracle::app::run_program(argc, argv, [](coracle::Flags& program) {
-    coracle::app::add_scenario(program);
-    coracle::app::add_simulate(program);
-    coracle::app::add_check(program);
-  });
+  coracle::raft::Program store = coracle::app::store_program();
+  store.add_commands(coracle::app::add_check);
+  store.simulate_with([] { return std::make_unique<coracle::app::MapLoad>(); });
+  return store.main(argc, argv);
 }

@@ -15,5 +15,5 @@ int main(int argc, char** argv) {
                  "coracle` first.\n";
     return EX_UNAVAILABLE;
   }
-  return coracle::app::run_program(argc, argv, [](coracle::Flags&) {});
+  return coracle::app::store_program().main_without_simulator(argc, argv);
 }

@@ -2,14 +2,14 @@
 #include <memory>
 #include <string>
 
+#include <coracle/raft/servers_flags.h>
 #include "apps/cli/commands.h"
-#include "apps/cli/flags/servers_flags.h"
 #include "apps/cli/write_key.h"
 
 namespace coracle::app {
 namespace {
 
-struct DeleteFlags : ServersFlags {
+struct DeleteFlags : raft::ServersFlags {
   std::string key;
 };
 

@@ -5,15 +5,15 @@
 #include <optional>
 #include <string>
 
+#include <coracle/raft/servers_flags.h>
 #include "apps/cli/commands.h"
-#include "apps/cli/flags/servers_flags.h"
 #include "apps/cli/map/map_client.h"
 #include "apps/cli/map/map_text.h"
 
 namespace coracle::app {
 namespace {
 
-struct DumpFlags : ServersFlags {
+struct DumpFlags : raft::ServersFlags {
   bool local = false;
 };
 

@@ -1,62 +1,73 @@
-// What `coracle` does first and last, and the order of its commands.
-#include <sysexits.h>
+// What `coracle` adds to the command line and to the demo of a service.
+#include <spdlog/fmt/fmt.h>
 
-#include <iostream>
-#include <string>
-
-#include <coracle/raft/must_not_run.h>
-#include <coracle/raft/release.h>
-#include <coracle/runtime/core/standard_streams.h>
+#include <coracle/raft/local_cluster.h>
 #include <coracle/runtime/version.h>
 #include "apps/cli/commands.h"
-#include "apps/standard_output.h"
+#include "apps/cli/map/map_client.h"
+#include "apps/cli/map/map_text.h"
+#include "apps/cli/map/store.h"
 
 namespace coracle::app {
 namespace {
 
-int parse_and_run(int argc, char** argv, void (*add_simulations)(Flags&)) try {
-  Flags program("Runs Raft servers, a demo cluster, and simulations.");
-  program.add_version("coracle " + std::string(version()) + " (release " +
-                      std::to_string(raft::kNewestRelease) + ")");
-  add_demo(program);
-  add_serve(program);
-  add_get(program);
-  add_set(program);
-  add_delete(program);
-  add_dump(program);
-  add_watch(program);
-  add_status(program);
-  add_members(program);
-  add_add(program);
-  add_remove(program);
-  add_replace(program);
-  add_transfer(program);
-  add_backup(program);
-  add_restore(program);
-  add_certificates(program);
-  add_simulations(program);
-  add_log(program);
-  add_ten_steps(program);
-  program.explain(
-      "Exit codes: 0 done; 1 failed; 74 could not write all output; 100 to 127: wrong arguments.\n"
-      "`COMMAND --help` lists any others. An interrupted command ends by its signal, which a "
-      "shell\n"
-      "reports as 130 or 143; `serve` and `demo` then end with 0.");
-  return program.parse(argc, argv).value_or(0);
-} catch (const raft::MustNotRun& error) {
-  std::cerr << "coracle: cannot " << error.operation() << ' ' << error.subject() << '\n';
-  return EX_CONFIG;  // tells a supervisor not to restart it
-} catch (const std::exception& error) {
-  const bool is_reported_later = prints_to_nobody();  // by finish_output()
-  if (!is_reported_later) std::cerr << "coracle: " << error.what() << '\n';
-  return 1;
+using Words = std::vector<std::string>;
+
+Task<std::string> set_in_demo(raft::LocalCluster& cluster, Words words) {
+  MapClient client(cluster.client());
+  const std::optional<std::string> before = co_await client.put(words[0], words[1]);
+  const std::string key = map_text(words[0]);
+  const std::string value = map_text(words[1]);
+  cluster.note(fmt::format("A client has set {} to {}: a majority has stored that.", key, value));
+  co_return fmt::format("{}={} (was {})", key, value, before ? map_text(*before) : "absent");
+}
+
+Task<std::string> get_in_demo(raft::LocalCluster& cluster, Words words) {
+  MapClient client(cluster.client());
+  const std::optional<std::string> found = co_await client.get(words[0]);
+  co_return map_text(words[0]) + (found ? "=" + map_text(*found) : " is absent");
+}
+
+// Describes the server's own copy of the map.
+Task<std::string> describe_held(const raft::LocalCluster& cluster, raft::ServerId server) {
+  constexpr Duration kHeldTimeout = std::chrono::milliseconds(500);
+  if (!cluster.is_up(server)) co_return "is not up";
+  try {
+    const MapPairs held = co_await ask_held(cluster.address(server), kHeldTimeout);
+    co_return "holds " + map_in_a_line(held);
+  } catch (const Error& error) {
+    co_return fmt::format("does not answer: {}", error.what());
+  }
+}
+
+Task<std::string> dump_in_demo(raft::LocalCluster& cluster, Words /*none*/) {
+  MapClient client(cluster.client());
+  std::string text;
+  try {
+    const MapPairs pairs = co_await client.dump();
+    text = "the map is " + map_in_a_line(pairs);
+  } catch (const Error& error) {
+    text = error.what();
+  }
+  for (raft::ServerId server = 1; server <= cluster.size(); ++server) {
+    const std::string held = co_await describe_held(cluster, server);
+    text += fmt::format("\nnode={} {}", server, held);
+  }
+  co_return text;
 }
 
 }  // namespace
 
-int run_program(int argc, char** argv, void (*add_simulations)(Flags&)) {
-  fill_closed_standard_streams();  // before a file gets the descriptor of one
-  return finish_output(parse_and_run(argc, argv, add_simulations));
+raft::Program store_program() {
+  raft::Program store = make_store();
+  store.describe("Runs Raft servers, a demo cluster, and simulations.");
+  store.describe_version(fmt::format("coracle {} (release {})", version(), raft::kNewestRelease));
+  for (const auto add : {add_get, add_set, add_delete, add_dump, add_watch, add_ten_steps})
+    store.add_commands(add);
+  store.add_demo_command("set KEY VALUE", "write a key of the key-value store", set_in_demo);
+  store.add_demo_command("get KEY", "read a key", get_in_demo);
+  store.add_demo_command("dump", "show the whole store, and each server's own copy", dump_in_demo);
+  return store;
 }
 
 }  // namespace coracle::app

@@ -4,14 +4,14 @@
 #include <string>
 #include <utility>
 
+#include <coracle/raft/servers_flags.h>
 #include "apps/cli/commands.h"
-#include "apps/cli/flags/servers_flags.h"
 #include "apps/cli/write_key.h"
 
 namespace coracle::app {
 namespace {
 
-struct SetFlags : ServersFlags {
+struct SetFlags : raft::ServersFlags {
   std::string key;
   std::string value;
   std::optional<std::string> expected;

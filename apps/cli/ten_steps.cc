@@ -3,6 +3,7 @@
 #include <spdlog/fmt/fmt.h>
 
 #include <array>
+#include <cstdio>
 #include <stdexcept>
 
 #include <coracle/raft/client.h>
@@ -24,13 +25,19 @@ class StepFailed final : public std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-void say(std::string_view text) { DemoLog::answer(fmt::format("         {}", text)); }
+void print_line(std::string_view text) {
+  fmt::print("{}\n", text);
+  std::fflush(stdout);
+}
+
+void say(std::string_view text) { print_line(fmt::format("         {}", text)); }
 
 // Asks for a server's status until it is as wanted. `seen` is the latest status.
 template <class Wanted>
-Task<> look_until(DemoServer& server, Wanted wanted, ServerStatus& seen) {
+Task<> look_until(raft::LocalCluster& cluster, raft::ServerId server, Wanted wanted,
+                  raft::ServerStatus& seen) {
   for (;;) {
-    const std::optional<ServerStatus> status = co_await server.status();
+    const std::optional<raft::ServerStatus> status = co_await cluster.status(server);
     if (status) seen = *status;
     if (status && wanted(*status)) co_return;
     co_await sleep_for(kLookAgain);
@@ -52,7 +59,7 @@ Task<> look_until_held(net::HostPort server, const MapPairs& wanted, std::string
 
 }  // namespace
 
-TenSteps::TenSteps(DemoCluster& cluster, TaskGroup& group) : cluster_(cluster), group_(group) {
+TenSteps::TenSteps(raft::LocalCluster& cluster) : cluster_(cluster) {
   client_.emplace(cluster.addresses());
 }
 
@@ -78,7 +85,7 @@ Task<bool> TenSteps::play() {
   }};
   int number = 0;
   for (const Step& step : kSteps) {
-    DemoLog::answer(fmt::format("step {:2}  {}", ++number, step.title));
+    print_line(fmt::format("step {:2}  {}", ++number, step.title));
     std::string failure;
     try {
       co_await (this->*step.act)();
@@ -86,10 +93,10 @@ Task<bool> TenSteps::play() {
       failure = error.what();
     }
     if (!failure.empty()) {
-      DemoLog::answer(fmt::format("step {:2}  FAIL: {}", number, failure));
+      print_line(fmt::format("step {:2}  FAIL: {}", number, failure));
       co_return false;
     }
-    DemoLog::answer(fmt::format("step {:2}  PASS", number));
+    print_line(fmt::format("step {:2}  PASS", number));
   }
   co_return true;
 }
@@ -97,7 +104,7 @@ Task<bool> TenSteps::play() {
 // ---- The steps ----
 
 Task<> TenSteps::begin_with_one() {
-  cluster_.servers().front()->start(group_);
+  cluster_.start(1);
   co_await see_leader();
   co_await write("color", "red");
   co_await write("shape", "circle");
@@ -111,17 +118,17 @@ Task<> TenSteps::begin_with_one() {
 }
 
 Task<> TenSteps::add_server() {
-  DemoServer& server = cluster_.prepare_server();
-  server.start(group_);
-  say(fmt::format("started node={}, which has an empty log", server.id()));
-  raft::Client client({leader().address()});
-  co_await client.add_server(server.id(), server.address().to_string());
-  say(fmt::format("added   node={}: it has caught up, and votes", server.id()));
+  const raft::ServerId server = cluster_.prepare_server();
+  cluster_.start(server);
+  say(fmt::format("started node={}, which has an empty log", server));
+  raft::Client client({cluster_.address(leader())});
+  co_await client.add_server(server, cluster_.address(server).to_string());
+  say(fmt::format("added   node={}: it has caught up, and votes", server));
 }
 
 Task<> TenSteps::kill_the_first_leader() {
-  for (const auto& server : cluster_.servers()) {
-    if (server->id() != leader_.leader) co_await see_follower(*server);
+  for (raft::ServerId server = 1; server <= cluster_.size(); ++server) {
+    if (server != leader_.leader) co_await see_follower(server);
   }
   co_await kill_leader();
 }
@@ -158,49 +165,49 @@ Task<> TenSteps::replicate_again() {
 
 Task<> TenSteps::restart_the_second_leader() {
   co_await restart_killed();
-  for (const auto& server : cluster_.servers()) co_await see_held(*server);
+  for (raft::ServerId server = 1; server <= cluster_.size(); ++server) co_await see_held(server);
 }
 
 // ---- Seeing ----
 
 Task<> TenSteps::see_leader() {
-  const LeaderView before = leader_;
-  const std::optional<LeaderView> elected = co_await cluster_.wait_leader(kPatience);
+  const raft::LeaderInfo before = leader_;
+  const std::optional<raft::LeaderInfo> elected = co_await cluster_.wait_for_leader(kPatience);
   if (!elected) throw StepFailed("no leader was elected");
   if (elected->term <= before.term) throw StepFailed("the new leader's term is not higher");
   leader_ = *elected;
-  ServerStatus seen;
-  const auto leads = [](const ServerStatus& status) { return status.role == "leader"; };
-  const bool in_time = co_await try_for(kPatience, look_until(leader(), leads, seen));
-  say("elected " + describe_all(seen));
-  if (!in_time) throw StepFailed(fmt::format("node={} is no longer the leader", leader().id()));
+  raft::ServerStatus seen;
+  const auto leads = [](const raft::ServerStatus& status) { return status.role == "leader"; };
+  const bool in_time = co_await try_for(kPatience, look_until(cluster_, leader(), leads, seen));
+  say("elected " + status_line(seen));
+  if (!in_time) throw StepFailed(fmt::format("node={} is no longer the leader", leader()));
 }
 
-Task<> TenSteps::see_follower(DemoServer& server) {
-  ServerStatus seen;
-  const auto follows = [](const ServerStatus& status) {
+Task<> TenSteps::see_follower(raft::ServerId server) {
+  raft::ServerStatus seen;
+  const auto follows = [](const raft::ServerStatus& status) {
     return status.role == "follower" && status.leader != 0;
   };
-  const bool in_time = co_await try_for(kPatience, look_until(server, follows, seen));
-  say("saw     " + describe_all(seen));
-  if (!in_time) throw StepFailed(fmt::format("node={} follows no leader", server.id()));
+  const bool in_time = co_await try_for(kPatience, look_until(cluster_, server, follows, seen));
+  say("saw     " + status_line(seen));
+  if (!in_time) throw StepFailed(fmt::format("node={} follows no leader", server));
 }
 
-Task<> TenSteps::see_held(DemoServer& server) {
+Task<> TenSteps::see_held(raft::ServerId server) {
   std::string held = "nothing";
   const bool in_time =
-      co_await try_for(kPatience, look_until_held(server.address(), written_, held));
+      co_await try_for(kPatience, look_until_held(cluster_.address(server), written_, held));
   if (!in_time) {
     throw StepFailed(
-        fmt::format("node={} holds {} instead of {}", server.id(), held, map_in_a_line(written_)));
+        fmt::format("node={} holds {} instead of {}", server, held, map_in_a_line(written_)));
   }
-  say(fmt::format("node={} holds {}", server.id(), map_in_a_line(written_)));
+  say(fmt::format("node={} holds {}", server, map_in_a_line(written_)));
 }
 
-Task<> TenSteps::see_read_through(DemoServer& server) {
-  MapClient reader({server.address()});
+Task<> TenSteps::see_read_through(raft::ServerId server) {
+  MapClient reader({cluster_.address(server)});
   const MapPairs read = co_await reader.dump();
-  say(fmt::format("read through node={}: {}", server.id(), map_in_a_line(read)));
+  say(fmt::format("read through node={}: {}", server, map_in_a_line(read)));
   if (read != written_) throw StepFailed("expected " + map_in_a_line(written_));
 }
 
@@ -220,26 +227,25 @@ Task<> TenSteps::append(std::string key, std::string value) {
 
 // On a slow machine there may be another leader by now.
 Task<> TenSteps::kill_leader() {
-  const std::optional<LeaderView> now_leading = co_await cluster_.wait_leader(kPatience);
+  const std::optional<raft::LeaderInfo> now_leading = co_await cluster_.wait_for_leader(kPatience);
   if (!now_leading) throw StepFailed("there is no leader");
   leader_ = *now_leading;
-  co_await leader().kill();
+  co_await cluster_.kill(leader());
   killed_ = leader_.leader;
   say(fmt::format("kill -9 node={}", killed_));
 }
 
 Task<> TenSteps::restart_killed() {
-  DemoServer& server = *cluster_.find(killed_);
-  server.start(group_);
+  const raft::ServerId server = killed_;
+  cluster_.start(server);
   say(fmt::format("started node={}", killed_));
   co_await see_follower(server);
   co_await see_held(server);
 }
 
-DemoServer& TenSteps::other_that_is_up() const {
-  for (const auto& server : cluster_.servers()) {
-    const bool is_up = server->state() == DemoServer::State::up;
-    if (is_up && server->id() != leader_.leader) return *server;
+raft::ServerId TenSteps::other_that_is_up() const {
+  for (raft::ServerId server = 1; server <= cluster_.size(); ++server) {
+    if (cluster_.is_up(server) && server != leader_.leader) return server;
   }
   throw StepFailed("there is no follower");
 }

@@ -8,18 +8,18 @@
 #include <string_view>
 #include <vector>
 
+#include <coracle/raft/local_cluster.h>
 #include <coracle/runtime/task.h>
 #include <coracle/runtime/task_group.h>
-#include "apps/cli/demo/demo_cluster.h"
 #include "apps/cli/map/map_client.h"
 
 namespace coracle::app {
 
 class TenSteps {
  public:
-  // `cluster` has three servers, none of which has ever run. They are started in `group`.
-  //   Borrows    both for its own life.
-  TenSteps(DemoCluster& cluster, TaskGroup& group);
+  // `cluster` has one server, which has never run.
+  //   Borrows    it for its own life.
+  explicit TenSteps(raft::LocalCluster& cluster);
 
   // Runs the steps. Prints for each one what it does and observes, and PASS or FAIL. Stops at the
   // first failure.
@@ -40,23 +40,22 @@ class TenSteps {
 
   // Each waits for something and prints it. The step fails if it does not happen in time.
   Task<> see_leader();
-  Task<> see_follower(DemoServer& server);
-  Task<> see_held(DemoServer& server);
-  Task<> see_read_through(DemoServer& server);
+  Task<> see_follower(raft::ServerId server);
+  Task<> see_held(raft::ServerId server);
+  Task<> see_read_through(raft::ServerId server);
 
   Task<> write(std::string key, std::string value);
   Task<> append(std::string key, std::string value);
   Task<> add_server();
   Task<> kill_leader();
   Task<> restart_killed();
-  [[nodiscard]] DemoServer& leader() const { return *cluster_.find(leader_.leader); }
-  [[nodiscard]] DemoServer& other_that_is_up() const;
+  [[nodiscard]] raft::ServerId leader() const { return leader_.leader; }
+  [[nodiscard]] raft::ServerId other_that_is_up() const;
 
-  DemoCluster& cluster_;
-  TaskGroup& group_;
+  raft::LocalCluster& cluster_;
   std::optional<MapClient> client_;
   MapPairs written_;  // all acknowledged writes
-  LeaderView leader_;
+  raft::LeaderInfo leader_;
   std::uint64_t killed_ = 0;
 };
 

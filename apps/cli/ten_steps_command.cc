@@ -3,39 +3,25 @@
 #include <memory>
 #include <string>
 
-#include <coracle/runtime/file.h>
-#include <coracle/runtime/shielded.h>
+#include <coracle/raft/timing_flags.h>
 #include "apps/cli/commands.h"
-#include "apps/cli/flags/timing_flags.h"
 #include "apps/cli/ten_steps.h"
 
 namespace coracle::app {
 namespace {
 
-//   Returns    whether all steps passed.
-Task<bool> play_ten_steps(const TimingFlags& timing, const std::string& directory) {
-  bool passed = false;
-  DemoLog log(false);
-  log.set_detail(LogDetail::quiet);
-  const Members members = free_members(1);
-  DemoCluster cluster(this_program(), members, timing, directory, log);
-  Task<> playing = task_group([&](TaskGroup& group) -> Task<> {
-    TenSteps steps(cluster, group);
-    passed = co_await steps.play();
-    group.cancel();
-  });
-  co_await with_cleanup(std::move(playing), cluster.shut_down());
-  co_return passed;
-}
-
-Task<int> run_ten_steps(const TimingFlags& timing) {
+Task<int> run_ten_steps(const raft::TimingFlags& timing) {
   const TimePoint begun = now();
-  const std::string directory = co_await make_temporary_directory("coracle-ten-steps-");
-  const bool passed =
-      co_await with_cleanup(play_ten_steps(timing, directory), remove_tree(directory));
+  bool passed = false;
+  const std::function<Task<>(raft::LocalCluster&)> play =
+      [&](raft::LocalCluster& cluster) -> Task<> {
+    TenSteps steps(cluster);
+    passed = co_await steps.play();
+  };
+  co_await raft::LocalCluster::with(1, timing, play);
   const auto took = std::chrono::duration_cast<std::chrono::milliseconds>(now() - begun);
-  DemoLog::answer(fmt::format("{} after {:.1f}s", passed ? "all ten passed" : "failed",
-                              static_cast<double>(took.count()) / 1000));
+  fmt::print("{} after {:.1f}s\n", passed ? "all ten passed" : "failed",
+             static_cast<double>(took.count()) / 1000);
   co_return passed ? 0 : 1;
 }
 
@@ -44,7 +30,7 @@ Task<int> run_ten_steps(const TimingFlags& timing) {
 void add_ten_steps(Flags& program) {
   Flags command = program.add_command(
       "ten-steps", "Kills servers of a real cluster and checks that nothing is lost");
-  const auto timing = std::make_shared<TimingFlags>();
+  const auto timing = std::make_shared<raft::TimingFlags>();
   timing->add_to(command);
   command.on_chosen([timing] {
     static_cast<void>(timing->options());  // rejects invalid combinations of times

@@ -6,19 +6,19 @@
 #include <optional>
 #include <string>
 
+#include <coracle/raft/servers_flags.h>
 #include <coracle/runtime/quote.h>
+#include <coracle/runtime/standard_output.h>
 #include "apps/cli/commands.h"
-#include "apps/cli/flags/servers_flags.h"
 #include "apps/cli/map/map_client.h"
 #include "apps/cli/map/map_text.h"
-#include "apps/standard_output.h"
 
 namespace coracle::app {
 namespace {
 
 constexpr int kPositionExpired = 3;
 
-struct WatchFlags : ServersFlags {
+struct WatchFlags : raft::ServersFlags {
   std::string prefix;
   std::string from;
   bool existing = false;
@@ -91,7 +91,7 @@ void add_watch(Flags& program) {
       "--progress", flags->progress,
       "Prints the position each second without a change, so that a saved position stays recent");
   command.add("--count", flags->count, "Exits after this many changes");
-  flags->add_to(command);
+  flags->add_to(command).one_word();
   run_when_chosen(command, flags, watch);
   command.explain(
       "Each line is a position, and `set KEY=VALUE`, `deleted KEY` or `expired KEY`.\n"

@@ -36,7 +36,7 @@ int report(const raft::MapCommand& command, const raft::MapResult& result) {
 
 }  // namespace
 
-Task<int> write_key(const ServersFlags& flags, raft::MapCommand command) {
+Task<int> write_key(const raft::ServersFlags& flags, raft::MapCommand command) {
   MapClient client(flags.addresses(), flags.options());
   raft::MapResult result;
   try {

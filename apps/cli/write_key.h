@@ -4,8 +4,8 @@
 #include <string_view>
 
 #include <coracle/raft/replicated_map.h>
+#include <coracle/raft/servers_flags.h>
 #include <coracle/runtime/task.h>
-#include "apps/cli/flags/servers_flags.h"
 
 namespace coracle::app {
 
@@ -21,6 +21,6 @@ inline constexpr std::string_view kWriteExplanation =
 //   Throws     Error when the write has no effect, and never will.
 //   Canceled   throws if the write has not been sent; else returns the code for "unknown".
 //   Borrows    `flags` until it returns.
-[[nodiscard]] Task<int> write_key(const ServersFlags& flags, raft::MapCommand command);
+[[nodiscard]] Task<int> write_key(const raft::ServersFlags& flags, raft::MapCommand command);
 
 }  // namespace coracle::app

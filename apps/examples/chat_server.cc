@@ -2,9 +2,9 @@
 #include <iostream>
 
 #include <coracle/net/resolve.h>
+#include <coracle/runtime/flags.h>
 #include <coracle/runtime/run.h>
 #include "apps/examples/chat_room.h"
-#include "apps/flags.h"
 
 using namespace coracle;
 

@@ -4,9 +4,9 @@
 
 #include <coracle/net/resolve.h>
 #include <coracle/net/serve.h>
+#include <coracle/runtime/flags.h>
 #include <coracle/runtime/run.h>
 #include <coracle/runtime/timeout.h>
-#include "apps/flags.h"
 
 using namespace coracle;
 

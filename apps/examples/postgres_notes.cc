@@ -2,9 +2,9 @@
 #include <iostream>
 
 #include <coracle/net/postgres.h>
+#include <coracle/runtime/flags.h>
 #include <coracle/runtime/run.h>
-#include "apps/flags.h"
-#include "apps/standard_output.h"
+#include <coracle/runtime/standard_output.h>
 
 using namespace coracle;
 

@@ -3,9 +3,9 @@
 
 #include <coracle/net/redis.h>
 #include <coracle/runtime/combinators.h>
+#include <coracle/runtime/flags.h>
 #include <coracle/runtime/run.h>
-#include "apps/flags.h"
-#include "apps/standard_output.h"
+#include <coracle/runtime/standard_output.h>
 
 using namespace coracle;
 

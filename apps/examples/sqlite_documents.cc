@@ -10,9 +10,9 @@
 #include <coracle/raft/disk_storage.h>
 #include <coracle/raft/node.h>
 #include <coracle/raft/rpc_transport.h>
+#include <coracle/runtime/flags.h>
 #include <coracle/runtime/run.h>
 #include "apps/examples/documents.h"
-#include "apps/flags.h"
 
 using namespace coracle;
 

@@ -3,11 +3,11 @@
 
 #include <coracle/net/resolve.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/flags.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/run.h>
+#include <coracle/runtime/standard_output.h>
 #include "apps/examples/time_service.h"
-#include "apps/flags.h"
-#include "apps/standard_output.h"
 
 using namespace coracle;
 

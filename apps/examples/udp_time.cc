@@ -3,10 +3,10 @@
 
 #include <coracle/net/resolve.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/flags.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/run.h>
 #include "apps/examples/time_service.h"
-#include "apps/flags.h"
 
 using namespace coracle;
 

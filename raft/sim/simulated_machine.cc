@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include <coracle/raft/sim/simulated_server.h>
+#include <coracle/raft/sim/workload.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/random.h>
 #include <coracle/runtime/sleep.h>
@@ -17,6 +18,8 @@ Task<std::vector<SharedBytes>> SimulatedMachine::apply(std::span<const Command> 
   server_.machine_index = commands.back().index;
   if (server_.apply_delay > Duration::zero()) co_await delay();
   std::vector<SharedBytes> results = co_await map_.apply(commands);
+  if (Workload* const workload = server_.cluster.workload_)
+    co_await workload->applied(map_, commands, results);
   for (const Command& command : commands) server_.cluster.has_applied(server_.id, command);
   co_return results;
 }

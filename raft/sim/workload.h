@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <map>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -12,17 +13,18 @@
 #include <coracle/net/rpc_server.h>
 #include <coracle/raft/node.h>
 #include <coracle/raft/replicated_map.h>
-#include <coracle/raft/sim/linearizability/history.h>
 #include <coracle/raft/types.h>
 #include <coracle/runtime/task.h>
 
 namespace coracle::raft::sim {
 
+// The load that a script asks for.
 struct Clients {
   std::size_t count = 4;
   double operations_per_second = 20;  // of all clients together, at most
 };
 
+// For Program::simulate_with() (program.h). The simulated servers run the key-value store.
 class Workload {
  public:
   using Servers = std::map<ServerId, net::HostPort>;
@@ -35,6 +37,14 @@ class Workload {
   [[nodiscard]] virtual std::shared_ptr<void> serve(Node& node, const ReplicatedMap& map,
                                                     net::RpcServer& server) = 0;
 
+  // Is called when a server's `map` has applied commands, before its node gets the results. It may
+  // change them, and the commands' effects, in the same way on all servers.
+  [[nodiscard]] virtual Task<> applied(const ReplicatedMap& /*map*/,
+                                       std::span<const Command> /*commands*/,
+                                       std::span<SharedBytes> /*results*/) {
+    co_return;
+  }
+
   // Runs clients that write and read, in their own process, until stop().
   //   Returns    once the last of them has its answer or has given up.
   [[nodiscard]] virtual Task<> run(Clients clients, Servers servers) = 0;
@@ -44,8 +54,8 @@ class Workload {
   //   Throws     Error when a server does not answer.
   [[nodiscard]] virtual Task<> finish(Servers servers) = 0;
 
-  // Returns    the requests of all clients, and the answers.
-  [[nodiscard]] virtual const History& history() const = 0;
+  // Returns    the requests of all clients, and the answers, as JSON lines.
+  [[nodiscard]] virtual std::string history_lines() const = 0;
 
   // Judges the history.
   //   Returns    an empty text if one order of all operations explains it; else what cannot be

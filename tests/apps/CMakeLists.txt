@@ -11,7 +11,7 @@ coracle_test(apps_tests
     random_script_test.cc
     recorder_test.cc
     replies_test.cc
-  USES load recorder
+  USES commands load json
   PROPERTIES ENVIRONMENT "APPS=$<TARGET_FILE_DIR:coracle>")
 add_dependencies(apps_tests coracle)
 
@@ -30,7 +30,7 @@ coracle_test(commands_tests PART long:commands
     standard_output_test.cc
     ten_steps_test.cc
     tls_test.cc
-  USES load recorder
+  USES load json
   PROPERTIES ENVIRONMENT "APPS=$<TARGET_FILE_DIR:coracle>")
 target_compile_definitions(commands_tests PRIVATE
   SCENARIOS_WITH_CLIENTS="${CMAKE_CURRENT_SOURCE_DIR}/scenarios")

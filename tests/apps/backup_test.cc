@@ -5,11 +5,14 @@
 
 #include <coracle/raft/client_backup.h>
 #include <coracle/raft/restore.h>
+#include <coracle/raft/service/view/server_status.h>
 #include <coracle/runtime/error.h>
-#include "apps/cli/server_status.h"
 #include "tests/apps/map_world.h"
 
 namespace coracle::app {
+
+using namespace service_detail;
+
 namespace {
 
 using namespace std::chrono_literals;
@@ -42,7 +45,7 @@ TEST(Backup, StartsANewClusterWithEveryAcknowledgedWrite) {
   other.start([&]() -> Task<> {
     raft::NewServer server("/data", 7, 20261221, {{7, address.to_string()}});
     co_await raft::restore_backup("/backup", std::move(server));
-    MapServerSetup setup{.id = 7, .members = {{7, address}}, .data = "/data", .insecure = true};
+    raft::ServerSetup setup{.id = 7, .members = {{7, address}}, .data = "/data", .insecure = true};
     co_await run_map_server(std::move(setup));
   });
   MapPairs pairs;

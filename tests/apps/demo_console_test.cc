@@ -1,12 +1,16 @@
 // The lines that the demo accepts, and its errors for all others.
-#include "apps/cli/demo/demo_console.h"
+#include <coracle/raft/service/demo/demo_console.h>
 
 #include <gtest/gtest.h>
 
+#include <coracle/raft/service/commands/members_flag.h>
 #include <coracle/runtime/run.h>
-#include "apps/cli/flags/members_flag.h"
+#include "apps/cli/commands.h"
 
 namespace coracle::app {
+
+using namespace service_detail;
+
 namespace {
 
 struct Answer {
@@ -17,11 +21,12 @@ struct Answer {
 // Returns the console's answer to a line if no server has been started.
 Answer answer_to(std::string_view line) {
   Answer answer;
+  const raft::Program store = store_program();
   const auto ask = [&]() -> Task<> {
     DemoLog log(false);
     DemoCluster cluster("coracle", *parse_members("1=127.0.0.1:1,2=127.0.0.1:2"), {}, "/data", log);
     co_await task_group([&](TaskGroup& group) -> Task<> {
-      DemoConsole console(cluster, log, group, [&](std::string_view said) {
+      DemoConsole console(store.definition(), cluster, log, group, [&](std::string_view said) {
         answer.text += said;
         answer.text += '\n';
       });
@@ -49,7 +54,7 @@ TEST(DemoConsole, AnswersEachCommand) {
   EXPECT_EQ(answer_to("cut 1 1").text, "a link has two different ends\n");
   EXPECT_EQ(answer_to("timing 90-120ms").text,
             "restarted with election_timeout=90-120ms heartbeat=30ms\n");
-  EXPECT_EQ(answer_to("  help\r").text, DemoConsole::help() + "\n");
+  EXPECT_EQ(answer_to("  help\r").text, DemoConsole::help(store_program().definition()) + "\n");
   EXPECT_TRUE(answer_to("help").goes_on);
   EXPECT_FALSE(answer_to("quit").goes_on);
 }

@@ -4,10 +4,10 @@
 #include <string>
 #include <vector>
 
+#include <coracle/raft/service/demo/demo_cluster.h>
 #include <coracle/runtime/run.h>
 #include <coracle/runtime/task.h>
 #include <coracle/runtime/version.h>
-#include "apps/cli/demo/demo_cluster.h"
 #include "tests/apps/program.h"
 #include "tests/runtime/temporary_directory.h"
 

@@ -1,4 +1,4 @@
-#include "apps/flags.h"
+#include <coracle/runtime/flags.h>
 
 #include <gtest/gtest.h>
 

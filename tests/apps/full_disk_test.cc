@@ -6,16 +6,19 @@
 #include <string>
 #include <vector>
 
+#include <coracle/raft/service/commands/members_flag.h>
+#include <coracle/raft/service/demo/demo_cluster.h>
 #include <coracle/runtime/file.h>
 #include <coracle/runtime/run.h>
 #include <coracle/runtime/sleep.h>
-#include "apps/cli/demo/demo_cluster.h"
-#include "apps/cli/flags/members_flag.h"
 #include "apps/cli/map/map_client.h"
 #include "tests/apps/program.h"
 #include "tests/runtime/temporary_directory.h"
 
 namespace coracle::app {
+
+using namespace service_detail;
+
 namespace {
 
 using namespace std::chrono_literals;

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include <coracle/raft/service/demo/demo_cluster.h>
 #include <coracle/runtime/file.h>
 #include <coracle/runtime/random.h>
 #include <coracle/runtime/run.h>
@@ -15,11 +16,13 @@
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task_group.h>
 #include <coracle/runtime/timeout.h>
-#include "apps/cli/demo/demo_cluster.h"
 #include "apps/cli/map/map_load.h"
 #include "tests/apps/program.h"
 
 namespace coracle::app {
+
+using namespace service_detail;
+
 namespace {
 
 using namespace std::chrono_literals;

@@ -1,9 +1,12 @@
 // When a time without a leader begins and ends, whatever the order of the reports.
-#include "apps/page/leader_gaps.h"
+#include <coracle/raft/service/page/leader_gaps.h>
 
 #include <gtest/gtest.h>
 
 namespace coracle::app {
+
+using namespace service_detail;
+
 namespace {
 
 // Three servers that follow server 1 in term 4.

@@ -1,6 +1,6 @@
 // What the page learns about a cluster, and the links that the demo can break: the same code as in
 // `coracle demo`, on virtual time.
-#include "apps/cli/demo/live_view.h"
+#include <coracle/raft/service/view/live_view.h>
 
 #include <algorithm>
 #include <array>
@@ -22,6 +22,9 @@
 #include "tests/apps/map_world.h"
 
 namespace coracle::app {
+
+using namespace service_detail;
+
 namespace {
 
 using namespace std::chrono_literals;
@@ -225,7 +228,7 @@ TEST_F(LiveViewTest, ClocksNeedNotAgree) {
 TEST_F(LiveViewTest, AnOpenPageDoesNotDelayTheEndOfAServer) {
   sim::Host& alone = world.world.add_host("alone");
   const net::Address http = net::sim::Network::address_of(alone, 80);
-  MapServerSetup setup{.id = 1, .members = {{1, world.address(alone)}}, .data = "/data"};
+  raft::ServerSetup setup{.id = 1, .members = {{1, world.address(alone)}}, .data = "/data"};
   setup.http = http;
   setup.insecure = true;
   alone.start(run_map_server, setup);

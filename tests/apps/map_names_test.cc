@@ -12,7 +12,7 @@
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/sim/simulation.h>
 #include "apps/cli/map/map_client.h"
-#include "apps/cli/map/map_server.h"
+#include "tests/apps/map_server.h"
 
 namespace coracle::app {
 namespace {
@@ -31,7 +31,7 @@ struct NamedCluster {
   }
 
   void start(std::uint64_t id) {
-    MapServerSetup setup{.id = id, .members = members, .data = "/data", .insecure = true};
+    raft::ServerSetup setup{.id = id, .members = members, .data = "/data", .insecure = true};
     if (id == 3) setup.listen = net::Address::from("0.0.0.0:7000");
     hosts[id - 1]->start(run_map_server, setup);
   }

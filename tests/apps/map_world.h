@@ -13,7 +13,7 @@
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/sim/simulation.h>
 #include "apps/cli/map/map_client.h"
-#include "apps/cli/map/map_server.h"
+#include "tests/apps/map_server.h"
 
 namespace coracle::app {
 
@@ -30,7 +30,7 @@ class MapWorld {
       members_.emplace(i + 1, addresses.back());
     }
     for (std::size_t i = 0; i < count; ++i) {
-      MapServerSetup setup{
+      raft::ServerSetup setup{
           .id = i + 1, .members = members_, .data = "/data", .insecure = true, .breakable = true};
       servers[i]->start(run_map_server, setup);
     }

@@ -8,16 +8,19 @@
 #include <vector>
 
 #include <coracle/raft/client.h>
+#include <coracle/raft/service/demo/demo_cluster.h>
 #include <coracle/runtime/file.h>
 #include <coracle/runtime/run.h>
 #include <coracle/runtime/shielded.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task_group.h>
-#include "apps/cli/demo/demo_cluster.h"
 #include "apps/cli/map/map_load.h"
 #include "tests/apps/program.h"
 
 namespace coracle::app {
+
+using namespace service_detail;
+
 namespace {
 
 using namespace std::chrono_literals;

@@ -1,5 +1,5 @@
 // The records of a simulated run: complete, consistent, and the same for the same seed.
-#include "apps/recorder/recorder.h"
+#include <coracle/raft/service/recorder/recorder.h>
 
 #include <gtest/gtest.h>
 
@@ -16,11 +16,14 @@
 #include <coracle/runtime/random.h>
 #include <nlohmann/json.hpp>
 
+#include <coracle/raft/service/recorder/recording.h>
+#include <coracle/raft/service/recorder/tree_changes.h>
 #include "apps/cli/map/map_load.h"
-#include "apps/recorder/recording.h"
-#include "apps/recorder/tree_changes.h"
 
 namespace coracle::app {
+
+using namespace service_detail;
+
 namespace {
 
 using Json = nlohmann::json;

@@ -12,11 +12,14 @@
 #include <coracle/net/codec.h>
 #include <coracle/raft/client.h>
 #include <coracle/raft/client_backup.h>
-#include "apps/cli/demo/server_observer.h"
+#include <coracle/raft/service/view/server_observer.h>
+#include <coracle/raft/service/view/server_status.h>
 #include "apps/cli/map/map_messages.h"
-#include "apps/cli/server_status.h"
 
 namespace coracle::app {
+
+using namespace service_detail;
+
 namespace {
 
 template <class T>

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "apps/standard_output.h"
+#include <coracle/runtime/standard_output.h>
 #include "tests/apps/program.h"
 
 namespace coracle {

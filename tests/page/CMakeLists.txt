@@ -1,4 +1,4 @@
-coracle_test(page_tests SOURCES document_test.cc USES page)
+coracle_test(page_tests SOURCES document_test.cc USES program)
 
 # Tests the modules of the page without a browser, as far as that is possible. Sanitizers would find
 # nothing in them.
@@ -8,7 +8,7 @@ endif()
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 add_test(NAME page:modules
   COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/page_test.py
-    ${PROJECT_BINARY_DIR}/apps/page/document.cc)
+    ${PROJECT_BINARY_DIR}/raft/service/page/document.cc)
 set_tests_properties(page:modules PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 120)
 coracle_test_part(long:browser PROGRAMS coracle TESTS page:modules)
 

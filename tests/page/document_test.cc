@@ -1,8 +1,11 @@
-#include "apps/page/page.h"
+#include <coracle/raft/service/page/page.h>
 
 #include <gtest/gtest.h>
 
 namespace coracle::app {
+
+using namespace service_detail;
+
 namespace {
 
 TEST(PageDocument, ALivePageNeedsNothingElse) {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 
-import { Cluster, newestFirst } from '../../apps/page/model.js';
+import { Cluster, newestFirst } from '../../raft/service/page/model.js';
 
 function clusterOf(...records) {
   const cluster = new Cluster();

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 
-import { Cluster } from '../../apps/page/model.js';
-import { Pace } from '../../apps/page/pace.js';
+import { Cluster } from '../../raft/service/page/model.js';
+import { Pace } from '../../raft/service/page/pace.js';
 
 const FRAME = 33;
 

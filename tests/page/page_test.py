@@ -1,4 +1,4 @@
-"""page_test.py DOCUMENT: the modules in apps/page/, with Node.js.
+"""page_test.py DOCUMENT: the modules in raft/service/page/, with Node.js.
 
 Runs the tests in *_test.mjs, and compares the page's figures with those of `bench/run election`.
 DOCUMENT is the C++ source that contains the page.

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 
-import { explanationOf, newExplanations } from '../../apps/page/lesson.js';
-import { Recording, parseRecords } from '../../apps/page/recording.js';
+import { explanationOf, newExplanations } from '../../raft/service/page/lesson.js';
+import { Recording, parseRecords } from '../../raft/service/page/recording.js';
 
 function longRun(count) {
   const records = [{ is: 'start', t: 0 }];

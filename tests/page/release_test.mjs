@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 
-import { Cluster } from '../../apps/page/model.js';
-import { releaseOf, whyNotNext } from '../../apps/page/release.js';
+import { Cluster } from '../../raft/service/page/model.js';
+import { releaseOf, whyNotNext } from '../../raft/service/page/release.js';
 
 const OLD = { release: 1, knows: 1, accepts: 1 };
 const NEW = { release: 1, knows: 2, accepts: 2 };

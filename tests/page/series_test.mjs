@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 
-import { cellsFor, cellsOf } from '../../apps/page/logs.js';
-import { Cluster, oldestFirst } from '../../apps/page/model.js';
-import { GROUPS, csvOf, timesOf } from '../../apps/page/series.js';
+import { cellsFor, cellsOf } from '../../raft/service/page/logs.js';
+import { Cluster, oldestFirst } from '../../raft/service/page/model.js';
+import { GROUPS, csvOf, timesOf } from '../../raft/service/page/series.js';
 
 function clusterWith(gaps) {
   const cluster = new Cluster();

@@ -48,4 +48,4 @@ if(NOT CORACLE_SANITIZE)
 endif()
 
 # Writes while `tests/long upgrade` replaces the servers.
-coracle_app(upgrade_load SOURCES upgrade_load.cc USES demo raft net runtime)
+coracle_app(upgrade_load SOURCES upgrade_load.cc USES store raft net runtime)

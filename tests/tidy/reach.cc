@@ -34,7 +34,10 @@ bool is_factory(const Source& source, std::string_view layer) {
 }
 
 bool knows_net(std::string_view path) {
-  constexpr std::array<std::string_view, 11> kPlaces = {"raft/client",
+  constexpr std::array<std::string_view, 14> kPlaces = {"raft/service",
+                                                        "raft/servers_flags.h",
+                                                        "raft/tls_flag.h",
+                                                        "raft/client",
                                                         "raft/transport/rpc_",
                                                         "raft/rpc_transport.h",
                                                         "raft/snapshot.h",
@@ -73,7 +76,8 @@ std::string forbidden_include(const Source& source, std::string_view target) {
   if (begins_with(target, "net/uv") && !source.in("net/uv") && !is_factory(source, "net")) {
     return "only its factory may include net/uv/";
   }
-  const bool simulates = !own_layer || from == "apps" || source.in("raft/sim");
+  const bool simulates = !own_layer || from == "apps" || source.in("raft/sim") ||
+                         source.in("raft/service/sim") || source.in("raft/service/recorder");
   if (begins_with(target, "runtime/sim") && !simulates && !source.in("runtime/sim") &&
       !source.in("net/sim")) {
     return "only the other sim/ folders, tests and apps may include runtime/sim/";
@@ -88,6 +92,10 @@ std::string forbidden_include(const Source& source, std::string_view target) {
     return "in raft, only the RPC transport, its messages, snapshots, watches, metrics and the "
            "client may include net";
   }
+  if (from == "apps" && begins_with(target, "raft/service"))
+    return "programs must use the public headers of a service";
+  if (begins_with(target, "raft/service/demo") && own_layer && !source.in("raft/service/demo"))
+    return "only the demo may include raft/service/demo/";
   const bool in_layer = to == "runtime" && target.find('/') == target.rfind('/');
   if (source.in("runtime/core") && in_layer && !is_below_core(target)) {
     return "runtime/core may include only headers that need no loop";
@@ -197,8 +205,8 @@ Findings check_directions(const Source& source) {
 
 Findings check_commands(const Source& source) {
   const std::string_view path = source.path();
-  const bool is_command =
-      source.in("apps/cli") && (path.ends_with("_command.cc") || path.ends_with("_commands.cc"));
+  const bool is_command = (source.in("apps/cli") || source.in("raft/service")) &&
+                          (path.ends_with("_command.cc") || path.ends_with("_commands.cc"));
   const bool serves = path.ends_with("/serve_command.cc") || path.ends_with("/demo_command.cc");
   std::size_t at = 0;
   if (!is_command || serves || !uses(source.code(), "run(", at)) return {};

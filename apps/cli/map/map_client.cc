@@ -31,13 +31,13 @@ Task<MapPairs> all_pages(Ask ask, std::optional<std::string> prefix) {
 
 Task<std::optional<std::string>> MapClient::get(std::string key) {
   const raft::ClientMethod method("read", "get " + quote(key));
-  co_return co_await client_.read<std::optional<std::string>>(method, key);
+  co_return co_await client_->read<std::optional<std::string>>(method, key);
 }
 
 Task<MapPairs> MapClient::dump(std::string prefix) {
   const raft::ClientMethod method("dump", "dump the map");
   const auto ask = [&](const std::optional<std::string>& after) {
-    return client_.read<MapPage>(method, after);
+    return client_->read<MapPage>(method, after);
   };
   if (prefix.empty()) co_return co_await all_pages(ask, std::nullopt);
   const std::optional<std::string> own = co_await get(prefix);
@@ -83,11 +83,11 @@ Task<raft::MapResult> MapClient::apply(raft::MapCommand command) {
                                   kind + " " + quote(command.key));
   MapAnswer answer;
   if (ttl.count() > 0) {
-    answer = co_await client_.write<MapAnswer>(method, kind, command.key, command.value,
-                                               command.expected, ttl);
+    answer = co_await client_->write<MapAnswer>(method, kind, command.key, command.value,
+                                                command.expected, ttl);
   } else {
-    answer = co_await client_.write<MapAnswer>(method, kind, command.key, command.value,
-                                               command.expected);
+    answer = co_await client_->write<MapAnswer>(method, kind, command.key, command.value,
+                                                command.expected);
   }
   co_return raft::MapResult{.done = answer.done, .found = std::move(answer.found)};
 }

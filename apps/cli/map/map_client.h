@@ -7,6 +7,8 @@
 // It handles failing servers as raft::Client does (raft/client.h).
 #pragma once
 
+#include <concepts>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -31,7 +33,9 @@ class MapClient {
   //   Requires   at least one server.
   explicit MapClient(const std::vector<net::HostPort>& servers,
                      const MapClientOptions& options = {})
-      : client_(servers, options) {}
+      : MapClient(std::make_shared<raft::Client>(servers, options)) {}
+  template <std::same_as<raft::Client> Shared>  // so that a list in braces means servers
+  explicit MapClient(std::shared_ptr<Shared> client) : client_(std::move(client)) {}
 
   // Read one key, or all with a prefix. The result includes every write that was acknowledged
   // before the call. A large map is read in pages, in the order of the keys. Each page shows its
@@ -64,20 +68,20 @@ class MapClient {
 
   // See raft::Client::watch(). The data of each event is a raft::MapEvent.
   [[nodiscard]] Task<raft::WatchBatch> watch(raft::WatchPosition after, std::string prefix = {}) {
-    return client_.watch(after, std::move(prefix));
+    return client_->watch(after, std::move(prefix));
   }
 
   // Returns    whether it has sent a write. If not, canceling one means that it never takes effect.
-  [[nodiscard]] bool has_sent_write() const { return client_.has_sent_write(); }
+  [[nodiscard]] bool has_sent_write() const { return client_->has_sent_write(); }
 
   // Closes the session, so that the servers need not keep it until it expires. The next write opens
   // a new one. Gives up without an error if no server answers within the timeout of one attempt.
   //   Canceled   throws.
   //   Requires   no write in progress.
-  [[nodiscard]] Task<> close() { return client_.close(); }
+  [[nodiscard]] Task<> close() { return client_->close(); }
 
  private:
-  raft::Client client_;
+  std::shared_ptr<raft::Client> client_;
 };
 
 // Reads one server's own copy of the map, which may be out of date. Reads in pages, like

@@ -207,8 +207,9 @@ Task<> MapLoad::do_write(Life& life, MapCommand command) {
 
 std::shared_ptr<void> MapLoad::serve(raft::Node& node, const raft::ReplicatedMap& map,
                                      net::RpcServer& server) {
-  auto service = std::make_shared<MapService>(node, map);
+  auto service = std::make_shared<raft::ClientService>(node);
   service->add_to(server);
+  add_map_methods(server, node, *service, map);
   return service;
 }
 

@@ -46,7 +46,8 @@ class MapLoad final : public raft::sim::Workload {
   [[nodiscard]] Task<> run(raft::sim::Clients clients, Servers servers) override;
   void stop() override { stopped_ = true; }
   [[nodiscard]] Task<> finish(Servers servers) override;
-  [[nodiscard]] const raft::sim::History& history() const override { return history_; }
+  [[nodiscard]] const raft::sim::History& history() const { return history_; }
+  [[nodiscard]] std::string history_lines() const override { return history_.to_json_lines(); }
   // Checks the history.
   //   Returns    an empty string if it is linearizable and every acknowledged append is present
   //              exactly once at the end; otherwise a description of the problem.

@@ -23,37 +23,62 @@ raft::MapCommand command_of(const std::string& kind, std::string key, std::strin
           .expected = std::move(expected)};
 }
 
+Task<MapAnswer> carry_out(raft::ClientService& clients, raft::MapCommand command,
+                          std::optional<raft::SessionCommand> once) {
+  const raft::SharedBytes bytes = encode(command);
+  const raft::SharedBytes result = co_await clients.propose(bytes, once);
+  co_return answer_in(result);
+}
+
+Task<std::optional<std::string>> read_key(raft::ClientService& clients,
+                                          const raft::ReplicatedMap& map, std::string key) {
+  co_await clients.read_barrier();
+  co_return map.find(key);
+}
+
+Task<MapPage> dump_page(raft::Node& node, raft::ClientService& clients,
+                        const raft::ReplicatedMap& map, net::RpcPeer& client,
+                        std::optional<std::string> after, bool local) {
+  if (local) {
+    co_await node.local_read_barrier();
+  } else {
+    co_await clients.read_barrier();
+  }
+  co_await client.caught_up();
+  MapPage page = page_of(map, after);
+  page.applied = node.status().applied_index;
+  co_return page;
+}
+
 }  // namespace
 
-void MapService::add_to(net::RpcServer& server) {
-  clients_.add_to(server);
-  server.handle("command", [this](std::string kind, std::string key, std::string value,
-                                  std::optional<std::string> expected,
-                                  std::optional<raft::SessionCommand> once) {
-    return carry_out(command_of(kind, std::move(key), std::move(value), std::move(expected)), once);
+void add_map_methods(net::RpcServer& server, raft::Node& node, raft::ClientService& clients,
+                     const raft::ReplicatedMap& map) {
+  server.handle("command", [&](std::string kind, std::string key, std::string value,
+                               std::optional<std::string> expected,
+                               std::optional<raft::SessionCommand> once) {
+    return carry_out(clients,
+                     command_of(kind, std::move(key), std::move(value), std::move(expected)), once);
   });
-  server.handle("command_with_ttl",
-                [this](std::string kind, std::string key, std::string value,
-                       std::optional<std::string> expected, std::chrono::milliseconds ttl,
-                       std::optional<raft::SessionCommand> once) {
-                  if (ttl.count() <= 0)
-                    throw net::RpcError(kBadCommand, "a time to live must be at least 1 ms");
-                  raft::MapCommand command =
-                      command_of(kind, std::move(key), std::move(value), std::move(expected));
-                  command.time_to_live = TimeSpan(ttl);
-                  return carry_out(std::move(command), once);
-                });
-  server.handle("read", [this](std::string key) { return read(std::move(key)); });
-  server.handle("dump", [this](net::RpcPeer& client, std::optional<std::string> after,
-                               std::optional<bool> local) {
-    return dump(client, std::move(after), local.value_or(false));
+  server.handle(
+      "command_with_ttl",
+      [&](std::string kind, std::string key, std::string value, std::optional<std::string> expected,
+          std::chrono::milliseconds ttl, std::optional<raft::SessionCommand> once) {
+        if (ttl.count() <= 0)
+          throw net::RpcError(kBadCommand, "a time to live must be at least 1 ms");
+        raft::MapCommand command =
+            command_of(kind, std::move(key), std::move(value), std::move(expected));
+        command.time_to_live = TimeSpan(ttl);
+        return carry_out(clients, std::move(command), once);
+      });
+  server.handle("read", [&](std::string key) { return read_key(clients, map, std::move(key)); });
+  server.handle("dump", [&](net::RpcPeer& client, std::optional<std::string> after,
+                            std::optional<bool> local) {
+    return dump_page(node, clients, map, client, std::move(after), local.value_or(false));
   });
 }
 
-Task<MapAnswer> MapService::carry_out(raft::MapCommand command,
-                                      std::optional<raft::SessionCommand> once) {
-  const raft::SharedBytes bytes = encode(command);
-  const raft::SharedBytes result = co_await clients_.propose(bytes, once);
+MapAnswer answer_in(const raft::SharedBytes& result) {
   std::optional<raft::MapResult> decoded = decode_map_result(result);
   if (!decoded) {
     throw net::RpcError(kBadCommand,
@@ -65,31 +90,26 @@ Task<MapAnswer> MapService::carry_out(raft::MapCommand command,
                          " bytes and a value " + std::to_string(raft::kMapValueBytesMax) +
                          "; use another key for more data");
   }
-  co_return MapAnswer{.done = decoded->done, .found = std::move(decoded->found)};
+  return MapAnswer{.done = decoded->done, .found = std::move(decoded->found)};
 }
 
-Task<std::optional<std::string>> MapService::read(std::string key) {
-  co_await clients_.read_barrier();
-  co_return map_.find(key);
-}
-
-Task<MapPage> MapService::dump(net::RpcPeer& client, std::optional<std::string> after, bool local) {
-  if (local) {
-    co_await node_.local_read_barrier();
-  } else {
-    co_await clients_.read_barrier();
-  }
-  co_await client.caught_up();
+MapPage page_of(const raft::ReplicatedMap& map, const std::optional<std::string>& after,
+                const std::string& prefix) {
   MapPage page;
-  page.applied = node_.status().applied_index;
-  const auto* next = after ? map_.all().next_after(*after) : map_.all().first();
-  for (std::size_t bytes = 0; next != nullptr && bytes < kPageBytes;) {
-    bytes += kPairOverhead + next->key.size() + next->value->size();
-    page.pairs.emplace_hint(page.pairs.end(), next->key, *next->value);
-    next = map_.all().next_after(next->key);
+  std::size_t bytes = 0;
+  const auto add = [&](const std::string& key, const std::string& value) {
+    bytes += kPairOverhead + key.size() + value.size();
+    page.pairs.emplace_hint(page.pairs.end(), key, value);
+  };
+  const bool is_first = !after || *after < prefix;
+  if (const std::string* value = is_first ? map.all().find(prefix) : nullptr) add(prefix, *value);
+  for (const auto* next = map.all().next_after(is_first ? prefix : *after);
+       next != nullptr && next->key.starts_with(prefix); next = map.all().next_after(next->key)) {
+    page.more = bytes >= kPageBytes;
+    if (page.more) break;
+    add(next->key, *next->value);
   }
-  page.more = next != nullptr;
-  co_return page;
+  return page;
 }
 
 }  // namespace coracle::app

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 
-import { milliseconds } from '../../../apps/page/words.js';
+import { milliseconds } from '../../../raft/service/page/words.js';
 import { demoTest, see, seeLeader } from './visit.mjs';
 
 const STATISTICS = `

@@ -1,0 +1,125 @@
+#include "apps/cli/map/store.h"
+
+#include <coracle/raft/server_status.h>
+#include <coracle/raft/service_server.h>
+#include "apps/cli/map/map_service.h"
+
+namespace coracle::app {
+namespace {
+
+using Write = raft::MapCommand::Kind;
+
+struct Get {
+  static constexpr std::size_t kRequiredFields = 1;
+  std::string key;
+};
+CORACLE_FIELDS(Get, key)
+
+struct List {
+  std::string prefix;
+  std::optional<std::string> after;
+};
+CORACLE_FIELDS(List, prefix, after)
+
+struct Set {
+  static constexpr std::size_t kRequiredFields = 2;
+  std::string key;
+  std::string value;
+  std::chrono::milliseconds ttl_ms{};
+};
+CORACLE_FIELDS(Set, key, value, ttl_ms)
+
+struct Append : Set {};
+CORACLE_FIELDS(Append, key, value, ttl_ms)
+
+struct CompareAndSet {
+  static constexpr std::size_t kRequiredFields = 3;
+  std::string key;
+  std::string value;
+  std::optional<std::string> expected;
+  std::chrono::milliseconds ttl_ms{};
+};
+CORACLE_FIELDS(CompareAndSet, key, value, expected, ttl_ms)
+
+struct Delete : Get {};
+CORACLE_FIELDS(Delete, key)
+
+struct Written {
+  bool done = false;
+  std::optional<std::string> previous;
+};
+CORACLE_FIELDS(Written, done, previous)
+
+struct Page {
+  MapPairs pairs;
+  bool more = false;
+};
+CORACLE_FIELDS(Page, pairs, more)
+
+// A raft::MapEvent, with names.
+struct Change {
+  std::string kind;
+  std::optional<std::string> value;
+};
+CORACLE_FIELDS(Change, kind, value)
+
+template <Write kind, class Request>
+raft::SharedBytes encode_write(const Request& request) {
+  raft::MapCommand command{.kind = kind, .key = request.key};
+  if constexpr (kind == Write::compare_and_set) command.expected = request.expected;
+  if constexpr (kind != Write::remove) {
+    if (request.ttl_ms.count() < 0)
+      throw raft::Refused("bad_request", "field \"ttl_ms\" must not be negative", 400);
+    command.value = request.value;
+    command.time_to_live = TimeSpan(request.ttl_ms);
+  }
+  return encode(command);
+}
+
+Written decode_written(const raft::SharedBytes& result) try {
+  MapAnswer answer = answer_in(result);
+  return {.done = answer.done, .previous = std::move(answer.found)};
+} catch (const net::RpcError& refusal) {
+  throw raft::Refused(refusal.fault().code, refusal.fault().text, 400);
+}
+
+void extend_server(raft::ServiceServer& server) {
+  const auto& map = raft::Service<raft::ReplicatedMap>::state_in(server.machine());
+  add_map_methods(server.rpc(), server.node(), server.clients(), map);
+  server.rpc().handle("status",
+                      [&server] { return status_of(server.node()); });  // its earlier name
+  server.metrics().add([&map](net::MetricWriter& out) {
+    out.gauge("coracle_map_keys", "Keys in this server's copy of the map", map.all().size());
+  });
+}
+
+}  // namespace
+
+raft::Program make_store() {
+  using raft::ReplicatedMap;
+  raft::Service<ReplicatedMap> store("coracle");
+  store
+      .query<Get>("get", [](const ReplicatedMap& map, const Get& get) { return map.find(get.key); })
+      .describe("Returns the value of a key, or null");
+  const auto list = [](const ReplicatedMap& map, const List& asked) {
+    MapPage page = page_of(map, asked.after, asked.prefix);
+    return Page{.pairs = std::move(page.pairs), .more = page.more};
+  };
+  store.query<List>("list", list)
+      .describe("Returns a page of keys; with `more`, continue after its last key");
+  store.command<Set>("set", encode_write<Write::put, Set>, decode_written)
+      .describe("Writes a key; it expires if ttl_ms is above 0");
+  store.command<Append>("append", encode_write<Write::append, Append>, decode_written)
+      .describe("Appends to the value of a key");
+  store
+      .command<CompareAndSet>("compare_and_set",
+                              encode_write<Write::compare_and_set, CompareAndSet>, decode_written)
+      .describe("Writes a key if its value is `expected`; with null, if it does not exist");
+  store.command<Delete>("delete", encode_write<Write::remove, Delete>, decode_written)
+      .describe("Deletes a key");
+  store.events<Change>();
+  store.on_start(extend_server);
+  return store;
+}
+
+}  // namespace coracle::app

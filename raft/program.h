@@ -1,0 +1,160 @@
+// The program around a state machine: its server, the operator's commands, the demo and the
+// simulator. Make one as a Service (service.h); this is the part that is the same for all types.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <coracle/raft/service/method.h>
+#include <coracle/runtime/random.h>
+#include <coracle/runtime/task.h>
+#include <coracle/runtime/time.h>
+
+namespace coracle {
+class Flags;  // runtime/flags.h
+}
+
+namespace coracle::raft {
+
+class LocalCluster;   // local_cluster.h
+struct Options;       // options.h
+struct ServerSetup;   // service_server.h
+class ServiceServer;  // service_server.h
+namespace sim {
+class Workload;  // sim/workload.h
+}
+
+// Any command or query of a service, as a value.
+class ServiceRequest {
+ public:
+  template <net::fields_detail::Named Request>
+  // NOLINTNEXTLINE(google-explicit-constructor): so that one function can return any request
+  ServiceRequest(const Request& request) : ServiceRequest(service_detail::Value(request)) {}
+
+  // Mechanism.
+  explicit ServiceRequest(service_detail::Value value);
+  const service_detail::Type* type;
+  SharedBytes packed;
+};
+
+// A command or query that has been added. Each function returns it, so that calls can be chained.
+class ServiceMethod {
+ public:
+  explicit ServiceMethod(service_detail::Method& method) : method_(method) {}
+
+  // Says what it does, in `call --help` and in OpenAPI.
+  ServiceMethod& describe(std::string_view text);
+  // It is new in this Service::version(), and is refused until all servers have that version.
+  //   Requires   a command of a state that is a struct.
+  ServiceMethod& since(std::uint64_t version);
+
+ private:
+  service_detail::Method& method_;
+};
+
+// The flags of `simulate`, for Program::simulate().
+struct SimulationOptions {
+  std::uint64_t seed = 1;
+  std::uint64_t seeds = 1;
+  Duration time = std::chrono::seconds(60);
+  std::string_view faults = "all";
+  double operations = 20;
+};
+
+// Describe it completely before you run it. It must outlive its servers and clients.
+class Program {
+ public:
+  // `directory` is the server's data directory, which exists. In the simulator it is empty: then
+  // each call must return a new, empty state machine that shares nothing with any other.
+  using MakeMachine = std::function<std::unique_ptr<StateMachine>(const std::string& directory)>;
+
+  Program(Program&& other) noexcept;
+  ~Program();
+
+  // ---- Running it ----
+
+  // Parses the command line, and runs `serve`, `call`, `demo`, `simulate` or another command.
+  //   Returns    the exit status.
+  [[nodiscard]] int main(int argc, char** argv) const;
+  // The same without `simulate` and `scenario`. Needs only the library Coracle::program.
+  [[nodiscard]] int main_without_simulator(int argc, char** argv) const;
+
+  // Runs one server, as `serve` does; also on a simulated host.
+  //   Returns    never.
+  //   Throws     as Node::run(); MustNotRun also if an address needs encryption.
+  //   Canceled   shuts down gracefully, and throws.
+  //   Requires   `setup.id` among the members; valid options.
+  [[nodiscard]] Task<> serve(const ServerSetup& setup) const;
+  Task<> serve(ServerSetup&& setup) const = delete;  // name it first: GCC 12 would destroy it twice
+
+  // Does what `simulate` does, in this process: `EXPECT_EQ(jobs.simulate({.seeds = 20}), "")`.
+  //   Returns    the first seed that fails, and why; an empty text if all pass.
+  //   Requires   no current loop.
+  [[nodiscard]] std::string simulate(const SimulationOptions& options = {}) const;
+
+  // ---- The server ----
+
+  // Calls `extend` when a server starts, before it serves: to add routes, middleware, RPC methods,
+  // metrics and tasks. The simulator does not call it.
+  void on_start(std::function<void(ServiceServer& server)> extend);
+
+  // Lets `change` adjust each server's options after the flags, such as the size of commands.
+  void configure(std::function<void(Options& options)> change);
+
+  // Decides who may call what, on a server with TLS. `client` is the subject of a certificate, such
+  // as `CN=worker`. `method` is the name of a command or query, `events`, the name of any other RPC
+  // method (`coracle.take_backup`), or the path of a route of your own (`/report`). It is not asked
+  // about servers of the cluster, or about sessions, status and health checks.
+  void authorize(std::function<bool(std::string_view client, std::string_view method)> allows);
+
+  // Sets how long an Idempotency-Key is remembered: one hour by default.
+  void keep_idempotency_keys(Duration lifetime);
+
+  // ---- The command line ----
+
+  // Set the first line of `--help`, and the output of `--version`.
+  void describe(std::string_view text);
+  void describe_version(std::string_view line);
+
+  // Let `add` add flags to `serve`, and commands to the program.
+  void add_flags(std::function<void(Flags& serve)> add);
+  void add_commands(std::function<void(Flags& program)> add);
+
+  // Adds a command to the console of `demo`. In `usage`, such as `get KEY [DEFAULT]`, words in
+  // brackets are optional. The console prints what `act` returns, or throws.
+  using DemoAction =
+      std::function<Task<std::string>(LocalCluster& cluster, std::vector<std::string> arguments)>;
+  void add_demo_command(std::string_view usage, std::string_view about, DemoAction act);
+
+  // Replaces the simulator's clients and its verdict.
+  void simulate_with(std::function<std::unique_ptr<sim::Workload>()> make);
+
+  // ---- Mechanism ----
+
+  [[nodiscard]] const service_detail::Definition& definition() const { return *definition_; }
+
+ protected:
+  Program(std::string_view name, MakeMachine make);
+  Program(std::string_view name, const service_detail::Type& state);
+
+  service_detail::Method& add_method(std::string_view name, service_detail::Method::Kind kind,
+                                     const service_detail::Type& request,
+                                     const service_detail::Type& reply);
+  void set_events(const service_detail::Type& type);
+  void set_version(std::uint64_t version);
+  void set_runs_on_thread();
+  void set_draw(std::function<ServiceRequest(const StateMachine&, Random&)> draw);
+  void add_invariant(
+      std::string_view rule,
+      std::function<bool(const StateMachine& before, const StateMachine& after)> holds);
+
+ private:
+  std::unique_ptr<service_detail::Definition> definition_;
+};
+
+}  // namespace coracle::raft

@@ -1,0 +1,53 @@
+// The flags of all commands that ask a running cluster for something.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <coracle/net/host_port.h>
+#include <coracle/raft/client.h>
+#include <coracle/raft/tls_flag.h>
+#include <coracle/runtime/flags.h>
+#include <coracle/runtime/time.h>
+
+namespace coracle::raft {
+
+struct ServersFlags {
+  std::vector<std::string> servers;
+  Duration timeout = raft::ClientOptions().timeout;
+  TlsFlag tls;
+
+  // Adds --servers, --timeout and --tls.
+  //   Borrows    this object until `command` has been parsed.
+  //   Returns    --servers.
+  Flag add_to(Flags& command);
+
+  // Return     the values for a client, which must not outlive this object.
+  //   Throws     FlagError when an address is malformed; Error when a certificate is unusable.
+  [[nodiscard]] std::vector<net::HostPort> addresses() const;
+  [[nodiscard]] raft::ClientOptions options() const;
+};
+
+// For commands that talk to single servers instead of to the leader. They take --servers, or one
+// server under a name of their own, which wins.
+class ServerListFlags {
+ public:
+  explicit ServerListFlags(std::string single_name) : single_name_(std::move(single_name)) {}
+
+  // Adds both options. `help` explains --servers.
+  //   Borrows    this object until `command` has been parsed.
+  void add_to(Flags& command, const std::string& help);
+
+  //   Returns    at least one address.
+  //   Throws     FlagError when an address is malformed; MissingFlag when there is none.
+  [[nodiscard]] std::vector<net::HostPort> addresses() const;
+
+ private:
+  std::string single_name_;
+  std::optional<std::string> single_;
+  std::vector<std::string> servers_;
+};
+
+}  // namespace coracle::raft

@@ -1,0 +1,266 @@
+// A replicated service as a whole program (docs/guide/service.md). Link Coracle::service.
+//
+//   struct Add { int amount = 0; };
+//   CORACLE_FIELDS(Add, amount)
+//   struct Counter {
+//     std::int64_t value = 0;
+//     std::int64_t apply(Add add, raft::Step&) { return value += add.amount; }
+//   };
+//   CORACLE_FIELDS(Counter, value)
+//
+//   int main(int argc, char** argv) {
+//     raft::Service<Counter> counter("counter");
+//     counter.command<Add>("add");
+//     return counter.main(argc, argv);
+//   }
+#pragma once
+
+#include <concepts>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+
+#include <coracle/net/fields.h>
+#include <coracle/raft/command.h>
+#include <coracle/raft/program.h>
+
+namespace coracle::raft {
+
+// The answer "no" to a command or query, which throws it. Nothing is rolled back, so check first,
+// and change the state afterwards.
+class Refused : public std::runtime_error {
+ public:
+  // `code` is for programs, such as "lease_lost", and `message` for people. `status` is for HTTP;
+  // one that is not from 400 to 599 counts as 500.
+  explicit Refused(std::string_view code, std::string_view message = {}, int status = 409);
+
+  [[nodiscard]] const std::string& code() const { return code_; }
+  [[nodiscard]] const std::string& message() const { return message_; }
+  [[nodiscard]] int status() const { return status_; }
+
+ private:
+  std::string code_;
+  std::string message_;
+  int status_;
+};
+
+// The Command (command.h) that is being applied, with structs instead of bytes. If the service has
+// not added the type of a timer or event, the command fails.
+class Step : public Command {
+ public:
+  // For a unit test of apply(): `command.effects` gets the timers and events.
+  explicit Step(const Program& service, const Command& command = {})
+      : Step(service.definition(), command) {}
+
+  template <class Request>
+  void set_timer(std::string_view key, TimeSpan after, const Request& request) const {
+    set_timer_to(key, after, service_detail::Value(request));
+  }
+  template <class Published>
+  void publish(std::string_view key, const Published& event) const {
+    publish_value(key, service_detail::Value(event));
+  }
+
+  // Mechanism.
+  Step(const service_detail::Definition& service, const Command& command)
+      : Command(command), service_(service) {}
+
+ private:
+  void set_timer_to(std::string_view key, TimeSpan after, service_detail::Value request) const;
+  void publish_value(std::string_view key, service_detail::Value event) const;
+
+  const service_detail::Definition& service_;
+};
+
+// Data is the replicated state: a struct with CORACLE_FIELDS, or any StateMachine.
+//
+// Each command and query has a struct with CORACLE_FIELDS of its own, and a name of letters,
+// digits, `_` and `-`, which is its RPC method and its HTTP route. A name or struct that is taken
+// fails a check. A reply may have any type with a codec.
+template <class Data>
+class Service : public Program {
+  static constexpr bool kIsMachine = std::is_base_of_v<StateMachine, Data>;
+  using Kind = service_detail::Method::Kind;
+
+ public:
+  // ---- If the state is a struct ----
+
+  // The cluster records `name`, and keeps servers with another name out. It must never change.
+  explicit Service(std::string_view name)
+    requires(!kIsMachine)
+      : Program(name, service_detail::TypeOf<Data>::kType) {}
+
+  // Adds `Reply Data::apply(Request, Step&)`. The log records `name`, so it must never change.
+  template <class Request>
+  ServiceMethod command(std::string_view name)
+    requires(!kIsMachine)
+  {
+    return add_apply<Request>(name, Kind::command);
+  }
+  // The same for a command that only Step::set_timer() can cause.
+  template <class Request>
+  ServiceMethod timer(std::string_view name)
+    requires(!kIsMachine)
+  {
+    return add_apply<Request>(name, Kind::timer);
+  }
+  // Adds `Reply Data::query(Request) const`. Queries are linearizable, and do not go into the log.
+  template <class Request>
+  ServiceMethod query(std::string_view name)
+    requires(!kIsMachine)
+  {
+    static_assert(
+        service_detail::HasQuery<Data, Request> && !service_detail::HasApply<Data, Request>,
+        "the state needs `Reply query(Request) const`, and no apply() for this type");
+    return add_member<Request>(name, Kind::query);
+  }
+
+  // Sets StateMachine::newest_behaviour(). Raise it whenever a command does something else than
+  // before, and keep the old rules for a lower Command::behaviour.
+  void version(std::uint64_t newest)
+    requires(!kIsMachine)
+  {
+    set_version(newest);
+  }
+
+  // Has a worker thread call apply() and query(), one at a time: for those that take milliseconds.
+  void run_on_thread()
+    requires(!kIsMachine)
+  {
+    set_runs_on_thread();
+  }
+
+  // ---- If the state is a StateMachine ----
+
+  explicit Service(std::string_view name)
+    requires kIsMachine
+      : Service(name, [](const std::string&) { return std::make_unique<Data>(); }) {}
+  // See Program::MakeMachine.
+  Service(std::string_view name,
+          std::function<std::unique_ptr<Data>(const std::string& directory)> make)
+    requires kIsMachine
+      : Program(name, std::move(make)) {}
+
+  // Adds a command. `SharedBytes encode(const Request&)` makes its bytes for the log, and `Reply
+  // decode(const SharedBytes&)` reads the state machine's result. Both may throw Refused.
+  template <class Request, class Encode, class Decode>
+  ServiceMethod command(std::string_view name, Encode encode, Decode decode)
+    requires kIsMachine;
+
+  // Adds a query: `read(Data&, const Request&)` returns a reply, or a Task of one. It runs as in
+  // Node::read_state(), so this server applies nothing meanwhile.
+  template <class Request, class Read>
+  ServiceMethod query(std::string_view name, Read read)
+    requires kIsMachine;
+
+  // ---- For both ----
+
+  // Names the type of the events that commands publish, and adds `GET /events`. For several kinds
+  // of events, use a std::variant.
+  template <class Published>
+  void events() {
+    set_events(service_detail::TypeOf<Published>::kType);
+  }
+
+  // For the simulator: `ServiceRequest draw(const Data&, Random&)` makes a random command or query.
+  // It sees the state of some server, which may be out of date.
+  template <class Draw>
+  void random_request(Draw draw) {
+    set_draw([draw](const StateMachine& machine, Random& random) -> ServiceRequest {
+      return draw(state_in(machine), random);
+    });
+  }
+
+  // For the simulator: `bool holds(const Data&)` must be true after each command, and `bool
+  // holds(const Data& before, const Data& after)` across each command.
+  template <class Holds>
+  void invariant(std::string_view rule, Holds holds) {
+    add_invariant(
+        rule,
+        [holds]([[maybe_unused]] const StateMachine& before, const StateMachine& after) -> bool {
+          if constexpr (std::invocable<const Holds&, const Data&>) {
+            return holds(state_in(after));
+          } else {
+            return holds(state_in(before), state_in(after));
+          }
+        });
+  }
+
+  // Returns    the state in ServiceServer::machine(). Read it within Node::read_state().
+  [[nodiscard]] static const Data& state_in(const StateMachine& machine) {
+    if constexpr (kIsMachine) {
+      return static_cast<const Data&>(machine);
+    } else {
+      return *static_cast<const Data*>(service_detail::struct_in(machine));
+    }
+  }
+
+ private:
+  template <class Request, class Reply>
+  service_detail::Method& add(std::string_view name, Kind kind) {
+    static_assert(net::fields_detail::Named<Request>,
+                  "write CORACLE_FIELDS(Name, fields...) after this struct, in its namespace");
+    return add_method(name, kind, service_detail::TypeOf<Request>::kType,
+                      service_detail::TypeOf<Reply>::kType);
+  }
+  template <class Request>
+  ServiceMethod add_apply(std::string_view name, Kind kind) {
+    static_assert(service_detail::HasApply<Data, Request>,
+                  "the state needs `Reply apply(Request, raft::Step&)`");
+    return add_member<Request>(name, kind);
+  }
+  template <class Request>
+  ServiceMethod add_member(std::string_view name, Kind kind) {
+    service_detail::Method& method =
+        add<Request, service_detail::ReplyOf<Data, Request>>(name, kind);
+    method.run = service_detail::run_method<Data, Request>;
+    return ServiceMethod(method);
+  }
+};
+
+// ---- Mechanism ----
+
+template <class Data>
+template <class Request, class Encode, class Decode>
+ServiceMethod Service<Data>::command(std::string_view name, Encode encode, Decode decode)
+  requires kIsMachine
+{
+  using Reply = std::remove_cvref_t<std::invoke_result_t<const Decode&, const SharedBytes&>>;
+  service_detail::Method& method = add<Request, Reply>(name, Kind::command);
+  method.encode = [encode](const void* request) -> SharedBytes {
+    return encode(*static_cast<const Request*>(request));
+  };
+  method.decode = [decode](const SharedBytes& result) {
+    if constexpr (std::is_void_v<Reply>) {
+      decode(result);
+      return SharedBytes();
+    } else {
+      return service_detail::Value(decode(result)).packed();
+    }
+  };
+  return ServiceMethod(method);
+}
+
+template <class Data>
+template <class Request, class Read>
+ServiceMethod Service<Data>::query(std::string_view name, Read read)
+  requires kIsMachine
+{
+  using Returned = std::remove_cvref_t<std::invoke_result_t<const Read&, Data&, const Request&>>;
+  using Reply = typename service_detail::ValueOfTask<Returned>::type;
+  service_detail::Method& method = add<Request, Reply>(name, Kind::query);
+  method.read = [read](StateMachine& machine, const void* erased) -> Task<SharedBytes> {
+    const Request& request = *static_cast<const Request*>(erased);
+    if constexpr (std::is_same_v<Reply, Returned>) {
+      co_return service_detail::Value(read(static_cast<Data&>(machine), request)).packed();
+    } else {
+      const Reply reply = co_await read(static_cast<Data&>(machine), request);
+      co_return service_detail::Value(reply).packed();
+    }
+  };
+  return ServiceMethod(method);
+}
+
+}  // namespace coracle::raft

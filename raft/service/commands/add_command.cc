@@ -1,0 +1,50 @@
+// `coracle add`: adds a server to a running cluster.
+#include <spdlog/fmt/fmt.h>
+
+#include <cerrno>
+#include <memory>
+#include <vector>
+
+#include <coracle/raft/service/commands/commands.h>
+#include <coracle/raft/service/commands/membership_flags.h>
+#include <coracle/raft/service/program_name.h>
+#include <coracle/runtime/error.h>
+
+namespace coracle::service_detail {
+namespace {
+
+Task<> add_server(const MemberFlags& flags) {
+  const ServerStatus status = co_await meet_server(flags, flags.address);
+  raft::Client client = flags.client();
+  const std::vector<raft::MemberInfo> members = co_await client.members();
+  for (const raft::MemberInfo& member : members) {
+    if (member.id != flags.id || member.role != "voter" || !is_new(status)) continue;
+    throw Error(
+        EEXIST, "add",
+        fmt::format("server {} (it is a member, at {}, but the one at {} is new: choose another "
+                    "id, or replace the member: `{} replace {} {}`)",
+                    flags.id, member.address, flags.address, program_name(), flags.id,
+                    flags.address));
+  }
+  co_await client.add_server(flags.id, flags.address);
+  co_await show_members(flags);
+}
+
+}  // namespace
+
+void add_add(Flags& program) {
+  Flags command = program.add_command("add", "Adds a server to a running cluster");
+  const auto flags = std::make_shared<MemberFlags>();
+  flags->timeout = kCatchUpTimeout;
+  command.add("id", flags->id, "Its id").required();
+  command.add("address", flags->address, "HOST:PORT where the others reach it").required();
+  flags->add_to(command);
+  run_when_chosen(command, flags, add_server);
+  command.explain(named(
+      "Start the server first, with the same binary as the others, and a new data directory:\n"
+      "`coracle serve --join`, or your own service with Options::joins. It votes once it has\n"
+      "caught up. If there is a member with this id, only its address changes.\n"
+      "The command may be repeated."));
+}
+
+}  // namespace coracle::service_detail

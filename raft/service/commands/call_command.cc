@@ -1,0 +1,107 @@
+// `call`: any command or query of the service, with JSON.
+#include <spdlog/fmt/fmt.h>
+
+#include <iostream>
+#include <iterator>
+#include <memory>
+
+#include <coracle/net/json.h>
+#include <coracle/raft/proposal_errors.h>
+#include <coracle/raft/servers_flags.h>
+#include <coracle/raft/service/commands/commands.h>
+#include <coracle/raft/service/program_name.h>
+#include <coracle/raft/service_client.h>
+#include <coracle/runtime/quote.h>
+#include <coracle/runtime/shielded.h>
+
+namespace coracle::service_detail {
+namespace {
+
+constexpr int kOutcomeIsUnknown = 2;
+constexpr int kWasRefused = 3;
+
+struct CallFlags : raft::ServersFlags {
+  std::string method;
+  std::string request = "{}";
+};
+
+// Returns    a line for each, with the defaults of its fields.
+std::string list_methods(const Definition& service) {
+  std::string text;
+  for (const Method& method : service.methods) {
+    if (method.kind == Method::Kind::timer) continue;
+    const raft::SharedBytes defaults =
+        Value(method.request, make_object(method.request).get()).packed();
+    text += fmt::format("\n  {} {}", method.name, to_text(defaults, method.request.shape()));
+    if (!method.about.empty()) text += "\n      " + method.about;
+  }
+  return text;
+}
+
+Task<int> call_once(const Definition& service, const CallFlags& flags) {
+  raft::ClientOptions options = flags.options();
+  options.limits.message_bytes_max = std::size_t{1} << 30;  // the servers' limits decide
+  raft::Client client(flags.addresses(), options);
+  int exit_code = 0;
+  try {
+    const std::string reply = co_await call_with_json(service, client, flags.method, flags.request);
+    fmt::print("{}\n", reply);
+  } catch (const raft::Refused& refused) {
+    std::string why;
+    append_printable(why, refused.what(), 2000);
+    fmt::print(stderr, "{}: refused: {}\n", program_name(), why);
+    exit_code = kWasRefused;
+  } catch (const raft::OutcomeUnknown& unknown) {
+    fmt::print(stderr, "{}: {}\n", program_name(), unknown.what());
+    co_return kOutcomeIsUnknown;
+  } catch (const Canceled&) {
+    if (!client.has_sent_write()) throw;  // so it never takes effect
+    fmt::print(stderr, "{}: interrupted: the command may have taken effect, or may still do so\n",
+               program_name());
+    co_return kOutcomeIsUnknown;
+  }
+  co_await shielded(kCleanupTimeout, client.close());  // an interrupt no longer changes the result
+  co_return exit_code;
+}
+
+}  // namespace
+
+Task<std::string> call_with_json(const Definition& service, raft::Client& client, std::string name,
+                                 std::string json) {
+  const Method* const method = service.find(name);
+  if (method == nullptr || method->kind == Method::Kind::timer) {
+    throw FlagError("method",
+                    "there is no " + quote(name) + ". There are:" + list_methods(service));
+  }
+  raft::SharedBytes request;
+  try {
+    request = to_packed(json, method->request.shape());
+    static_cast<void>(checked_request(request, *method));
+  } catch (const net::JsonError& error) {
+    throw FlagError("request", error.what());
+  } catch (const raft::Refused& refused) {
+    throw FlagError("request", refused.message());
+  }
+  const raft::SharedBytes reply = co_await call_packed(client, *method, request);
+  co_return to_text(reply, method->reply.shape());
+}
+
+void add_call(Flags& program, const Definition& service) {
+  Flags command =
+      program.add_command("call", "Calls a command or query, and prints its reply as JSON");
+  const auto flags = std::make_shared<CallFlags>();
+  command.add("method", flags->method, "Its name").required();
+  command.add("request", flags->request, "Its fields, as JSON; - reads standard input");
+  flags->add_to(command).one_word();
+  command.on_chosen([flags, &service] {
+    if (flags->request == "-") flags->request.assign(std::istreambuf_iterator<char>(std::cin), {});
+    return run_command(call_once(service, *flags));
+  });
+  command.explain(
+      "Commands and queries, with the defaults of their fields:" + list_methods(service) +
+      "\n\nA command never takes effect more than once, even if it has to be sent several times.\n"
+      "Exit codes: 0 done; 1 not done; 2 unknown: it may have taken effect; 3 the service has "
+      "refused it.");
+}
+
+}  // namespace coracle::service_detail

@@ -1,0 +1,149 @@
+// `coracle certificates`: makes the certificates of a cluster and its clients.
+#include <spdlog/fmt/fmt.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <exception>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include <coracle/net/certificate_authority.h>
+#include <coracle/raft/rpc_transport.h>
+#include <coracle/raft/service/commands/commands.h>
+#include <coracle/raft/service/commands/whole_file.h>
+#include <coracle/raft/service/program_name.h>
+#include <coracle/runtime/error.h>
+#include <coracle/runtime/file.h>
+#include <coracle/runtime/shielded.h>
+#include <coracle/runtime/wall_time.h>
+
+namespace coracle::service_detail {
+namespace {
+
+using Days = std::chrono::duration<std::int64_t, std::ratio<86400>>;
+constexpr Days kLifeOfAuthority(10 * 365);
+
+struct CertificatesFlags {
+  std::string folder;
+  std::vector<std::string> servers;
+  std::vector<std::string> clients;
+  std::vector<std::string> names;
+  std::uint64_t days = 365;
+};
+
+// Machines whose clocks are slow accept the certificates, too.
+WallTime first_moment() { return wall_time_now() - std::chrono::hours(1); }
+
+// Writes both files or, if one of them fails, none: the next run would refuse to go on with one.
+Task<> store_authority(const net::CertificateAuthority& authority, std::string key,
+                       std::string certificate) {
+  co_await replace_file(key, authority.own().key);
+  std::exception_ptr failure;
+  try {
+    co_await replace_file(certificate, authority.own().certificate);
+  } catch (const Error&) {
+    failure = std::current_exception();
+  }
+  if (!failure) co_return;
+  co_await remove_file(certificate);
+  co_await remove_file(key);
+  std::rethrow_exception(failure);
+}
+
+Task<net::CertificateAuthority> open_authority(std::string folder) {
+  const std::string certificate = folder + "/ca.crt";
+  const std::string key = folder + "/ca.key";
+  const bool has_certificate = co_await file_exists(certificate);
+  const bool has_key = co_await file_exists(key);
+  if (has_certificate != has_key) {
+    throw Error(ENOENT, "read",
+                (has_certificate ? key : certificate) + " (it belongs to " +
+                    (has_certificate ? certificate : key) +
+                    ": put it back, or use a new folder and replace all "
+                    "certificates of the cluster)");
+  }
+  if (has_certificate) {
+    net::IssuedCertificate stored;
+    stored.certificate = co_await read_file(certificate);
+    stored.key = co_await read_file(key);
+    co_return net::CertificateAuthority::load(stored);
+  }
+  net::CertificateAuthority authority = net::CertificateAuthority::create(
+      "Coracle cluster", first_moment(), wall_time_now() + kLifeOfAuthority);
+  co_await shielded(kWriteTimeout, store_authority(authority, key, certificate));
+  fmt::print("{}: the CA's key. Keep it safe, and off the servers\n", key);
+  co_return std::move(authority);
+}
+
+// Writes the key first, so that a server that reads the files now keeps its old ones.
+Task<> store(const net::IssuedCertificate& issued, const std::string& authority, std::string own) {
+  co_await make_directory(own);
+  co_await replace_file(own + "/tls.key", issued.key);
+  co_await replace_file(own + "/tls.crt", issued.certificate);
+  co_await replace_file(own + "/ca.crt", authority);
+}
+
+Task<> issue(const net::CertificateAuthority& authority, std::string folder,
+             net::CertificateRequest request) {
+  if (request.subject.find('/') != request.subject.npos || request.subject.starts_with('.')) {
+    throw Error(EINVAL, "make certificates for", request.subject + " (it becomes a folder's name)");
+  }
+  const std::string own = folder + "/" + request.subject;
+  const net::IssuedCertificate issued = authority.issue(request);
+  co_await shielded(kWriteTimeout, store(issued, authority.own().certificate, own));
+  fmt::print("{}: for a {}, until {}\n", own, request.for_servers ? "server" : "client",
+             print_wall_time(request.until).substr(0, 10));
+}
+
+Task<> make_certificates(const CertificatesFlags& flags) {
+  co_await make_directory(flags.folder);
+  const net::CertificateAuthority authority = co_await open_authority(flags.folder);
+  net::CertificateRequest request;
+  request.from = first_moment();
+  request.until =
+      std::min(wall_time_now() + Days(static_cast<std::int64_t>(flags.days)), authority.expires());
+  request.names = {std::string(raft::RpcTransportOptions().member_name), "localhost", "127.0.0.1",
+                   "::1"};
+  request.names.insert(request.names.end(), flags.names.begin(), flags.names.end());
+  for (const std::string& server : flags.servers) {
+    request.subject = server;
+    co_await issue(authority, flags.folder, request);
+  }
+  request.names.clear();
+  request.for_servers = false;
+  for (const std::string& client : flags.clients) {
+    request.subject = client;
+    co_await issue(authority, flags.folder, request);
+  }
+}
+
+}  // namespace
+
+void add_certificates(Flags& program) {
+  Flags command =
+      program.add_command("certificates", "Makes certificates for --tls, or renews them");
+  const auto flags = std::make_shared<CertificatesFlags>();
+  command.add("folder", flags->folder, "Where to write them; made if necessary").required();
+  command.add("--server", flags->servers, "Names of servers, such as db1,db2,db3");
+  command.add("--client", flags->clients, "Names of people or programs that use the cluster");
+  command.add(
+      "--name", flags->names,
+      "DNS names and IP addresses where browsers and Prometheus reach the servers (--http)");
+  command.add("--days", flags->days, "How long the certificates are valid").between(1, 3650);
+  command.explain(named(
+      "The first run also makes the CA that issues all certificates of this cluster:\n"
+      "ca.crt and ca.key. Each name gets a folder of its own: copy it to that machine, and start\n"
+      "`coracle serve --tls FOLDER` or any client with it. To renew, run the same command again,\n"
+      "and copy tls.key, then tls.crt: running servers use the new files within a second."));
+  command.on_chosen([flags] {
+    if (flags->servers.empty() && flags->clients.empty()) {
+      throw FlagError("--server", "name at least one server or client");
+    }
+    run_command(make_certificates(*flags));
+    return 0;
+  });
+}
+
+}  // namespace coracle::service_detail

@@ -1,0 +1,70 @@
+// What a program does first and last, and the order of its commands.
+#include <sysexits.h>
+
+#include <iostream>
+#include <string>
+
+#include <coracle/raft/must_not_run.h>
+#include <coracle/raft/release.h>
+#include <coracle/raft/service/commands/commands.h>
+#include <coracle/raft/service/program_name.h>
+#include <coracle/runtime/core/standard_streams.h>
+#include <coracle/runtime/standard_output.h>
+#include <coracle/runtime/version.h>
+
+namespace coracle::service_detail {
+namespace {
+
+int parse_and_run(const raft::Program& whole, int argc, char** argv,
+                  AddCommands add_simulations) try {
+  const Definition& service = whole.definition();
+  Flags program(service.about);
+  const std::string own = service.state == nullptr ? "" : " " + std::to_string(service.version);
+  const std::string ours = " (Coracle " + std::string(version()) + ", release " +
+                           std::to_string(raft::kNewestRelease) + ")";
+  program.add_version(service.version_line.empty() ? service.name + own + ours
+                                                   : service.version_line);
+  add_demo(program, service);
+  add_serve(program, whole);
+  for (const auto& add : service.add_commands) add(program);
+  add_call(program, service);
+  add_status(program);
+  add_members(program);
+  add_add(program);
+  add_remove(program);
+  add_replace(program);
+  add_transfer(program);
+  add_backup(program);
+  add_restore(program);
+  add_certificates(program);
+  if (add_simulations != nullptr) add_simulations(program, service);
+  add_log(program);
+  program.explain(
+      "Exit codes: 0 done; 1 failed; 74 could not write all output; 100 to 127: wrong arguments.\n"
+      "`COMMAND --help` lists any others. An interrupted command ends by its signal, which a "
+      "shell\n"
+      "reports as 130 or 143; `serve` and `demo` then end with 0.");
+  return program.parse(argc, argv).value_or(0);
+} catch (const raft::MustNotRun& error) {
+  std::cerr << program_name() << ": cannot " << error.operation() << ' ' << named(error.subject())
+            << '\n';
+  return EX_CONFIG;  // tells a supervisor not to restart it
+} catch (const std::exception& error) {
+  const bool is_reported_later = prints_to_nobody();  // by finish_output()
+  if (!is_reported_later) std::cerr << program_name() << ": " << error.what() << '\n';
+  return 1;
+}
+
+}  // namespace
+
+int run_program(const raft::Program& service, int argc, char** argv, AddCommands add_simulations) {
+  program_name() = service.definition().name;
+  fill_closed_standard_streams();  // before a file gets the descriptor of one
+  return finish_output(parse_and_run(service, argc, argv, add_simulations));
+}
+
+}  // namespace coracle::service_detail
+
+int coracle::raft::Program::main_without_simulator(int argc, char** argv) const {
+  return service_detail::run_program(*this, argc, argv, nullptr);
+}

@@ -1,0 +1,43 @@
+// The commands of every program. To add one, write NAME_command.cc with a function add_NAME().
+// Declare that function here, call it in commands.cc, and list the file in raft/CMakeLists.txt. If
+// it asks a cluster for something, add it to tests/apps/interrupted_test.cc, too.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include <coracle/raft/client.h>
+#include <coracle/raft/service/definition.h>
+#include <coracle/runtime/run_command.h>
+
+namespace coracle::service_detail {
+
+// Program::main(). `add_simulations` adds the commands that need the simulator.
+//   Returns    the exit code.
+using AddCommands = void (*)(Flags& program, const Definition& service);
+int run_program(const raft::Program& service, int argc, char** argv, AddCommands add_simulations);
+
+// Each adds one command to `program`: its flags, its help, and what it does.
+void add_serve(Flags& program, const raft::Program& service);
+void add_demo(Flags& program, const Definition& service);
+void add_call(Flags& program, const Definition& service);
+void add_members(Flags& program);
+void add_add(Flags& program);
+void add_remove(Flags& program);
+void add_replace(Flags& program);
+void add_transfer(Flags& program);
+void add_status(Flags& program);
+void add_scenario(Flags& program, const Definition& service);
+void add_simulate(Flags& program, const Definition& service);
+void add_backup(Flags& program);
+void add_restore(Flags& program);
+void add_certificates(Flags& program);
+void add_log(Flags& program);
+
+// Calls a command or query, as `call` does.
+//   Returns    the reply as JSON.
+//   Throws     FlagError for a wrong name or request; what ServiceClient::call() throws.
+[[nodiscard]] Task<std::string> call_with_json(const Definition& service, raft::Client& client,
+                                               std::string name, std::string json);
+
+}  // namespace coracle::service_detail

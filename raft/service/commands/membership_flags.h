@@ -1,0 +1,41 @@
+// The flags of the commands that change the members of a cluster, and what these have in common.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include <coracle/raft/client.h>
+#include <coracle/raft/servers_flags.h>
+#include <coracle/raft/service/view/server_status.h>
+#include <coracle/runtime/task.h>
+#include <coracle/runtime/time.h>
+
+namespace coracle::service_detail {
+
+// Long enough for a new server that needs a large state.
+inline constexpr Duration kCatchUpTimeout = std::chrono::minutes(10);
+// For the status of one server.
+inline constexpr Duration kStatusTimeout = std::chrono::seconds(2);
+
+struct MemberFlags : raft::ServersFlags {
+  std::uint64_t id = 0;
+  std::string address;
+
+  // It tells the user what it waits for.
+  [[nodiscard]] raft::Client client() const;
+};
+
+// Prints the members, one a line.
+[[nodiscard]] Task<> show_members(const MemberFlags& flags);
+
+// Returns whether the server has no data and belongs to no cluster.
+[[nodiscard]] inline bool is_new(const ServerStatus& status) {
+  return status.term == 0 && status.last_index == 0;
+}
+
+// Returns the status of the server at an address, which must have the id of the flags. So a mistake
+// is found before anything changes.
+//   Throws     Error when another server answers there, or none.
+[[nodiscard]] Task<ServerStatus> meet_server(const MemberFlags& flags, const std::string& address);
+
+}  // namespace coracle::service_detail

@@ -1,0 +1,89 @@
+// `coracle replace`: replaces a server that has lost its disk.
+#include <spdlog/fmt/fmt.h>
+
+#include <cerrno>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include <coracle/raft/identity/cluster_version.h>
+#include <coracle/raft/service/commands/commands.h>
+#include <coracle/raft/service/commands/membership_flags.h>
+#include <coracle/raft/service/program_name.h>
+#include <coracle/runtime/error.h>
+
+namespace coracle::service_detail {
+namespace {
+
+// The leader meets the new server only after the old one has been removed. So this asks the first
+// listed member that answers what the leader will demand.
+Task<> check_program(const MemberFlags& flags, const ServerStatus& newcomer) {
+  const raft::Binary binary{.knows = newcomer.known_release,
+                            .state_machine = newcomer.state_machine};
+  for (const net::HostPort& server : flags.addresses()) {
+    ServerStatus member;
+    try {
+      member = co_await ask_status(server, kStatusTimeout, flags.tls.encryption());
+    } catch (const Error&) {
+      continue;  // it may be the server that has failed
+    }
+    if (member.leader == raft::kNobody) continue;
+    const std::string refusal = raft::why_cannot_join(binary, member.release, member.state_machine);
+    if (refusal.empty()) co_return;
+    throw Error(
+        EINVAL, "replace",
+        fmt::format("server {} (the new one {}; nothing has been changed)", flags.id, refusal));
+  }
+}
+
+// May be repeated: a server that is joining already is not removed again.
+Task<> replace_server(const MemberFlags& flags) {
+  raft::Client client = flags.client();
+  std::string address = flags.address;
+  bool votes = false;
+  const std::vector<raft::MemberInfo> members = co_await client.members();
+  for (const raft::MemberInfo& member : members) {
+    if (member.id != flags.id) continue;
+    votes = member.role == "voter";
+    if (address.empty()) address = member.address;
+  }
+  if (address.empty()) {
+    throw FlagError("address",
+                    fmt::format("{} is not a member, so its address is needed", flags.id));
+  }
+  const ServerStatus status = co_await meet_server(flags, address);
+  if (votes && !is_new(status)) {
+    throw Error(EEXIST, "replace",
+                fmt::format("server {} (the one at {} is a member already, and not new; nothing "
+                            "has been changed)",
+                            flags.id, address));
+  }
+  if (is_new(status)) co_await check_program(flags, status);
+  try {
+    if (is_new(status)) co_await client.remove_server(flags.id);
+    co_await client.add_server(flags.id, address);
+  } catch (...) {  // also when it is interrupted: from now on, the address may be needed
+    fmt::print(stderr, "To continue, repeat: {} replace {} {}\n", program_name(), flags.id,
+               address);
+    throw;
+  }
+  co_await show_members(flags);
+}
+
+}  // namespace
+
+void add_replace(Flags& program) {
+  Flags command = program.add_command("replace", "Replaces a server that has lost its disk");
+  const auto flags = std::make_shared<MemberFlags>();
+  flags->timeout = kCatchUpTimeout;
+  command.add("id", flags->id, "Its id").required();
+  command.add("address", flags->address,
+              "HOST:PORT of the new one, if it differs from the old one's");
+  flags->add_to(command);
+  run_when_chosen(command, flags, replace_server);
+  command.explain(
+      "Start the new server first, with the same id, `--join`, and a new data directory. This\n"
+      "command removes the old one from the cluster and adds the new one.");
+}
+
+}  // namespace coracle::service_detail

@@ -1,0 +1,139 @@
+// `coracle restore`: makes the data directory with which a new cluster begins.
+#include <spdlog/fmt/fmt.h>
+
+#include <chrono>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <coracle/raft/restore.h>
+#include <coracle/raft/service/commands/commands.h>
+#include <coracle/raft/service/commands/members_flag.h>
+#include <coracle/raft/service/program_name.h>
+#include <coracle/runtime/error.h>
+#include <coracle/runtime/file.h>
+#include <coracle/runtime/wall_time.h>
+
+namespace coracle::service_detail {
+namespace {
+
+struct RestoreFlags {
+  std::string directory;
+  std::string from;
+  std::uint64_t cluster = 0;
+  std::uint64_t id = 0;
+  std::string members;
+  std::uint64_t token_margin = raft::kTokenMargin;
+};
+
+// Returns    "2026-12-22T03:12:45Z".
+std::string print_seconds(std::int64_t log_time) {
+  const auto time =
+      std::chrono::duration_cast<WallTime::duration>(std::chrono::nanoseconds(log_time));
+  return print_wall_time(WallTime(time)).substr(0, 19) + "Z";
+}
+
+void print_what_was_made(const RestoreFlags& flags, const raft::Restored& made) {
+  std::vector<std::uint64_t> all;
+  std::vector<std::uint64_t> others;
+  for (const auto& [id, address] : made.members) {
+    all.push_back(id);
+    if (id != made.self) others.push_back(id);
+  }
+  const std::string of =
+      flags.cluster > 0 ? fmt::format("cluster {}", flags.cluster) : raft::print_ids(all);
+  fmt::print("{}: server {} of {}, with all entries up to {}\n", flags.directory, made.self, of,
+             made.last.index);
+  if (made.log_time > 0) fmt::print("The last entry is from {}.\n", print_seconds(made.log_time));
+  if (made.last.index > made.committed) {
+    fmt::print(
+        "Entries {} to {} come from the log of one server: the last of them may never have "
+        "been acknowledged to a client.\n",
+        made.committed + 1, made.last.index);
+  }
+  if (flags.token_margin != raft::kTokenMargin && made.fencing_token < flags.token_margin) {
+    fmt::print("Fencing tokens were not raised: the data is from before cluster version 3.\n");
+  }
+  if (others.empty()) {
+    return fmt::print(
+        "Next: start server {}. It is the only member, so clients can write at once.\n", made.self);
+  }
+  fmt::print(
+      "Next: start server {}, and look at its data. Then start {} {} with {} director{}. Clients "
+      "can "
+      "write once all are there.\n",
+      made.self, others.size() == 1 ? "server" : "servers", raft::print_ids(others),
+      others.size() == 1 ? "an empty" : "empty", others.size() == 1 ? "y" : "ies");
+}
+
+// A backup is a file.
+Task<bool> is_servers_directory(std::string from) {
+  const bool is_one = co_await file_exists(from + "/hard_state");
+  if (is_one) co_return true;
+  std::vector<std::string> names;
+  try {
+    names = co_await list_directory(from);
+  } catch (const Error&) {  // it is a file, or missing: opening it will tell
+    co_return false;
+  }
+  std::string advice;
+  for (const std::string& name : names) {
+    const std::string below = from + "/" + name;
+    const bool is_found = co_await file_exists(below + "/hard_state");
+    if (is_found) advice += (advice.empty() ? "; there is " : " and ") + below;
+  }
+  throw FlagError("--from", from + " is not the data directory of a server" + advice);
+}
+
+Task<> restore(const RestoreFlags& flags) {
+  raft::Addresses members;
+  if (!flags.members.empty()) {
+    for (const auto& [id, address] : members_with(flags.id, flags.members)) {
+      members[id] = address.to_string();
+    }
+  }
+  raft::NewServer server(flags.directory, flags.id, std::move(members));
+  server.set_token_margin(flags.token_margin);
+  const bool is_directory = co_await is_servers_directory(flags.from);
+  raft::Restored made;
+  if (is_directory) {
+    made = co_await raft::restore_directory(flags.from, std::move(server));
+  } else {
+    made = co_await raft::restore_backup(flags.from, std::move(server));
+  }
+  print_what_was_made(flags, made);
+}
+
+}  // namespace
+
+void add_restore(Flags& program) {
+  Flags command = program.add_command(
+      "restore", "Bootstraps a new cluster from a backup, or from the directory of an old server");
+  const auto flags = std::make_shared<RestoreFlags>();
+  command
+      .add("directory", flags->directory, "Data directory to make; it must not exist, or be empty")
+      .required();
+  command
+      .add("--from", flags->from,
+           named("A file that `coracle backup` wrote, or the data directory of a stopped server"))
+      .required();
+  command.add("--id", flags->id,
+              "Which server this is to be. Only needed for a backup: else it stays the same");
+  command.add(
+      "--members", flags->members,
+      named("All servers of the new cluster, as for `coracle serve`, if they are not those of the "
+            "old one"));
+  command.add(
+      "--token-margin", flags->token_margin,
+      "Raises the fencing tokens by this much. Double it if you restore the same data again");
+  command.add("--cluster", flags->cluster, "Has no effect any more: the servers draw a number")
+      .hidden();
+  command.explain(
+      "Run it on one machine, and start the other servers with empty directories: they get the\n"
+      "data from this one. docs/operate/restore.md shows each step.\n"
+      "Exit codes: 0 done; 1 not done, and there is no new directory.");
+  run_when_chosen(command, flags, restore);
+}
+
+}  // namespace coracle::service_detail

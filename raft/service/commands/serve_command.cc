@@ -1,0 +1,179 @@
+#include <csignal>
+#include <iostream>
+#include <limits>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include <coracle/raft/service/commands/commands.h>
+#include <coracle/raft/service/commands/members_flag.h>
+#include <coracle/raft/service/program_name.h>
+#include <coracle/raft/service_server.h>
+#include <coracle/raft/timing_flags.h>
+#include <coracle/raft/tls_flag.h>
+#include <coracle/runtime/log.h>
+#include <coracle/runtime/run.h>
+#include <coracle/runtime/signals.h>
+#include <coracle/runtime/task_group.h>
+
+namespace coracle::service_detail {
+namespace {
+
+struct ServeFlags {
+  raft::ServerSetup server;
+  std::string members;
+  std::optional<std::string> listen;
+  std::optional<std::string> http;
+  std::optional<std::string> api;
+  std::optional<std::uint64_t> cluster;  // its number; clusters have chosen their own since
+  std::optional<std::uint64_t> keep_release;
+  std::string log = "info";
+  std::uint64_t priority = raft::Options().priority;
+  Duration apply_timeout{};
+  bool joins = false;
+  bool breakable = false;
+  raft::TlsFlag tls;
+  raft::TimingFlags timing;
+};
+
+net::Address http_address_of(const std::string& flag, const std::string& text) {
+  const std::optional<net::Address> address = net::Address::parse(text);
+  if (!address) {
+    throw FlagError(flag, "`" + text + "` is not of the form 127.0.0.1:8080");
+  }
+  return *address;
+}
+
+// Returns    what the flags say.
+raft::ServerSetup setup_of(const ServeFlags& flags) {
+  raft::ServerSetup server = flags.server;
+  server.members = members_with(server.id, flags.members);
+  if (flags.listen) {
+    server.listen = net::Address::parse(*flags.listen);
+    if (!server.listen) {
+      throw FlagError("--listen", "`" + *flags.listen + "` is not of the form 0.0.0.0:7101");
+    }
+  }
+  if (flags.http) server.http = http_address_of("--http", *flags.http);
+  if (flags.api) server.api = http_address_of("--api", *flags.api);
+  server.options = flags.timing.options();
+  server.options.joins = flags.joins;
+  server.options.priority = static_cast<std::uint32_t>(flags.priority);
+  server.options.apply_timeout = flags.apply_timeout;
+  if (flags.keep_release) server.options.keep_release = *flags.keep_release;
+  server.breakable = flags.breakable;
+  server.encryption = flags.tls.encryption();
+  server.http_encryption = flags.tls.encryption_for_anyone();
+  if (flags.joins && server.members.size() == 1) {
+    throw FlagError("--join", "--members must also name servers of the cluster that " +
+                                  std::to_string(server.id) + " will be added to");
+  }
+  return server;
+}
+
+LogLevel log_level_of(const ServeFlags& flags) {
+  if (flags.log == "debug") return LogLevel::debug;
+  return flags.log == "warn" ? LogLevel::warn : LogLevel::info;
+}
+
+// Tools that renew certificates send SIGHUP, because other servers need that.
+Task<> ignore_hangups() {
+  Signals hangups({SIGHUP});
+  for (;;) {
+    static_cast<void>(co_await hangups.next());
+    log_info("event=ignored_hangup note=\"new certificates are used without a signal\"");
+  }
+}
+
+Task<> serve_despite_hangups(const raft::Program& service, raft::ServerSetup setup) {
+  co_await task_group([&](TaskGroup& group) -> Task<> {
+    group.spawn("hangups", ignore_hangups);
+    co_await service.serve(setup);
+  });
+}
+
+}  // namespace
+
+void add_serve(Flags& program, const raft::Program& service) {
+  Flags command = program.add_command("serve", "Runs one server of a cluster, until Ctrl-C");
+  const auto flags = std::make_shared<ServeFlags>();
+  command.add("--id", flags->server.id, "This server's id in --members").required();
+  command
+      .add("--members", flags->members,
+           "All servers of the cluster, including this one, and the addresses where the others and "
+           "clients reach them, for example 1=db1.example:7101,2=10.0.0.2:7101")
+      .required();
+  command.add("--listen", flags->listen,
+              "Address to listen on, if it differs from this server's address in --members, for "
+              "example 0.0.0.0:7101");
+  command.add("--http", flags->http,
+              "Address for the web UI, which shows the cluster, and for /metrics for "
+              "Prometheus, /status, /tasks, /healthz and /readyz. Without it there are none");
+  command.add("--api", flags->api,
+              "Address for commands, queries and events over HTTP, with JSON; /openapi.json lists "
+              "them. With --tls, clients need a certificate");
+  command.add("--api-host", flags->server.api_hosts,
+              "Names that a proxy on this machine sends to --api as Host. Without --tls or "
+              "--insecure, other names than localhost are refused");
+  command.add("--connections-max", flags->server.connections_max,
+              "Connections that may be open at each port; each takes up to 500 KB. Further ones "
+              "wait, also those of other servers. With 0, only descriptors limit them");
+  command.add(
+      "--join", flags->joins,
+      named("If the data directory is new, waits until `coracle add` or `coracle replace` makes "
+            "this server a member of a running cluster. --members must name some of its servers"));
+  command.add(
+      "--breakable", flags->breakable,
+      named("Lets whoever reaches this server cut and slow down its links to the others, and "
+            "stall its disk and its state machine: for "
+            "experiments, as in `coracle demo`"));
+  command.add("--data", flags->server.data, "This server's data directory").required();
+  command.add("--cluster", flags->cluster, "Ignored: earlier releases needed it").hidden();
+  command
+      .add("--keep-release", flags->keep_release,
+           "Pins the cluster version: a rolling upgrade is not finalized beyond it, so that all "
+           "servers can still be downgraded (docs/operate/upgrade.md). One server with this "
+           "option is enough")
+      .between(1, raft::kNewestRelease);
+  flags->tls.add_to(command);
+  command
+      .add("--insecure", flags->server.insecure,
+           "Allows an address that other machines can reach without --tls. Anyone who reaches it "
+           "can read and change all data")
+      .excludes("--tls");
+  flags->timing.add_to(command);
+  command
+      .add(
+          "--priority", flags->priority,
+          named("The healthy server with the highest priority leads, unless `coracle transfer` has "
+                "chosen another one. With 0, this server leads only if no other can"))
+      .between(0, std::numeric_limits<std::uint32_t>::max());
+  command.add("--apply-timeout", flags->apply_timeout,
+              "A leader hands over if another server has been ahead of it in applying commands for "
+              "this long. With 0, it only warns");
+  command
+      .add("--log", flags->log,
+           "What to log: every event, elections and connections, or only warnings and errors")
+      .one_of({"debug", "info", "warn"});
+  for (const auto& add : service.definition().add_flags) add(command);
+  command.explain(named(
+      "A new cluster starts once all its members have connected. After that, --members does not\n"
+      "change who belongs to it: `coracle add` and `coracle remove` do. Its addresses are tried\n"
+      "before those that the cluster has recorded.\n"
+      "Exit code 78: the server must not run with this data or these flags; no restart helps. The\n"
+      "error message says why; \"Lost disk\" in docs/operate/cluster.md says what to do."));
+  command.on_chosen([flags, &service] {
+    if (flags->cluster) {
+      std::cerr << program_name()
+                << ": --cluster is ignored, because a cluster now chooses its own id\n";
+    }
+    RunOptions options;
+    options.log_level = log_level_of(*flags);
+    const raft::ServerSetup setup = setup_of(*flags);
+    run(setup.encryption == nullptr ? service.serve(setup) : serve_despite_hangups(service, setup),
+        options);
+    return 0;
+  });
+}
+
+}  // namespace coracle::service_detail

@@ -1,0 +1,54 @@
+#include <coracle/raft/servers_flags.h>
+
+#include <algorithm>
+
+#include <coracle/raft/service/commands/members_flag.h>
+
+namespace coracle::raft {
+namespace {
+
+Flag add_servers_flag(Flags& command, std::vector<std::string>& servers, const std::string& help) {
+  return command.add("--servers", servers, help + ": HOST:PORT,...").environment("CORACLE_SERVERS");
+}
+
+std::vector<net::HostPort> addresses_of(const std::vector<std::string>& servers) {
+  std::vector<net::HostPort> addresses;
+  for (const std::string& server : servers) {
+    addresses.push_back(service_detail::host_port_of("--servers", server));
+  }
+  return addresses;
+}
+
+}  // namespace
+
+Flag ServersFlags::add_to(Flags& command) {
+  const Flag flag =
+      add_servers_flag(command, servers, "Addresses of some or all servers of the cluster")
+          .required();
+  command.add("--timeout", timeout, "How long to keep trying");
+  tls.add_to(command);
+  return flag;
+}
+
+std::vector<net::HostPort> ServersFlags::addresses() const { return addresses_of(servers); }
+
+raft::ClientOptions ServersFlags::options() const {
+  raft::ClientOptions options;
+  options.timeout = timeout;
+  options.attempt_timeout = std::min(timeout, options.attempt_timeout);
+  options.encryption = tls.encryption();
+  return options;
+}
+
+void ServerListFlags::add_to(Flags& command, const std::string& help) {
+  command.add(single_name_, single_, "HOST:PORT of a single server, instead of --servers");
+  add_servers_flag(command, servers_, help);
+}
+
+std::vector<net::HostPort> ServerListFlags::addresses() const {
+  if (single_) return {service_detail::host_port_of(single_name_, *single_)};
+  if (servers_.empty()) throw MissingFlag(single_name_ + " or --servers");
+  return addresses_of(servers_);
+}
+
+}  // namespace coracle::raft

@@ -1,0 +1,71 @@
+#include <spdlog/fmt/fmt.h>
+
+#include <cstdio>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include <coracle/raft/servers_flags.h>
+#include <coracle/raft/service/commands/commands.h>
+#include <coracle/raft/service/program_name.h>
+#include <coracle/raft/service/view/server_status.h>
+#include <coracle/raft/tls_flag.h>
+#include <coracle/runtime/error.h>
+
+namespace coracle::service_detail {
+namespace {
+
+struct StatusFlags {
+  raft::ServerListFlags servers{"address"};
+  Duration timeout = std::chrono::seconds(2);
+  bool check = false;
+  raft::TlsFlag tls;
+};
+
+Task<> show_status(const StatusFlags& flags, net::HostPort server,
+                   const net::Encryption* encryption) {
+  if (flags.check) {
+    co_await ask_if_ready(server, std::chrono::seconds(1), encryption);
+  } else {
+    const ServerStatus status = co_await ask_status(server, flags.timeout, encryption);
+    fmt::print("{}\n{}", describe_all(status), describe_log(status));
+  }
+}
+
+// A server that is down must not hide the others.
+Task<int> show_each_status(const StatusFlags& flags) {
+  const std::vector<net::HostPort> servers = flags.servers.addresses();
+  const net::Encryption* const encryption = flags.tls.encryption();
+  int exit_code = 0;
+  for (const net::HostPort& server : servers) {
+    try {
+      co_await show_status(flags, server, encryption);
+    } catch (const Error& error) {
+      const std::string which = servers.size() > 1 ? server.to_string() + ": " : "";
+      fmt::print(stderr, "{}: {}{}\n", program_name(), which, error.what());
+      exit_code = 1;
+    }
+  }
+  co_return exit_code;
+}
+
+}  // namespace
+
+void add_status(Flags& program) {
+  Flags command = program.add_command("status", "Prints the state of one or several servers");
+  const auto flags = std::make_shared<StatusFlags>();
+  flags->servers.add_to(command, "Servers to ask, one after the other");
+  command.add("--timeout", flags->timeout, "How long to wait for each answer");
+  command.add("--check", flags->check,
+              "Prints nothing, and succeeds if each server can answer a read within a second");
+  flags->tls.add_to(command);
+  command.explain(
+      "commit: the last entry known to be on a majority of servers. applied: the last entry in\n"
+      "this server's state. leader=none: this server knows of no leader. A leader also prints how "
+      "far\n"
+      "the log of each other member matches its own, and how long that member has been silent.\n"
+      "Exit codes: 0 all servers answered; 1 at least one did not, or failed --check.");
+  run_when_chosen(command, flags, show_each_status);
+}
+
+}  // namespace coracle::service_detail

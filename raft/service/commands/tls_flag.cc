@@ -1,0 +1,52 @@
+#include <coracle/raft/tls_flag.h>
+
+#include <string>
+
+#include <coracle/net/tls.h>
+#include <coracle/raft/rpc_transport.h>
+#include <coracle/raft/service/program_name.h>
+
+namespace coracle::raft {
+namespace {
+
+net::TlsOptions files_in(const std::string& folder) {
+  net::TlsOptions options;
+  options.certificate = folder + "/tls.crt";
+  options.key = folder + "/tls.key";
+  options.authorities = folder + "/ca.crt";
+  return options;
+}
+
+}  // namespace
+
+void TlsFlag::add_to(Flags& command) {
+  command
+      .add("--tls", folder_,
+           service_detail::named("Encrypts all connections, with mutual TLS. A folder with ca.crt, "
+                                 "tls.crt and tls.key, "
+                                 "as made by `coracle certificates`"))
+      .environment("CORACLE_TLS");
+}
+
+const net::Encryption* TlsFlag::encryption() const {
+  if (folder_.empty()) return nullptr;
+  if (encryption_ == nullptr) {
+    net::TlsOptions options = files_in(folder_);
+    options.clients_need_certificates = true;
+    options.server_name = raft::RpcTransportOptions().member_name;
+    encryption_ = std::make_shared<net::Tls>(std::move(options));
+  }
+  return encryption_.get();
+}
+
+const net::Encryption* TlsFlag::encryption_for_anyone() const {
+  if (folder_.empty()) return nullptr;
+  if (for_anyone_ == nullptr) {
+    net::TlsOptions options = files_in(folder_);
+    options.protocols = {"http/1.1"};
+    for_anyone_ = std::make_shared<net::Tls>(std::move(options));
+  }
+  return for_anyone_.get();
+}
+
+}  // namespace coracle::raft

@@ -1,0 +1,35 @@
+// `coracle transfer`: has another server take over from the leader.
+#include <spdlog/fmt/fmt.h>
+
+#include <cerrno>
+#include <memory>
+
+#include <coracle/raft/service/commands/commands.h>
+#include <coracle/raft/service/commands/membership_flags.h>
+#include <coracle/runtime/error.h>
+
+namespace coracle::service_detail {
+namespace {
+
+Task<> transfer_leadership(const MemberFlags& flags) {
+  raft::Client client = flags.client();
+  const raft::ServerId leader = co_await client.transfer_leadership(flags.id);
+  fmt::print("leader={}\n", leader);
+  if (flags.id != 0 && leader != flags.id) {
+    throw Error(
+        EAGAIN, "transfer leadership",
+        fmt::format("to server {} (another one leads; see the log of {})", flags.id, leader));
+  }
+}
+
+}  // namespace
+
+void add_transfer(Flags& program) {
+  Flags command = program.add_command("transfer", "Transfers leadership to another server");
+  const auto flags = std::make_shared<MemberFlags>();
+  command.add("id", flags->id, "Which one (default: the follower best fit to lead)");
+  flags->add_to(command);
+  run_when_chosen(command, flags, transfer_leadership);
+}
+
+}  // namespace coracle::service_detail

@@ -1,0 +1,119 @@
+#include <coracle/raft/service/definition.h>
+
+#include <algorithm>
+#include <cerrno>
+
+#include <coracle/net/json.h>
+#include <coracle/raft/service/struct_machine.h>
+#include <coracle/runtime/error.h>
+
+namespace coracle::service_detail {
+namespace {
+
+using raft::Refused;
+using raft::SharedBytes;
+
+// Packs into a buffer that is used again, unless it has become large.
+template <class Write>
+SharedBytes bytes_written_by(Write write) {
+  constexpr std::size_t kKeptBytesMax = std::size_t{64} << 10;
+  thread_local std::vector<std::byte> spare;
+  std::vector<std::byte> buffer = std::move(spare);
+  buffer.clear();
+  net::Packer out(buffer);
+  write(out);
+  SharedBytes bytes(buffer);
+  if (buffer.capacity() <= kKeptBytesMax) spare = std::move(buffer);
+  return bytes;
+}
+
+// Another server would fail in the same way, so the client must not ask it.
+[[noreturn]] void refuse_for(const std::exception& thrown) {
+  if (const auto* refused = dynamic_cast<const Refused*>(&thrown)) throw Refused(*refused);
+  throw Refused(kThrew, thrown.what(), 500);
+}
+
+}  // namespace
+
+SharedBytes Value::packed() const {
+  return bytes_written_by([this](net::Packer& out) { type.pack(out, address); });
+}
+
+std::span<const std::byte> or_nil(std::span<const std::byte> reply) {
+  static constexpr std::byte kNil{0xc0};
+  return reply.empty() ? std::span(&kNil, 1) : reply;
+}
+
+void unpack_or_throw(std::span<const std::byte> bytes, const Type& type, void* value) {
+  net::Unpacker in(or_nil(bytes));
+  if (type.unpack(in, value)) return;
+  const std::string title(type.shape().title);
+  throw Error(EBADMSG, "decode", (title.empty() ? "a value" : title) + " (" + in.error() + ")");
+}
+
+Object object_in(std::span<const std::byte> bytes, const Type& type) {
+  Object object = make_object(type);
+  unpack_or_throw(bytes, type, object.get());
+  return object;
+}
+
+Object checked_request(std::span<const std::byte> bytes, const Method& method) {
+  Object request = make_object(method.request);
+  net::Unpacker in = net::json_detail::wary_unpacker(or_nil(bytes), net::UnknownFields::refuse);
+  if (!method.request.unpack(in, request.get())) throw Refused("bad_request", in.error(), 400);
+  return request;
+}
+
+const Method* Definition::find(std::string_view method) const {
+  const auto found = std::ranges::find(methods, method, &Method::name);
+  return found == methods.end() ? nullptr : &*found;
+}
+
+// A type may have another address in each shared library.
+const Method* Definition::find(const Type& request) const {
+  for (const Method& method : methods) {
+    if (&method.request == &request) return &method;
+  }
+  for (const Method& method : methods) {
+    if (method.request.id == request.id) return &method;
+  }
+  return nullptr;
+}
+
+Task<SharedBytes> Definition::answer(const Method& method, raft::StateMachine& machine,
+                                     const void* request) const {
+  try {
+    if (state == nullptr) co_return co_await method.read(machine, request);
+    const SharedBytes packed = Value(method.request, request).packed();
+    co_return co_await static_cast<StructMachine&>(machine).query(method, packed);
+  } catch (const Error&) {
+    throw;  // of this server's disk or database
+  } catch (const std::exception& thrown) {
+    refuse_for(thrown);
+  }
+}
+
+SharedBytes command_for(const Method& method, const void* request) try {
+  if (method.encode) return method.encode(request);
+  return bytes_written_by([&](net::Packer& out) {
+    out.array(2);
+    out.string(method.name);
+    method.request.pack(out, request);
+  });
+} catch (const std::exception& thrown) {
+  refuse_for(thrown);
+}
+
+SharedBytes reply_for(const Method& method, SharedBytes result) {
+  if (!method.decode) {
+    throw_if_refusal(result);
+    return result;
+  }
+  try {
+    return method.decode(result);
+  } catch (const std::exception& thrown) {
+    refuse_for(thrown);
+  }
+}
+
+}  // namespace coracle::service_detail

@@ -1,0 +1,103 @@
+// Everything that a Program has been told, and the way of a request through it.
+#pragma once
+
+#include <functional>
+#include <list>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include <coracle/raft/service.h>
+#include <coracle/raft/state_machine.h>
+
+namespace coracle::service_detail {
+
+// The prefix of Refused::code() in RPC, so that no code of a service means something to clients.
+inline constexpr std::string_view kRefusedPrefix = "refused.";
+inline constexpr std::string_view kForbidden = "forbidden";
+// The code for any other exception of a command or query.
+inline constexpr std::string_view kThrew = "internal_error";
+
+// Owns a value of any type.
+using Object = std::unique_ptr<void, void (*)(void*)>;
+
+[[nodiscard]] inline Object make_object(const Type& type) { return {type.make(), type.destroy}; }
+//   Throws     as unpack_or_throw().
+[[nodiscard]] Object object_in(std::span<const std::byte> bytes, const Type& type);
+// The same for bytes from a client.
+//   Throws     Refused (400), also for unknown fields.
+[[nodiscard]] Object checked_request(std::span<const std::byte> bytes, const Method& method);
+// Returns    the bytes of a packed reply as one value.
+[[nodiscard]] std::span<const std::byte> or_nil(std::span<const std::byte> reply);
+
+// One MessagePack value, as a parameter or result of RPC.
+struct Encoded {
+  raft::SharedBytes bytes;
+};
+
+struct DemoCommand {
+  std::string usage;
+  std::string about;
+  raft::Program::DemoAction act;
+};
+
+struct Invariant {
+  std::string rule;
+  std::function<bool(const raft::StateMachine& before, const raft::StateMachine& after)> holds;
+};
+
+struct Definition {
+  // Return     nullptr if there is no such method.
+  [[nodiscard]] const Method* find(std::string_view method) const;
+  [[nodiscard]] const Method* find(const Type& request) const;
+
+  // Returns    the packed reply to a query.
+  //   Throws     Refused.
+  //   Borrows    everything until it returns.
+  [[nodiscard]] Task<raft::SharedBytes> answer(const Method& method, raft::StateMachine& machine,
+                                               const void* request) const;
+
+  std::string name;
+  std::string about;
+  std::string version_line;
+  raft::Program::MakeMachine make_machine;
+  std::list<Method> methods;
+  const Type* event = nullptr;
+
+  const Type* state = nullptr;  // if it is a struct
+  std::uint64_t version = 1;
+  bool runs_on_thread = false;
+
+  std::vector<std::function<void(raft::ServiceServer&)>> on_start;
+  std::vector<std::function<void(raft::Options&)>> configure;
+  std::function<bool(std::string_view client, std::string_view method)> allows;
+  Duration key_lifetime = std::chrono::hours(1);
+
+  std::vector<std::function<void(Flags&)>> add_flags;
+  std::vector<std::function<void(Flags&)>> add_commands;
+  std::vector<DemoCommand> demo_commands;
+
+  std::function<raft::ServiceRequest(const raft::StateMachine&, Random&)> draw;
+  std::vector<Invariant> invariants;
+  std::function<std::unique_ptr<raft::sim::Workload>()> make_workload;
+};
+
+// Return     a request as a command for the log, and the packed reply in the result of a command.
+//   Throw      Refused.
+[[nodiscard]] raft::SharedBytes command_for(const Method& method, const void* request);
+[[nodiscard]] raft::SharedBytes reply_for(const Method& method, raft::SharedBytes result);
+
+}  // namespace coracle::service_detail
+
+template <>
+struct coracle::net::Codec<coracle::service_detail::Encoded> {
+  static void pack(Packer& out, const service_detail::Encoded& value) {
+    out.packed(service_detail::or_nil(value.bytes));
+  }
+  static bool unpack(Unpacker& in, service_detail::Encoded& value) {
+    std::span<const std::byte> view;
+    if (!in.packed(view)) return false;
+    value.bytes = raft::SharedBytes(view);
+    return true;
+  }
+};

@@ -1,0 +1,232 @@
+#include <coracle/raft/service/demo/demo_cluster.h>
+
+#include <algorithm>
+
+#include <coracle/net/rpc_client.h>
+#include <coracle/net/tcp.h>
+#include <coracle/runtime/error.h>
+#include <coracle/runtime/random.h>
+#include <coracle/runtime/sleep.h>
+#include <coracle/runtime/timeout.h>
+
+namespace coracle::service_detail {
+namespace {
+
+using Answers = std::vector<std::optional<ServerStatus>>;
+
+// Servers log when something changes. But a server that hangs logs nothing, and the news may come
+// while the servers are being asked.
+constexpr Duration kAskAgain = std::chrono::milliseconds(5);
+
+constexpr Duration kClientTimeout = std::chrono::seconds(5);  // a person waits for the answer
+constexpr Duration kLinksTimeout = std::chrono::seconds(10);  // until a server has started
+
+// Below the ephemeral ports of Linux, which start at 32768: otherwise an outgoing connection might
+// take the port of a server while it is down.
+constexpr std::uint16_t kFirstPort = 20000;
+constexpr std::uint64_t kPorts = 12000;
+
+raft::ClientOptions client_options() {
+  raft::ClientOptions options;
+  options.timeout = kClientTimeout;
+  options.attempt_timeout = kClientTimeout / 10;
+  return options;
+}
+
+Task<> ask_into(DemoServer& server, std::optional<ServerStatus>& answer) {
+  answer = co_await server.status();
+}
+
+// The leader that a majority of the servers name, if it has answered and agrees.
+std::optional<LeaderView> agreed_leader(const Answers& answers, std::ptrdiff_t up) {
+  for (const auto& candidate : answers) {
+    if (!candidate || candidate->role != "leader") continue;
+    const auto agree = std::ranges::count_if(answers, [&](const auto& answer) {
+      return answer && answer->leader == candidate->id && answer->term == candidate->term;
+    });
+    if (agree > up / 2) return LeaderView{candidate->id, candidate->term};
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+DemoCluster::DemoCluster(const std::string& program, const Members& members,
+                         const raft::TimingFlags& timing, const std::string& directory,
+                         DemoLog& log, FlagsOf flags_of)
+    : program_(program),
+      timing_(timing),
+      directory_(directory),
+      log_(log),
+      flags_of_(std::move(flags_of)),
+      members_(members),
+      view_({.has_controls = true}) {
+  for (const auto& [id, address] : members) make_server(id, {});
+}
+
+void DemoCluster::make_server(std::uint64_t id, const std::vector<std::string>& more) {
+  std::vector<std::string> arguments{"serve",
+                                     "--id",
+                                     std::to_string(id),
+                                     "--members",
+                                     print_members(members_),
+                                     "--data",
+                                     directory_ + "/node-" + std::to_string(id),
+                                     "--log",
+                                     "debug",
+                                     "--breakable"};
+  arguments.insert(arguments.end(), more.begin(), more.end());
+  if (flags_of_) std::ranges::copy(flags_of_(id), std::back_inserter(arguments));
+  servers_.push_back(std::make_unique<DemoServer>(id, members_.at(id), program_,
+                                                  std::move(arguments), log_, view_, news_));
+  servers_.back()->set_timing(timing_.arguments());
+  view_.follow(id, members_.at(id));
+  client_ = std::make_shared<raft::Client>(addresses(), client_options());
+}
+
+DemoServer& DemoCluster::prepare_server() {
+  const std::uint64_t id = members_.rbegin()->first + 1;
+  net::HostPort address = free_members(1).at(1);
+  while (std::ranges::any_of(members_, [&](const auto& each) { return each.second == address; })) {
+    address = free_members(1).at(1);  // that of a server that is down
+  }
+  members_.emplace(id, address);
+  make_server(id, {"--join"});
+  return *servers_.back();
+}
+
+DemoServer* DemoCluster::find(std::uint64_t id) const {
+  const auto at = std::ranges::find(servers_, id, [](const auto& server) { return server->id(); });
+  return at == servers_.end() ? nullptr : at->get();
+}
+
+std::vector<net::HostPort> DemoCluster::addresses() const {
+  std::vector<net::HostPort> addresses;
+  addresses.reserve(servers_.size());
+  for (const auto& server : servers_) addresses.push_back(server->address());
+  return addresses;
+}
+
+Task<> DemoCluster::shut_down() {
+  for (const auto& server : servers_) co_await server->shut_down();
+}
+
+Task<Answers> DemoCluster::ask_all() {
+  Answers answers(servers_.size());
+  co_await task_group([&](TaskGroup& group) -> Task<> {
+    for (std::size_t at = 0; at < servers_.size(); ++at) {
+      group.spawn("ask", ask_into, std::ref(*servers_[at]), std::ref(answers[at]));
+    }
+    co_return;
+  });
+  co_return answers;
+}
+
+Task<std::optional<LeaderView>> DemoCluster::find_leader() {
+  const Answers answers = co_await ask_all();
+  const auto up = std::ranges::count_if(
+      servers_, [](const auto& server) { return server->state() == DemoServer::State::up; });
+  co_return agreed_leader(answers, up);
+}
+
+Task<LeaderView> DemoCluster::keep_asking() {
+  for (;;) {
+    const std::optional<LeaderView> leader = co_await find_leader();
+    if (leader) co_return *leader;
+    co_await news_.wait_until(deadline_after(now(), kAskAgain));
+  }
+}
+
+Task<std::optional<LeaderView>> DemoCluster::wait_leader(Duration timeout) {
+  co_return co_await try_for(timeout, keep_asking());
+}
+
+// ---- Links ----
+
+Task<> DemoCluster::break_link(std::uint64_t one, std::uint64_t other, const LinkFault& fault) {
+  const auto link = std::minmax(one, other);
+  const bool is_open = !fault.cut && fault.delay == Duration::zero();
+  if (is_open) broken_.erase(link);
+  if (!is_open) broken_[link] = fault;
+  view_.breaks_link(one, other, fault.cut, fault.delay);
+  for (const std::uint64_t server : {one, other}) co_await tell_links(server);
+}
+
+Task<> DemoCluster::mend_links() {
+  const auto broken = broken_;
+  for (const auto& [link, fault] : broken) co_await break_link(link.first, link.second, {});
+}
+
+// Tells a server which of its links are broken now, as soon as it answers. If it is down or paused,
+// start() and resume() do this later.
+Task<> DemoCluster::tell_links(std::uint64_t id) {
+  const DemoServer& server = *find(id);
+  const TimePoint deadline = deadline_after(now(), kLinksTimeout);
+  while (server.state() == DemoServer::State::up && now() < deadline) {
+    try {
+      co_return co_await with_timeout(kLinksTimeout / 20, set_links(server));
+    } catch (const Error&) {  // NOLINT(bugprone-empty-catch): it has not opened its port yet
+    }
+    co_await sleep_for(kAskAgain);
+  }
+}
+
+Task<> DemoCluster::set_links(const DemoServer& server) {
+  net::RpcClient client = co_await net::RpcClient::connect(server.address());
+  for (const auto& [peer, address] : members_) {
+    if (peer == server.id()) continue;
+    const auto broken = broken_.find(std::minmax(server.id(), peer));
+    const LinkFault fault = broken == broken_.end() ? LinkFault() : broken->second;
+    co_await client.call<void>("break_link", peer, fault.cut, fault.delay);
+  }
+}
+
+void DemoCluster::start(DemoServer& server, TaskGroup& group) {
+  server.start(group);
+  group.spawn("links", &DemoCluster::tell_links, this, server.id());
+}
+
+void DemoCluster::resume(DemoServer& server, TaskGroup& group) {
+  server.resume();
+  group.spawn("links", &DemoCluster::tell_links, this, server.id());
+}
+
+// While this waits, other commands may restart servers, or add some.
+Task<> DemoCluster::restart_with(const raft::Timing& timing, TaskGroup& group) {
+  timing_.change(timing);
+  std::vector<DemoServer*> running;
+  for (const auto& server : servers_) {
+    server->set_timing(timing_.arguments());
+    if (server->state() != DemoServer::State::down) running.push_back(server.get());
+  }
+  for (DemoServer* server : running) {
+    if (server->state() != DemoServer::State::down) co_await server->kill();
+  }
+  view_.starts_over();
+  for (DemoServer* server : running) {
+    if (server->state() == DemoServer::State::down) start(*server, group);
+  }
+}
+
+net::TcpListener listen_on_free_port() {
+  for (std::uint64_t tries = 1;; ++tries) {
+    const auto port = static_cast<std::uint16_t>(kFirstPort + rng().below(kPorts));
+    try {
+      return net::TcpListener::listen(net::Address::loopback(port));
+    } catch (const Error& error) {
+      if (error.code() != std::errc::address_in_use || tries > kPorts) throw;
+    }
+  }
+}
+
+Members free_members(std::uint64_t count) {
+  Members members;
+  std::vector<net::TcpListener> reserved;  // kept open together, so that all ports differ
+  while (members.size() < count) {
+    reserved.push_back(listen_on_free_port());
+    members.emplace(members.size() + 1, reserved.back().local_address());
+  }
+  return members;
+}
+
+}  // namespace coracle::service_detail

@@ -1,0 +1,137 @@
+// A service's types and methods without their C++ types, so that little is compiled with each
+// service. Internal to service.h.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <typeinfo>
+#include <variant>
+
+#include <coracle/net/json/shape.h>
+#include <coracle/raft/shared_bytes.h>
+#include <coracle/runtime/task.h>
+
+namespace coracle::raft {
+class StateMachine;
+class Step;
+}  // namespace coracle::raft
+
+namespace coracle::service_detail {
+
+using net::json_detail::Shape;
+
+struct Type {
+  const std::type_info& id;
+  net::json_detail::ShapeOf shape;
+  void* (*make)();
+  void (*destroy)(void* value);
+  void (*pack)(net::Packer& out, const void* value);
+  bool (*unpack)(net::Unpacker& in, void* value);
+};
+
+template <class T>
+struct TypeOf {
+  static void* make() { return new T(); }
+  static void destroy(void* value) { delete static_cast<T*>(value); }
+  static void pack(net::Packer& out, const void* value) {
+    net::pack_value(out, *static_cast<const T*>(value));
+  }
+  static constexpr Type kType{typeid(T), net::json_detail::shape_of<T>,     make, destroy,
+                              pack,      net::fields_detail::unpack_into<T>};
+};
+
+template <>
+struct TypeOf<void> : TypeOf<std::monostate> {};
+
+// Borrows a value of any type.
+struct Value {
+  template <class T>
+  explicit Value(const T& value) : type(TypeOf<T>::kType), address(&value) {}
+  Value(const Type& of, const void* at) : type(of), address(at) {}
+
+  [[nodiscard]] raft::SharedBytes packed() const;
+
+  const Type& type;
+  const void* address;
+};
+
+// No bytes stand for nil.
+//   Throws     Error if they are not a value of this type.
+void unpack_or_throw(std::span<const std::byte> bytes, const Type& type, void* value);
+
+template <class T>
+T unpacked([[maybe_unused]] std::span<const std::byte> bytes) {
+  if constexpr (!std::is_void_v<T>) {
+    T value{};
+    unpack_or_throw(bytes, TypeOf<T>::kType, &value);
+    return value;
+  }
+}
+
+struct Method {
+  enum class Kind : std::uint8_t { command, timer, query };
+
+  std::string name;
+  Kind kind;
+  const Type& request;
+  const Type& reply;
+  std::string about{};
+  std::uint64_t since = 1;
+
+  // Of a state that is a struct: calls apply() or query(). False if the request is malformed.
+  bool (*run)(void* state, net::Unpacker& request, raft::Step* step, net::Packer& reply) = nullptr;
+
+  // Of a StateMachine: a request as a command, a result as a packed reply, and a query.
+  std::function<raft::SharedBytes(const void* request)> encode{};
+  std::function<raft::SharedBytes(const raft::SharedBytes& result)> decode{};
+  std::function<Task<raft::SharedBytes>(raft::StateMachine& machine, const void* request)> read{};
+};
+
+struct Definition;
+
+// Returns    the struct in the state machine of a service whose state is one.
+[[nodiscard]] const void* struct_in(const raft::StateMachine& machine);
+
+template <class State, class Request>
+concept HasApply = requires(State& state, Request request, raft::Step& step) {
+  state.apply(std::move(request), step);
+};
+
+template <class State, class Request>
+concept HasQuery =
+    requires(const State& state, Request request) { state.query(std::move(request)); };
+
+template <class State, class Request>
+decltype(auto) dispatch(State& state, Request& request, [[maybe_unused]] raft::Step* step) {
+  if constexpr (HasApply<State, Request>) {
+    return state.apply(std::move(request), *step);
+  } else {
+    return static_cast<const State&>(state).query(std::move(request));
+  }
+}
+
+template <class State, class Request>
+using ReplyOf = std::remove_cvref_t<decltype(service_detail::dispatch(
+    std::declval<State&>(), std::declval<Request&>(), nullptr))>;
+
+template <class State, class Request>
+bool run_method(void* state, net::Unpacker& in, raft::Step* step,
+                [[maybe_unused]] net::Packer& out) {
+  Request request{};
+  if (!net::unpack_value(in, request)) return false;
+  if constexpr (std::is_void_v<ReplyOf<State, Request>>) {
+    service_detail::dispatch(*static_cast<State*>(state), request, step);
+  } else {
+    net::pack_value(out, service_detail::dispatch(*static_cast<State*>(state), request, step));
+  }
+  return true;
+}
+
+template <class T>
+struct ValueOfTask : std::type_identity<T> {};
+template <class T>
+struct ValueOfTask<Task<T>> : std::type_identity<T> {};
+
+}  // namespace coracle::service_detail

@@ -1,0 +1,10 @@
+// The page as embed.cmake puts it together from the files in this folder.
+#pragma once
+
+#include <string_view>
+
+namespace coracle::service_detail {
+
+extern const std::string_view kDocument;
+
+}  // namespace coracle::service_detail

@@ -1,0 +1,97 @@
+// Writes what the page shows: JSON objects, one at a time. docs/internals/web-ui.md explains each
+// of them.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <coracle/raft/options.h>
+#include <coracle/raft/service/page/json.h>
+#include <coracle/raft/state/log.h>
+#include <coracle/raft/types.h>
+
+namespace coracle::service_detail {
+
+struct LeaderGap;  // leader_gaps.h
+
+// Milliseconds since the start.
+using PageTime = double;
+// Returns    a duration in milliseconds, to a microsecond.
+[[nodiscard]] double in_milliseconds(Duration span);
+
+// One server at one moment. The fields are those of the record `server`.
+struct ServerPicture {
+  raft::ServerId id = raft::kNobody;
+  std::string name{};
+  std::string state = "up";
+  std::string role = "follower";
+  raft::Term term = 0;
+  raft::ServerId vote = raft::kNobody;
+  raft::ServerId leader = raft::kNobody;
+  raft::LogIndex commit = 0;
+  raft::LogIndex applied = 0;
+  raft::LogIndex first = 1;
+  raft::LogIndex last = 0;
+  raft::LogIndex snapshot = 0;
+  std::vector<std::pair<raft::LogIndex, raft::Term>> log{};
+  double timeout = 0;
+  PageTime deadline = 0;
+  std::vector<raft::ServerId> voters{};
+  std::uint64_t release = 0;
+  std::uint64_t knows = 0;
+  std::uint64_t accepts = 0;
+  std::vector<raft::ServerId> waits_for{};
+  std::vector<std::string> stalls{};
+
+  // Copies what a server says about itself: a raft::Status, or a ServerStatus (apps/cli).
+  void take(const auto& status) {
+    role = status.role;
+    term = status.term;
+    vote = status.vote;
+    leader = status.leader;
+    commit = status.commit_index;
+    applied = status.applied_index;
+    first = status.first_index;
+    last = status.last_index;
+    snapshot = status.snapshot_index;
+    release = status.release.number;
+    knows = status.known_release.number;
+    waits_for = status.release_waits_for;
+  }
+
+  friend bool operator==(const ServerPicture&, const ServerPicture&) = default;
+};
+
+inline constexpr raft::LogIndex kEntriesShown = 64;  // by ServerPicture::log, at most
+
+// Returns    the terms of the last entries, as in ServerPicture.
+[[nodiscard]] std::vector<std::pair<raft::LogIndex, raft::Term>> last_terms(const raft::Log& log);
+
+class Records {
+ public:
+  // Passes each record to `write`, as JSON without line breaks, and safe inside of an HTML element.
+  explicit Records(std::function<void(std::string_view record)> write) : write_(std::move(write)) {}
+
+  // Writes a record of this kind with these fields, in addition to `is` and `t`.
+  //   Requires   `fields` to be an object.
+  void add(std::string_view kind, PageTime at, const Json& fields);
+
+  void add(PageTime at, const raft::Timing& timing, bool is_adaptive);
+  // Writes a time without a leader, as it was with this timing.
+  void add(const LeaderGap& gap, const raft::Timing& timing);
+
+  // Writes what has changed about the server since its last picture; nothing if nothing has.
+  void add(PageTime at, const ServerPicture& server);
+
+ private:
+  std::function<void(std::string_view record)> write_;
+  std::map<raft::ServerId, ServerPicture> last_;
+};
+
+}  // namespace coracle::service_detail

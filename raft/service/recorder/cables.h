@@ -1,0 +1,45 @@
+// What has changed in the network between the servers of a simulated cluster.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <coracle/raft/sim/cluster.h>
+#include <coracle/raft/types.h>
+#include <coracle/runtime/time.h>
+
+namespace coracle::service_detail {
+
+// One direction between two servers.
+struct Cable {
+  raft::ServerId from = raft::kNobody;
+  raft::ServerId to = raft::kNobody;
+  bool cut = false;  // or a firewall rejects everything
+  Duration delay{};  // how much longer messages take than usual, at most
+
+  friend bool operator==(const Cable&, const Cable&) = default;
+};
+
+class Cables {
+ public:
+  // Returns    the cables that have changed since the last look.
+  [[nodiscard]] std::vector<Cable> look(const raft::sim::RaftCluster& cluster);
+
+  // Returns    those that are cut or slow.
+  [[nodiscard]] std::vector<Cable> impaired() const;
+  // Returns    whether none of the two directions between two servers is cut.
+  [[nodiscard]] bool connect(raft::ServerId one, raft::ServerId other) const;
+
+ private:
+  std::map<std::pair<raft::ServerId, raft::ServerId>, Cable> impaired_;
+};
+
+// Returns    sentences about changes, such as "The network is cut: A on one side, B and C on the
+//            other."
+[[nodiscard]] std::vector<std::string> describe(
+    const std::vector<Cable>& changes, const std::function<std::string(raft::ServerId)>& name);
+
+}  // namespace coracle::service_detail

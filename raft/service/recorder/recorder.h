@@ -1,0 +1,98 @@
+// Writes a simulated run as the records that the page replays (docs/internals/web-ui.md).
+//
+//   Recorder recorder(write_line);
+//   raft::sim::ScenarioRun run(&recorder);
+//   recorder.follow(run);
+//   const auto outcome = scenario.run(run, [&](std::size_t number, std::string_view text) {
+//     recorder.line(number, text);
+//   });
+//   recorder.end(outcome.failure);
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <coracle/raft/service/page/leader_gaps.h>
+#include <coracle/raft/service/page/records.h>
+#include <coracle/raft/service/recorder/cables.h>
+#include <coracle/raft/service/recorder/messages_in_flight.h>
+#include <coracle/raft/sim/notes.h>
+#include <coracle/raft/sim/script/scenario_run.h>
+
+namespace coracle::service_detail {
+
+class Recorder final : public raft::sim::ClusterObserver {
+ public:
+  // Passes each record to `write` as soon as it is known, because the next step may abort: all but
+  // `start`, which Recording adds. After every `bytes_between` bytes it describes all servers again
+  // (about 20 KB), so that a shortened recording can begin there.
+  explicit Recorder(std::function<void(std::string_view record)> write,
+                    std::size_t bytes_between = 1'000'000);
+
+  // Call it before the script begins.
+  void follow(const raft::sim::ScenarioRun& run);
+
+  // The script goes on with this line.
+  void line(std::size_t number, std::string_view text);
+
+  // The script has ended. `failure` says why it failed; empty if it passed.
+  void end(std::string_view failure);
+
+  void event(const raft::sim::EventRecord& happened) override;
+  void sends(const raft::sim::Message& message) override;
+  void receives(const raft::sim::Message& message) override;
+  void loses(const raft::sim::Message& message) override;
+  void asked(raft::ServerId server, const raft::sim::ClientRequest& request) override;
+  void answered(raft::ServerId server, const raft::sim::ClientRequest& request,
+                const raft::sim::ClientAnswer& answer) override;
+  void commits(raft::ServerId server, raft::LogIndex first, raft::LogIndex last) override;
+  void changed(raft::ServerId server) override;
+
+ private:
+  class Notes final : public raft::sim::NoteTaker {
+   public:
+    using NoteTaker::NoteTaker;
+  };
+
+  [[nodiscard]] const raft::sim::RaftCluster& cluster() const { return run_->cluster(); }
+  [[nodiscard]] PageTime now() const;
+  void write(std::string_view record);
+  void add_note(std::string_view about, raft::ServerId server, std::string_view text);
+  void add_message(const raft::sim::Message& message, TimePoint sent, bool lost);
+  void add_timing(const raft::Timing& timing);
+  void add_link(const Cable& cable);
+  void look_at(raft::ServerId server);
+  void look_at_tasks(raft::ServerId server);
+  void look_at_cables();
+  void follow_leader(const ServerPicture& server);
+  void add_gap();
+  void note_state(const ServerPicture& before, const ServerPicture& now);
+  void finish_line();
+  void describe_all();
+
+  std::function<void(std::string_view record)> write_;
+  const std::size_t bytes_between_;
+  Records records_;
+  std::size_t bytes_ = 0;  // written since everything was described
+  const raft::sim::ScenarioRun* run_ = nullptr;
+  Notes notes_;
+  LeaderGaps gaps_;
+  raft::Term led_ = 0;  // the highest term that had a leader
+  MessagesInFlight messages_;
+  Cables cables_;
+  std::map<raft::ServerId, ServerPicture> pictures_;
+  std::map<raft::ServerId, std::vector<std::string>> tasks_;
+  std::set<raft::ServerId> busy_;  // their trees of tasks may have changed
+  raft::Timing timing_{};
+  bool is_adaptive_ = false;
+  std::size_t line_ = 0;
+  std::string fault_;  // what the current line does, if nothing else shows it
+};
+
+}  // namespace coracle::service_detail

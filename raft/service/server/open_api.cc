@@ -1,0 +1,213 @@
+// Describes the routes of a service in OpenAPI 3.1.
+#include <algorithm>
+#include <cctype>
+#include <limits>
+#include <map>
+#include <set>
+
+#include <coracle/raft/service/page/json.h>
+#include <coracle/raft/service/server/interfaces.h>
+#include <coracle/runtime/duration_text.h>
+
+namespace coracle::service_detail {
+namespace {
+
+// A std::vector<Json> in braces would be ambiguous.
+template <class... Element>
+Json json_list(const Element&... element) {
+  std::vector<Json> list;
+  (list.emplace_back(element), ...);
+  return Json(list);
+}
+
+Json object_with(std::string_view name, const Json& value) {
+  return std::vector<Json::Field>(1, {name, value});
+}
+
+Json of_type(const char* type) { return object_with("type", type); }
+
+Json json_content(const Json& schema) {
+  return object_with("application/json", object_with("schema", schema));
+}
+
+Json text_parameter(const char* name, const char* in, const std::string& description) {
+  return {{"name", name}, {"in", in}, {"description", description}, {"schema", of_type("string")}};
+}
+
+class OpenApi {
+ public:
+  explicit OpenApi(const Definition& service) : service_(service) {}
+
+  Json document(std::uint64_t version) {
+    Json paths;
+    for (const Method& method : service_.methods) {
+      if (method.kind == Method::Kind::timer) continue;
+      Json operations = object_with("post", post(method));
+      if (method.kind == Method::Kind::query) operations.update(object_with("get", get(method)));
+      paths.update(object_with("/" + method.name, operations));
+    }
+    if (service_.event != nullptr)
+      paths.update(object_with("/events", object_with("get", events())));
+    const Json error{
+        {"type", "object"},
+        {"properties", {{"error", of_type("string")}, {"message", of_type("string")}}}};
+    const Json failure{{"description", "`error` is a code for programs."},
+                       {"content", json_content(error)}};
+    return {{"openapi", "3.1.0"},
+            {"info",
+             {{"title", service_.name},
+              {"description", service_.about},
+              {"version", std::to_string(version)}}},
+            {"servers", json_list(object_with("url", "."))},  // also below a path of a proxy
+            {"paths", paths},
+            {"components", {{"schemas", schemas_}, {"responses", object_with("Error", failure)}}}};
+  }
+
+ private:
+  static Json operation(const std::string& id, const std::string& about, const Json& success) {
+    return {{"operationId", id},
+            {"summary", about.empty() ? id : about},
+            {"responses",
+             {{"200", success}, {"default", object_with("$ref", "#/components/responses/Error")}}}};
+  }
+
+  Json reply(const Method& method) {
+    Json success{{"description", "The reply."},
+                 {"content", json_content(schema(method.reply.shape()))}};
+    if (method.kind == Method::Kind::query) {
+      const Json position{{"description", "For `after` of /events."},
+                          {"schema", of_type("string")}};
+      success.update(object_with("headers", object_with("Watch-Position", position)));
+    }
+    return success;
+  }
+
+  Json post(const Method& method) {
+    const bool is_query = method.kind == Method::Kind::query;
+    Json all = operation(method.name + (is_query ? ".post" : ""), method.about, reply(method));
+    all.update(object_with("requestBody",
+                           object_with("content", json_content(schema(method.request.shape())))));
+    const std::string once =
+        "For " + print_duration(service_.key_lifetime) +
+        ", the same request with this key gets the first reply, and is not applied again.";
+    if (!is_query)
+      all.update(
+          object_with("parameters", json_list(text_parameter("Idempotency-Key", "header", once))));
+    return all;
+  }
+
+  Json get(const Method& method) {
+    const Shape& request = method.request.shape();
+    std::vector<Json> parameters;
+    for (std::size_t at = 0; at < request.names.size(); ++at) {
+      const Shape& field = request.part(at).without_optional();
+      Json parameter{
+          {"name", request.names[at]}, {"in", "query"}, {"required", at < request.required}};
+      const bool is_plain = field.kind <= Shape::Kind::bytes;
+      parameter.update(is_plain ? object_with("schema", schema(field))
+                                : object_with("content", json_content(schema(field))));
+      parameters.push_back(parameter);
+    }
+    Json all = operation(method.name, method.about, reply(method));
+    all.update(object_with("parameters", parameters));
+    return all;
+  }
+
+  Json events() {
+    const Json data{
+        {"type", "object"},
+        {"properties", {{"key", of_type("string")}, {"value", schema(service_.event->shape())}}}};
+    Json all =
+        operation("events", "Server-sent events",
+                  {{"description", "The schema is that of each event's data."},
+                   {"content", object_with("text/event-stream", object_with("schema", data))}});
+    all.update(object_with(
+        "parameters",
+        json_list(text_parameter("prefix", "query", "Only keys that begin with this."),
+                  text_parameter("after", "query", "The id of an event, or a Watch-Position."),
+                  text_parameter("Last-Event-ID", "header", "Replaces `after`."))));
+    return all;
+  }
+
+  Json schema(const Shape& shape) {
+    switch (shape.kind) {
+      case Shape::Kind::any: return {};
+      case Shape::Kind::nil: return of_type("null");
+      case Shape::Kind::boolean: return of_type("boolean");
+      case Shape::Kind::integer: return integer(shape);
+      case Shape::Kind::real: return of_type("number");
+      case Shape::Kind::string: return of_type("string");
+      case Shape::Kind::bytes: return {{"type", "string"}, {"contentEncoding", "base64"}};
+      case Shape::Kind::list: return {{"type", "array"}, {"items", schema(shape.parts[0]())}};
+      case Shape::Kind::optional:
+        return object_with("anyOf", json_list(schema(shape.parts[0]()), of_type("null")));
+      case Shape::Kind::tuple: return tuple(shape);
+      case Shape::Kind::record: return record(shape);
+      case Shape::Kind::variant: return variant(shape);
+      case Shape::Kind::map: break;
+    }
+    if (!shape.has_plain_keys()) return {{"type", "array"}, {"items", tuple(shape)}};
+    return {{"type", "object"}, {"additionalProperties", schema(shape.part(1))}};
+  }
+
+  static Json integer(const Shape& shape) {
+    const bool is_small = shape.highest <= std::numeric_limits<std::int32_t>::max();
+    Json all{{"type", "integer"}, {"format", is_small ? "int32" : "int64"}};
+    if (is_small || shape.lowest == 0)
+      all.update(object_with("minimum", static_cast<int>(shape.lowest)));
+    if (shape.highest <= std::numeric_limits<std::uint32_t>::max())
+      all.update(object_with("maximum", shape.highest));
+    return all;
+  }
+
+  Json tuple(const Shape& shape) {
+    if (shape.parts.empty() || !open_tuples_.insert(&shape).second) return of_type("array");
+    std::vector<Json> parts;
+    for (const auto part : shape.parts) parts.push_back(schema(part()));
+    open_tuples_.erase(&shape);
+    return {{"type", "array"}, {"prefixItems", parts}};
+  }
+
+  Json variant(const Shape& shape) {
+    std::vector<Json> alternatives;
+    for (const std::string_view tag : shape.names) {
+      alternatives.push_back({{"type", "object"},
+                              {"properties", object_with(tag, schema(shape.part(tag)))},
+                              {"required", json_list(tag)}});
+    }
+    return object_with("oneOf", alternatives);
+  }
+
+  Json record(const Shape& shape) {
+    const auto [place, is_new] = titles_.try_emplace(&shape, shape.title);
+    std::string& title = place->second;
+    if (is_new) {
+      std::ranges::replace_if(title, [](unsigned char c) { return std::isalnum(c) == 0; }, '_');
+      while (!taken_.insert(title).second) title += '_';
+      Json properties;
+      for (const std::string_view name : shape.names)
+        properties.update(object_with(name, schema(shape.part(name))));
+      Json all{{"type", "object"}, {"properties", properties}};
+      const auto required = shape.names.first(std::min(shape.required, shape.names.size()));
+      if (!required.empty())
+        all.update(
+            object_with("required", std::vector<std::string>(required.begin(), required.end())));
+      schemas_.update(object_with(title, all));
+    }
+    return object_with("$ref", "#/components/schemas/" + title);
+  }
+
+  const Definition& service_;
+  Json schemas_;
+  std::map<const Shape*, std::string> titles_;
+  std::set<std::string> taken_;
+  std::set<const Shape*> open_tuples_;  // a struct with fields() may contain itself
+};
+
+}  // namespace
+
+std::string open_api_of(const Definition& service, std::uint64_t version) {
+  return OpenApi(service).document(version).print(2) + "\n";
+}
+
+}  // namespace coracle::service_detail

@@ -1,0 +1,143 @@
+// Puts one server together, and runs it.
+#include <chrono>
+#include <functional>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include <coracle/net/resolve.h>
+#include <coracle/net/service_manager.h>
+#include <coracle/net/tcp.h>
+#include <coracle/raft/disk_storage.h>
+#include <coracle/raft/must_not_run.h>
+#include <coracle/raft/node.h>
+#include <coracle/raft/rpc_transport.h>
+#include <coracle/raft/service/program_name.h>
+#include <coracle/raft/service/server/interfaces.h>
+#include <coracle/raft/service/server/status_pages.h>
+#include <coracle/raft/service/view/server_observer.h>
+#include <coracle/raft/service/view/server_status.h>
+#include <coracle/raft/transport/breakable_transport.h>
+#include <coracle/runtime/error.h>
+#include <coracle/runtime/log.h>
+#include <coracle/runtime/task_group.h>
+
+namespace coracle::service_detail {
+namespace {
+
+// Resolves this server's own entry in --members.
+Task<net::Address> address_of(net::HostPort own) {
+  try {
+    const std::vector<net::Address> found = co_await net::resolve(own.host(), own.port());
+    co_return found.front();
+  } catch (const Error& error) {
+    throw Error(error.code(), "resolve",
+                own.host() + " (the name of this server: with --listen 0.0.0.0:" +
+                    std::to_string(own.port()) + " it needs none)");
+  }
+}
+
+// The operator may count on going back.
+void check_keeps_release(const raft::Node& node, const raft::Options& options) {
+  const raft::Status status = node.status();
+  if (status.release.number <= options.keep_release) return;
+  log_warn(
+      "node={} event=keeps_no_release release={} note=\"--keep-release {} comes too late: the "
+      "upgrade is finalized, and earlier binaries refuse the data\"",
+      status.id, status.release.number, options.keep_release);
+}
+
+// Whoever reaches a server without encryption can read and change everything.
+void check_is_safe(const raft::ServerSetup& setup, const net::Address& address) {
+  if (setup.encryption != nullptr || address.is_loopback()) return;
+  if (!setup.insecure) {
+    throw raft::MustNotRun(setup.data,
+                           "anyone who reaches " + address.to_string() +
+                               named(" could read its data: add --tls (see `coracle "
+                                     "certificates --help`), or --insecure if nobody else "
+                                     "can"));
+  }
+  log_warn("event=insecure address={} note=\"anyone who reaches it can read the data\"",
+           address.to_string());
+}
+
+Task<> serve_api(net::HttpServer& api, net::TcpListener listener, net::ServeOptions options) {
+  co_await api.serve(listener, options);
+}
+
+// Runs the node, the two ports for HTTP, and the tasks of the service.
+Task<> serve_all(const raft::ServerSetup& setup, raft::ServiceServer& server,
+                 std::size_t connections_max) {
+  std::optional<net::TcpListener> http;
+  std::optional<StatusPages> pages;
+  net::ServeOptions options{.drain = std::chrono::seconds(1),
+                            .encryption = setup.http_encryption,
+                            .connections_max = connections_max};
+  co_await task_group([&](TaskGroup& group) -> Task<> {
+    server.start(group);
+    add_http_errors(server.api());  // after those of the service, which so come first
+    if (setup.http) {
+      http = net::TcpListener::listen(*setup.http);
+      log_info("node={} event=serves_pages address={}", setup.id,
+               http->local_address().to_string());
+      pages.emplace(server.node(), server.metrics(),
+                    StatusPagesSetup{setup.members, setup.encryption, setup.http_encryption});
+      group.spawn("http", &StatusPages::serve, &*pages, std::ref(*http), options);
+    }
+    if (setup.api) {
+      net::TcpListener api = net::TcpListener::listen(*setup.api);
+      log_info("node={} event=serves_api address={}", setup.id, api.local_address().to_string());
+      options.encryption = setup.encryption;
+      options.drain = std::chrono::seconds(3);  // the node answers its requests within two
+      group.spawn("api", serve_api, std::ref(server.api()), std::move(api), options);
+    }
+    // It does not wait for a leader: the other servers may be started only after this one.
+    net::notify_service_manager("READY=1");
+    co_await server.node().run();
+  });
+}
+
+Task<> run_server(const Definition& service, raft::ServerSetup setup) {
+  for (const auto& change : service.configure) change(setup.options);
+  if (const std::string fault = validate(setup.options); !fault.empty())
+    throw raft::MustNotRun(setup.data, fault);
+  const net::HostPort own = setup.members.at(setup.id);
+  raft::Addresses members;
+  for (const auto& [id, address] : setup.members) members[id] = address.to_string();
+
+  if (!setup.listen) setup.listen = co_await address_of(own);
+  check_is_safe(setup, *setup.listen);
+  if (setup.http) check_is_safe(setup, *setup.http);
+  if (setup.api) check_is_safe(setup, *setup.api);
+  raft::DiskStorage storage = co_await raft::DiskStorage::open(setup.data, setup.id);
+  raft::RpcTransportOptions wire;
+  wire.encryption = setup.encryption;
+  if (setup.connections_max > 0) wire.connections_max = setup.connections_max;
+  raft::RpcTransport rpc(net::TcpListener::listen(*setup.listen), wire);
+  ServerObserver observer(setup.id);
+  raft::BreakableTransport transport(rpc, observer.messages());
+  const std::unique_ptr<raft::StateMachine> own_machine = service.make_machine(setup.data);
+  StallingStorage stalling_storage(storage, observer.stalls().disk);
+  StallingMachine stalling_machine(*own_machine, observer.stalls().apply);
+  raft::Storage& disk = setup.breakable ? static_cast<raft::Storage&>(stalling_storage) : storage;
+  raft::StateMachine& machine =
+      setup.breakable ? static_cast<raft::StateMachine&>(stalling_machine) : *own_machine;
+  raft::Node node(disk, members, transport, machine, setup.options, observer.sink(),
+                  observer.timeouts());
+  check_keeps_release(node, setup.options);
+  raft::ServiceServer server(service, node, *own_machine, rpc.server());
+  add_access_control(service, setup, server);
+  add_rpc_methods(service, server);
+  add_http_routes(service, server);
+  server.api().on_response(net::errors_as_json);
+  observer.serve(rpc.server(), node, transport, setup.breakable);
+  rpc.server().handle_reserved({.name = "tasks", .has_bare_name = true}, tasks_as_text);
+  co_await serve_all(setup, server, wire.connections_max);
+}
+
+}  // namespace
+}  // namespace coracle::service_detail
+
+coracle::Task<> coracle::raft::Program::serve(const ServerSetup& setup) const {
+  return service_detail::run_server(definition(), setup);
+}

@@ -1,0 +1,158 @@
+// Records what a program says about its service.
+#include <coracle/raft/service.h>
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+
+#include <coracle/raft/service/definition.h>
+#include <coracle/raft/service/struct_machine.h>
+#include <coracle/runtime/check.h>
+#include <coracle/runtime/quote.h>
+
+namespace coracle::raft {
+namespace {
+
+using service_detail::Definition;
+using service_detail::Method;
+using service_detail::Type;
+
+// Routes and RPC methods of every server.
+constexpr std::array<std::string_view, 8> kTakenNames = {
+    "events", "healthz", "readyz", "observe", "break_link", "stall", "silence", "speak"};
+
+bool is_plain_name(std::string_view name) {
+  return !name.empty() && std::ranges::all_of(name, [](unsigned char c) {
+    return std::isalnum(c) != 0 || c == '_' || c == '-';
+  });
+}
+
+}  // namespace
+
+Refused::Refused(std::string_view code, std::string_view message, int status)
+    : std::runtime_error(std::string(code).append(message.empty() ? "" : ": ").append(message)),
+      code_(code),
+      message_(message),
+      status_(status >= 400 && status <= 599 ? status : 500) {}
+
+void Step::set_timer_to(std::string_view key, TimeSpan after, service_detail::Value request) const {
+  const Method* const method = service_.find(request.type);
+  if (method == nullptr || method->kind == Method::Kind::query) {
+    throw std::logic_error("the service must add timer<" + std::string(request.type.shape().title) +
+                           ">()");
+  }
+  Command::set_timer(key, after, command_for(*method, request.address));
+}
+
+void Step::publish_value(std::string_view key, service_detail::Value event) const {
+  if (service_.event == nullptr || service_.event->id != event.type.id) {
+    throw std::logic_error(
+        "an event must have exactly the type that the service names with events<T>()");
+  }
+  Command::publish(key, event.packed());
+}
+
+ServiceRequest::ServiceRequest(service_detail::Value value)
+    : type(&value.type), packed(value.packed()) {}
+
+ServiceMethod& ServiceMethod::describe(std::string_view text) {
+  method_.about = text;
+  return *this;
+}
+
+ServiceMethod& ServiceMethod::since(std::uint64_t version) {
+  CORACLE_CHECK(method_.run != nullptr && method_.kind != Method::Kind::query,
+                "since() must be used for a command of a state that is a struct");
+  method_.since = version;
+  return *this;
+}
+
+Program::Program(std::string_view name, MakeMachine make)
+    : definition_(std::make_unique<Definition>()) {
+  CORACLE_CHECK(is_plain_name(name),
+                "the name of a service must consist of letters, digits, _ and -");
+  definition_->name = name;
+  definition_->about = "A replicated service: its server, its clients and its tools.";
+  definition_->make_machine = std::move(make);
+}
+
+Program::Program(std::string_view name, const Type& state) : Program(name, MakeMachine()) {
+  definition_->state = &state;
+  definition_->make_machine = [service = definition_.get()](const std::string& /*directory*/) {
+    return std::make_unique<service_detail::StructMachine>(*service);
+  };
+}
+
+Program::Program(Program&& other) noexcept = default;
+Program::~Program() = default;
+
+Method& Program::add_method(std::string_view name, Method::Kind kind, const Type& request,
+                            const Type& reply) {
+  CORACLE_CHECK(is_plain_name(name),
+                "the name " + quote(name) + " must consist of letters, digits, _ and -");
+  CORACLE_CHECK(std::ranges::count(kTakenNames, name) == 0,
+                "every server has " + quote(name) + ", so a method must have another name");
+  CORACLE_CHECK(definition_->find(name) == nullptr, quote(name) + " must be added only once");
+  CORACLE_CHECK(definition_->find(request) == nullptr,
+                quote(name) + " must have a struct of its own");
+  return definition_->methods.emplace_back(
+      Method{.name = std::string(name), .kind = kind, .request = request, .reply = reply});
+}
+
+void Program::set_events(const Type& type) { definition_->event = &type; }
+
+void Program::set_version(std::uint64_t version) {
+  CORACLE_CHECK(version >= 1, "a version must be at least 1");
+  definition_->version = version;
+}
+
+void Program::set_runs_on_thread() { definition_->runs_on_thread = true; }
+
+void Program::set_draw(std::function<ServiceRequest(const StateMachine&, Random&)> draw) {
+  definition_->draw = std::move(draw);
+}
+
+void Program::add_invariant(std::string_view rule,
+                            std::function<bool(const StateMachine&, const StateMachine&)> holds) {
+  definition_->invariants.push_back({std::string(rule), std::move(holds)});
+}
+
+void Program::on_start(std::function<void(ServiceServer&)> extend) {
+  definition_->on_start.push_back(std::move(extend));
+}
+
+void Program::configure(std::function<void(Options&)> change) {
+  definition_->configure.push_back(std::move(change));
+}
+
+void Program::authorize(std::function<bool(std::string_view, std::string_view)> allows) {
+  CORACLE_CHECK(!definition_->allows, "authorize() must be called only once");
+  definition_->allows = std::move(allows);
+}
+
+void Program::keep_idempotency_keys(Duration lifetime) {
+  CORACLE_CHECK(lifetime > Duration::zero(), "idempotency keys must be kept for some time");
+  definition_->key_lifetime = lifetime;
+}
+
+void Program::describe(std::string_view text) { definition_->about = text; }
+
+void Program::describe_version(std::string_view line) { definition_->version_line = line; }
+
+void Program::add_flags(std::function<void(Flags&)> add) {
+  definition_->add_flags.push_back(std::move(add));
+}
+
+void Program::add_commands(std::function<void(Flags&)> add) {
+  definition_->add_commands.push_back(std::move(add));
+}
+
+void Program::add_demo_command(std::string_view usage, std::string_view about, DemoAction act) {
+  definition_->demo_commands.push_back({std::string(usage), std::string(about), std::move(act)});
+}
+
+void Program::simulate_with(std::function<std::unique_ptr<sim::Workload>()> make) {
+  definition_->make_workload = std::move(make);
+}
+
+}  // namespace coracle::raft

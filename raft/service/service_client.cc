@@ -1,0 +1,42 @@
+#include <coracle/raft/service_client.h>
+
+#include <utility>
+
+#include <coracle/raft/service/definition.h>
+#include <coracle/runtime/check.h>
+
+namespace coracle::service_detail {
+
+const Method& method_with(const Definition& service, const Type& request, const Type& reply) {
+  const Method* const method = service.find(request);
+  CORACLE_CHECK(method != nullptr && method->kind != Method::Kind::timer,
+                "the service must have added " + std::string(request.shape().title) +
+                    " as a command or query");
+  CORACLE_CHECK(method->reply.id == reply.id || reply.id == typeid(std::monostate),
+                "a call of " + method->name + " must name the type of its reply");
+  return *method;
+}
+
+Task<raft::SharedBytes> call_packed(raft::Client& client, const Method& method,
+                                    raft::SharedBytes request, raft::WatchPosition* position) {
+  CORACLE_CHECK(position == nullptr || method.kind == Method::Kind::query,
+                "only a query must be asked for its position");
+  const Encoded argument{std::move(request)};
+  const raft::ClientMethod called(method.name);
+  try {
+    if (method.kind == Method::Kind::command) {
+      const Encoded reply = co_await client.write<Encoded>(called, argument);
+      co_return reply.bytes;
+    }
+    const auto reply =
+        co_await client.read<std::pair<Encoded, raft::WatchPosition>>(called, argument, true);
+    if (position != nullptr) *position = reply.second;
+    co_return reply.first.bytes;
+  } catch (const net::RpcError& error) {
+    const net::RpcFault& fault = error.fault();
+    if (!fault.code.starts_with(kRefusedPrefix)) throw;
+    throw raft::Refused(fault.code.substr(kRefusedPrefix.size()), fault.text);
+  }
+}
+
+}  // namespace coracle::service_detail

@@ -1,0 +1,22 @@
+// A baseline is what a released program has done in simulated runs. A later program must do the
+// same with those commands, or it would differ from servers that still run the release, and from
+// its own past when it applies its log again.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <coracle/raft/service/sim/replica.h>
+
+namespace coracle::service_detail {
+
+using RunLogs = std::vector<std::vector<Logged>>;
+
+// Returns    the content of a baseline's file.
+[[nodiscard]] std::string make_baseline(const Definition& service, RunLogs runs);
+
+// Returns    the first difference; an empty text if there is none.
+[[nodiscard]] std::string check_baseline(const Definition& service, std::string_view content);
+
+}  // namespace coracle::service_detail

@@ -1,0 +1,201 @@
+#include <coracle/raft/service/sim/model.h>
+
+#include <spdlog/fmt/fmt.h>
+
+#include <coracle/raft/service/sim/report.h>
+#include <coracle/runtime/quote.h>
+#include <coracle/runtime/sleep.h>
+
+namespace coracle::service_detail {
+namespace {
+
+constexpr std::string_view kAdviceOnDeterminism =
+    "\n  It must not depend on a clock (use log_time or steady_time), on random numbers, on "
+    "addresses, on global variables, or on the order of an unordered container.";
+
+// Applies the log to one state machine. Each command also goes to a twin that has just been
+// restored from the model's snapshot.
+class Model {
+ public:
+  Model(const Definition& service, const Run& run) : service_(service), run_(run) {
+    for (const Operation& each : run.operations) {
+      if (each.method->kind == Method::Kind::query && each.reply)
+        reads_.emplace(each.positions.front(), &each);
+    }
+  }
+
+  Task<> replay() {
+    model_.emplace(co_await Replica::open(service_));
+    twin_.emplace(co_await Replica::open(service_));
+    co_await check_reads();
+    for (const Logged& command : run_.log) {
+      co_await apply(command);
+      co_await compare_twin(command);
+      co_await compare_servers(command);
+      co_await renew_twin(command);
+      co_await check_reads();
+    }
+  }
+
+ private:
+  Task<> apply(const Logged& command) {
+    const bool has_image = !done_.empty() && done_.back().state;
+    std::unique_ptr<raft::StateImage> before;
+    if (has_image) before = co_await model_->image();
+    Done done = co_await model_->apply_one(command);
+    done_.push_back(std::move(done));
+    if (has_image) {
+      const SavedState& expected = *done_[done_.size() - 2].state;
+      const std::optional<SavedState> late =
+          co_await Replica::write(std::move(before), expected.behaviour);
+      if (late != expected)
+        fail("an image has changed after it was taken, by " + name_of(command),
+             "\n  image() must copy the state, or share it with copy on write.");
+    }
+    try {
+      if (const Method* method = service_.find(command.method))
+        static_cast<void>(reply_for(*method, done_.back().result));
+    } catch (const raft::Refused& refused) {
+      if (refused.code() == kThrew)
+        fail(name_of(command) + " has thrown " + quote(refused.message()),
+             "\n  To say no, throw raft::Refused.");
+    }
+  }
+
+  // The twin is still in the state before the command, which invariants need. If it differs from
+  // the model, that is the cause of whatever they say.
+  Task<> compare_twin(const Logged& command) {
+    const std::string broken = broken_invariant();
+    const Done other = co_await twin_->apply_one(command);
+    if (!done_.back().agrees_with(other)) {
+      co_await blame_snapshot(name_of(command) + " does something else after a restore",
+                              contrast(service_, command, done_.back(), other));
+    }
+    if (!broken.empty()) fail("the invariant " + broken + " is broken by " + name_of(command));
+  }
+
+  [[nodiscard]] std::string broken_invariant() const {
+    for (const Invariant& each : service_.invariants) {
+      try {
+        if (!each.holds(twin_->machine(), model_->machine())) return quote(each.rule);
+      } catch (const std::exception& thrown) {
+        return quote(each.rule) + ", which has thrown " + quote(thrown.what()) + ",";
+      }
+    }
+    return {};
+  }
+
+  Task<> compare_servers(const Logged& command) {
+    const auto dissent = run_.dissent.find(done_.size() - 1);
+    const bool first_agrees = done_.back().agrees_with(command.done);
+    if (first_agrees && dissent == run_.dissent.end()) co_return;
+    co_await check_determinism();
+    std::string details =
+        contrast(service_, command, done_.back(), first_agrees ? dissent->second : command.done);
+    details += kAdviceOnDeterminism;
+    if (service_.state == nullptr)
+      details += "\n  Nor on how commands are batched, or on what the state was before restore().";
+    fail("apply() is not deterministic: replicas differ after " + name_of(command), details);
+  }
+
+  Task<> renew_twin(const Logged& command) {
+    if (!done_.back().state) co_return;
+    twin_.emplace(co_await Replica::open(service_));
+    co_await twin_->restore(*done_.back().state);
+    Done restored = done_.back();
+    restored.state = co_await twin_->save(command.behaviour);
+    if (restored.state == done_.back().state) co_return;
+    fail("a snapshot does not restore the same state after " + name_of(command),
+         contrast(service_, command, done_.back(), restored));
+  }
+
+  Task<> check_reads() {
+    const auto reads = reads_.equal_range(done_.size());
+    for (auto each = reads.first; each != reads.second; ++each) {
+      const Operation& read = *each->second;
+      const std::string own = co_await model_->answer(*read.method, read.request);
+      const std::string restored = co_await twin_->answer(*read.method, read.request);
+      if (own == restored && own == read.reply) continue;
+      const std::string query =
+          "the query " + text_of(*read.method, read.request) +
+          (done_.empty() ? "" : " after " + name_of(run_.log[done_.size() - 1]));
+      const std::string again = co_await model_->answer(*read.method, read.request);
+      if (own != restored && own == again)
+        co_await blame_snapshot(query + " has another reply after a restore",
+                                contrast("the reply", own, restored));
+      fail(query + " is not deterministic",
+           contrast("the reply", own, own == read.reply ? again : *read.reply)
+               .append(kAdviceOnDeterminism));
+    }
+  }
+
+  Task<> blame_snapshot(std::string what, std::string details) {
+    co_await check_determinism();
+    fail("snapshots lack a part of the state: " + what, details);
+  }
+
+  // Replays the commands so far, at other times. A random order may be the same a few times.
+  Task<> check_determinism() {
+    constexpr int kReplays = 16;
+    std::optional<Done> other;
+    for (int replay = 0; replay < kReplays; ++replay) {
+      co_await sleep_for(std::chrono::hours(24 * 40) + std::chrono::milliseconds(3'661'001));
+      Replica replica = co_await Replica::open(service_);
+      for (std::size_t at = 0; at < done_.size(); ++at) {
+        Done done = co_await replica.apply_one(run_.log[at]);
+        if (done.agrees_with(done_[at])) continue;
+        other = std::move(done);
+        done_.resize(at + 1);
+      }
+    }
+    if (!other) co_return;
+    const Logged& command = run_.log[done_.size() - 1];
+    fail("apply() is not deterministic: replicas differ after " + name_of(command),
+         contrast(service_, command, done_.back(), *other).append(kAdviceOnDeterminism));
+  }
+
+  [[noreturn]] void fail(const std::string& what, const std::string& details = {}) const {
+    throw Mistake(what + details + latest_of(service_, std::span(run_.log).first(done_.size())));
+  }
+
+  const Definition& service_;
+  const Run& run_;
+  std::multimap<std::size_t, const Operation*> reads_;  // by position
+  std::optional<Replica> model_;
+  std::optional<Replica> twin_;
+  std::vector<Done> done_;  // by the model
+};
+
+// Returns    what is wrong with the place of an operation in the log; empty if nothing is.
+std::string misplacement(const Definition& service, const Run& run, const Operation& operation) {
+  const std::size_t times = operation.positions.size();
+  if (times > 1) return fmt::format("was applied {} times", times);
+  if (times == 0) return operation.reply ? "was acknowledged, and is lost" : "";
+  if (operation.has_failed) return "has failed, and was applied nevertheless";
+  const std::size_t position = operation.positions.front();
+  if (operation.method->kind == Method::Kind::query)
+    return position < operation.seen_before ? "has read a stale state" : "";
+  if (position <= operation.seen_before)
+    return "was applied before an operation that had ended earlier";
+  const Logged& command = run.log[position - 1];
+  const std::string reply = text_of_result(service, command, command.done.result);
+  return operation.reply.value_or(reply) == reply
+             ? ""
+             : "got another reply than it has in the log" +
+                   contrast("the reply", reply, *operation.reply);
+}
+
+}  // namespace
+
+Task<> judge(const Definition& service, const Run& run) {
+  Model model(service, run);
+  co_await model.replay();
+  for (const Operation& operation : run.operations) {
+    const std::string wrong = misplacement(service, run, operation);
+    if (!wrong.empty())
+      throw Mistake("not linearizable: " + text_of(*operation.method, operation.request) + " " +
+                    wrong);
+  }
+}
+
+}  // namespace coracle::service_detail

@@ -1,0 +1,89 @@
+// A copy of a service's state machine in the simulator, and the log that it is given.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include <coracle/raft/service/definition.h>
+#include <coracle/raft/transport/wire.h>
+
+namespace coracle::service_detail {
+
+// Something is wrong with the service. The first line says what, and at which command.
+class Mistake final : public std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
+
+// A snapshot in memory. The order of its records does not count.
+struct SavedState {
+  std::vector<std::vector<std::byte>> records{};
+  std::uint64_t behaviour = 1;
+
+  [[nodiscard]] bool operator==(const SavedState& other) const;
+};
+CORACLE_FIELDS(SavedState, records, behaviour)
+
+// What a command has done on one replica.
+struct Done {
+  raft::SharedBytes result{};
+  raft::CommandEffects effects{};
+  std::optional<SavedState> state{};  // only after the last command of a batch, and with images
+
+  [[nodiscard]] bool agrees_with(const Done& other) const;
+};
+CORACLE_FIELDS(Done, result, effects, state)
+
+// A raft::Command that owns its data.
+struct Logged {
+  raft::LogPosition at{};
+  std::int64_t log_time = 0;
+  Duration steady_time{};
+  std::uint64_t behaviour = 1;
+  std::uint64_t fencing_token = 0;
+  std::optional<std::string> timer{};
+  raft::SharedBytes data{};
+  std::string method{};  // empty for the timer of a StateMachine
+  std::string text{};    // for people
+  Done done{};           // on the server that has applied it first
+};
+CORACLE_FIELDS(Logged, at, log_time, steady_time, behaviour, fencing_token, timer, data, method,
+               text, done)
+
+// Its functions throw Mistake if the state machine throws.
+class Replica {
+ public:
+  //   Borrows    `service` for its lifetime.
+  [[nodiscard]] static Task<Replica> open(const Definition& service);
+
+  [[nodiscard]] Task<std::vector<Done>> apply(std::span<const Logged> commands);
+  [[nodiscard]] Task<Done> apply_one(const Logged& command);
+  // Returns    the reply to a query, or its refusal, as text.
+  [[nodiscard]] Task<std::string> answer(const Method& method, raft::SharedBytes request);
+
+  // Return     nothing if the state machine has no images.
+  [[nodiscard]] Task<std::unique_ptr<raft::StateImage>> image();
+  [[nodiscard]] static Task<std::optional<SavedState>> write(
+      std::unique_ptr<raft::StateImage> image, std::uint64_t behaviour);
+  [[nodiscard]] Task<std::optional<SavedState>> save(std::uint64_t behaviour);
+  [[nodiscard]] Task<> restore(const SavedState& state);
+
+  [[nodiscard]] const raft::StateMachine& machine() const { return *machine_; }
+
+ private:
+  explicit Replica(const Definition& service)
+      : service_(&service), machine_(service.make_machine("")) {}
+  Task<> commit(raft::LogIndex index);
+
+  const Definition* service_;
+  std::unique_ptr<raft::StateMachine> machine_;
+};
+
+// Runs `check` on a simulated host of its own.
+//   Returns    the message of what it throws; else an empty text.
+[[nodiscard]] std::string mistake_found_by(const std::function<Task<>()>& check);
+
+}  // namespace coracle::service_detail

@@ -1,0 +1,118 @@
+#include <coracle/raft/service/sim/report.h>
+
+#include <spdlog/fmt/fmt.h>
+
+#include <algorithm>
+
+#include <coracle/net/json.h>
+#include <coracle/raft/client_codec.h>
+#include <coracle/raft/service/struct_machine.h>
+#include <coracle/runtime/duration_text.h>
+#include <coracle/runtime/quote.h>
+
+namespace coracle::service_detail {
+namespace {
+
+constexpr std::size_t kShownBytes = 300;
+
+std::string shortened(std::string_view text) {
+  std::string shown;
+  append_printable(shown, text, 2 * kShownBytes);
+  shorten(shown, kShownBytes);
+  return shown;
+}
+
+std::string text_of_bytes(std::span<const std::byte> bytes) {
+  return quote(raft::SharedBytes(bytes).text(), std::string::npos);
+}
+
+std::string text_of_state(const Definition& service, const SavedState& state) {
+  std::string text;
+  for (const auto& record : state.records) {
+    text += service.state == nullptr ? text_of(record, TypeOf<net::Packed>::kType)
+                                     : std::get<0>(unpacked<std::tuple<std::string>>(record));
+  }
+  return service.state == nullptr ? text : text_of(std::as_bytes(std::span(text)), *service.state);
+}
+
+}  // namespace
+
+std::string text_of(std::span<const std::byte> packed, const Type& type) try {
+  return to_text(Value(type, object_in(packed, type).get()).packed(), type.shape());
+} catch (const std::runtime_error&) {
+  return text_of_bytes(packed);
+}
+
+std::string text_of(const raft::Refused& refused) {
+  return fmt::format("refused ({}) {}", refused.status(), refused.what());
+}
+
+std::string text_of(const Method& method, std::span<const std::byte> request) {
+  return method.name + " " + text_of(request, method.request);
+}
+
+std::string text_of_command(const Definition& service, std::span<const std::byte> command) {
+  net::Unpacker in(command);
+  const Method* const method = service.state == nullptr ? nullptr : take_method(service, in);
+  return method == nullptr ? text_of_bytes(command) : text_of(*method, in.rest());
+}
+
+std::string text_of_result(const Definition& service, const Logged& command,
+                           const raft::SharedBytes& result) try {
+  const Method* const method = service.find(command.method);
+  return method == nullptr ? text_of_bytes(result)
+                           : text_of(reply_for(*method, result), method->reply);
+} catch (const raft::Refused& refused) {
+  return text_of(refused);
+}
+
+std::string text_of(const Definition& service, const raft::CommandEffects& effects) {
+  std::string text;
+  for (const auto& [key, after, command] : effects.timers) {
+    text += after ? fmt::format("sets {} to {} in {}; ", quote(key),
+                                text_of_command(service, command), print_duration(*after))
+                  : "cancels " + quote(key) + "; ";
+  }
+  for (const auto& [key, data] : effects.events) {
+    text +=
+        fmt::format("publishes {} {}; ", quote(key),
+                    service.event == nullptr ? text_of_bytes(data) : text_of(data, *service.event));
+  }
+  return text.empty() ? "none" : text.substr(0, text.size() - 2);
+}
+
+std::string name_of(const Logged& command) {
+  return fmt::format("entry {} ({})", command.at.index, shortened(command.text));
+}
+
+std::string contrast(std::string_view what, std::string_view one, std::string_view other) {
+  if (one == other) return {};
+  const auto same = static_cast<std::size_t>(std::ranges::mismatch(one, other).in1 - one.begin());
+  const std::size_t begin = same - std::min(same, kShownBytes / 2);
+  return fmt::format("\n  {0}:\n    {1}{2}\n    {1}{3}", what, begin > 0 ? "..." : "",
+                     shortened(one.substr(begin)), shortened(other.substr(begin)));
+}
+
+std::string contrast(const Definition& service, const Logged& command, const Done& one,
+                     const Done& other) {
+  std::string text = contrast("the reply", text_of_result(service, command, one.result),
+                              text_of_result(service, command, other.result));
+  text +=
+      contrast("timers and events", text_of(service, one.effects), text_of(service, other.effects));
+  if (!one.state || !other.state || one.state == other.state) return text;
+  const std::string states = contrast("the state", text_of_state(service, *one.state),
+                                      text_of_state(service, *other.state));
+  return text + (states.empty() ? "\n  the bytes of the state differ" : states);
+}
+
+std::string latest_of(const Definition& service, std::span<const Logged> log) {
+  constexpr std::size_t kCommandsShown = 12;
+  std::string text = "\n  the latest commands (--history FILE writes all):";
+  for (const Logged& command : log.last(std::min(log.size(), kCommandsShown))) {
+    text += fmt::format("\n    {} -> {}", name_of(command),
+                        shortened(text_of_result(service, command, command.done.result)));
+  }
+  return text;
+}
+
+}  // namespace coracle::service_detail

@@ -1,0 +1,35 @@
+// Words for what a service has done in the simulator.
+#pragma once
+
+#include <span>
+#include <string>
+
+#include <coracle/raft/service/sim/replica.h>
+
+namespace coracle::service_detail {
+
+// Returns    the value as JSON, as this program reads it: with the defaults of fields that it
+// lacks.
+[[nodiscard]] std::string text_of(std::span<const std::byte> packed, const Type& type);
+[[nodiscard]] std::string text_of(const raft::Refused& refused);
+// Returns    `submit {"id":"a"}`.
+[[nodiscard]] std::string text_of(const Method& method, std::span<const std::byte> request);
+[[nodiscard]] std::string text_of_command(const Definition& service,
+                                          std::span<const std::byte> command);
+[[nodiscard]] std::string text_of_result(const Definition& service, const Logged& command,
+                                         const raft::SharedBytes& result);
+[[nodiscard]] std::string text_of(const Definition& service, const raft::CommandEffects& effects);
+
+// Returns    `entry 7 (submit {"id":"a"})`.
+[[nodiscard]] std::string name_of(const Logged& command);
+
+// Return     lines that show where two texts, or two outcomes of a command, begin to differ.
+[[nodiscard]] std::string contrast(std::string_view what, std::string_view one,
+                                   std::string_view other);
+[[nodiscard]] std::string contrast(const Definition& service, const Logged& command,
+                                   const Done& one, const Done& other);
+
+// Returns    lines with the last of these commands, and their replies.
+[[nodiscard]] std::string latest_of(const Definition& service, std::span<const Logged> log);
+
+}  // namespace coracle::service_detail

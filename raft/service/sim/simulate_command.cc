@@ -1,0 +1,373 @@
+// `coracle simulate`: generates a script from each seed and runs it. Each script runs in its own
+// process, `coracle scenario`, because a violated invariant aborts.
+#include <spdlog/fmt/fmt.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <coracle/raft/service/commands/commands.h>
+#include <coracle/raft/service/commands/whole_file.h>
+#include <coracle/raft/service/program_name.h>
+#include <coracle/raft/service/recorder/recording.h>
+#include <coracle/raft/service/sim/baseline.h>
+#include <coracle/raft/service/sim/script_process.h>
+#include <coracle/raft/service/sim/service_load.h>
+#include <coracle/raft/service/sim/simulated_program.h>
+#include <coracle/raft/sim/random_script.h>
+#include <coracle/runtime/duration_text.h>
+#include <coracle/runtime/file.h>
+#include <coracle/runtime/run_on_threads.h>
+#include <coracle/runtime/task_group.h>
+
+namespace coracle::service_detail {
+namespace {
+
+using raft::sim::RandomScript;
+
+constexpr double kOperations = 20;  // a second, unless --operations says otherwise
+
+struct SimulateFlags {
+  const Definition* service = nullptr;
+  std::uint64_t seed = 1;
+  std::uint64_t seeds = 1;
+  std::optional<std::uint64_t> nodes;  // none: the seed decides
+  Duration time = std::chrono::seconds(60);
+  std::string faults = "all";
+  double operations = kOperations;
+  std::string history;
+  std::string trace;
+  std::string html;
+  bool shrinks = false;
+  bool prints = false;
+  std::uint64_t jobs = 0;
+  std::string baseline;
+  std::string new_baseline;
+
+  void add_to(Flags& command) {
+    command.add("--seed", seed, "Seed to run, or the first of several");
+    command.add("--seeds", seeds, "Number of seeds to run").at_least(1);
+    command.add("--nodes", nodes, "Number of servers; by default, the seed chooses 3, 5 or 7")
+        .between(1, 15);
+    command.add("--time", time, "How long to inject faults, in simulated time");
+    command.add("--faults", faults,
+                "Faults to inject: all, none, or some of " + raft::sim::all_fault_names());
+    command
+        .add("--operations", operations,
+             "Maximum reads and writes per second, by all clients together; 0: no clients")
+        .between(0, 1000);
+    command.add("--history", history,
+                "Writes the client operations of a single seed to this file, as JSON lines");
+    command.add("--trace", trace,
+                "Writes every event of a single seed to this file, whether it passes or fails");
+    command.add("--html", html,
+                "Writes an HTML file that replays a single seed in the browser; for several "
+                "seeds, a folder that gets a file for each seed that fails");
+    command.add("--shrink", shrinks,
+                named("Finds which faults make a single seed fail, and prints a script for "
+                      "`coracle scenario` "
+                      "with only those"));
+    command.add("--print", prints,
+                "Prints the script generated from a single seed, without running it");
+    command.add("--jobs", jobs, "Number of seeds to run in parallel; 0: one per processor");
+    if (service->make_workload) return;
+    command.add(
+        "--save-baseline", new_baseline,
+        "Writes what the commands of these seeds do to this file: keep it with each release");
+    command
+        .add("--baseline", baseline,
+             "Only checks that the commands in this file still do what they did")
+        .excludes("--save-baseline");
+  }
+
+  //   Throws     FlagError for flags that cannot be combined.
+  void check() const {
+    if (!raft::sim::parse_fault_kinds(faults)) {
+      throw FlagError("--faults", "`" + faults + "` is not a list of faults");
+    }
+    if (prints && !html.empty()) {
+      throw FlagError("--html", "shows a run, but --print runs nothing");
+    }
+    if (seeds == 1) return;
+    const std::string many = std::to_string(seeds);
+    if (!trace.empty()) throw FlagError("--trace", "traces one seed, not " + many);
+    if (!history.empty())
+      throw FlagError("--history", "writes the history of one seed, not " + many);
+    if (shrinks) throw FlagError("--shrink", "shrinks one seed, not " + many);
+    if (prints) throw FlagError("--print", "prints the script of one seed, not of " + many);
+  }
+
+  [[nodiscard]] RandomScript drawn(std::uint64_t from_seed) const {
+    return RandomScript({.seed = from_seed,
+                         .servers = nodes.value_or(raft::sim::servers_of_seed(from_seed)),
+                         .time = time,
+                         .kinds = *raft::sim::parse_fault_kinds(faults),
+                         .operations_per_second = operations});
+  }
+
+  // Returns    the command that runs one seed again.
+  [[nodiscard]] std::string command_for(std::uint64_t one_seed) const {
+    std::string text = fmt::format("{} simulate --seed {}", program_name(), one_seed);
+    if (nodes) text += fmt::format(" --nodes {}", *nodes);
+    text += fmt::format(" --time {} --faults {}", print_duration(time), faults);
+    if (operations != kOperations) text += fmt::format(" --operations {}", operations);
+    return text;
+  }
+};
+
+// ---- One script ----
+
+struct Outcome {
+  std::string failure{};  // in one line; empty if it passed
+  std::string details{};
+  bool is_mistake = false;  // of the service
+  std::string script{};     // the file with its shrunk script, if there is one
+  std::string page{};       // the file that replays it, if there is one
+};
+
+Outcome outcome_of(const PlayedScript& played) {
+  const std::string failure = mistake_or_all(failure_of(played));
+  const std::size_t end = std::min(failure.size(), failure.find('\n'));
+  return {.failure = failure.substr(0, end),
+          .details = failure.substr(std::min(failure.size(), end + 1)),
+          .is_mistake = failure != failure_of(played)};
+}
+
+Task<Outcome> play(const SimulateFlags& flags, std::uint64_t seed, std::string script) {
+  std::vector<std::string> arguments;
+  if (!flags.trace.empty()) arguments.insert(arguments.end(), {"--trace", "-"});
+  if (!flags.history.empty()) arguments.insert(arguments.end(), {"--history", flags.history});
+  std::optional<Recording> recording;
+  if (!flags.html.empty()) recording.emplace("Seed " + std::to_string(seed), script);
+  const PlayedScript played =
+      co_await play_script(script, arguments, recording ? &*recording : nullptr);
+  if (!flags.trace.empty()) {
+    const std::string_view printed = played.output;
+    const std::size_t passed = printed.rfind("passed script\n");
+    const std::size_t end = std::min({printed.size(), passed, printed.rfind("FAILED script\n")});
+    co_await write_whole_file(flags.trace, printed.substr(0, end));
+  }
+  if (recording) {
+    const std::string page = recording->page();
+    co_await write_whole_file(flags.html, page);
+  }
+  co_return outcome_of(played);
+}
+
+// ---- Shrinking ----
+
+// Removes half of the faults at a time, then fewer, and finally one by one: delta debugging (Zeller
+// and Hildebrandt, 2002), without testing complements. Any failure counts, not only the first one.
+//   Returns    the faults that are not needed. `failure` becomes the failure of the other ones.
+Task<std::set<std::size_t>> find_needless(SimulateFlags flags, const RandomScript& drawn,
+                                          std::string& failure) {
+  // Only the run of the script that is left is worth a file.
+  flags.trace.clear();
+  flags.history.clear();
+  flags.html.clear();
+  std::set<std::size_t> without;
+  for (std::size_t size = std::max<std::size_t>(drawn.faults() / 2, 1); size > 0; size /= 2) {
+    for (std::size_t begin = 0; begin < drawn.faults(); begin += size) {
+      std::set<std::size_t> fewer = without;
+      const std::size_t end = std::min(begin + size, drawn.faults());
+      for (std::size_t fault = begin; fault < end; ++fault) fewer.insert(fault);
+      if (fewer.size() == without.size()) continue;
+      Outcome still = co_await play(flags, flags.seed, drawn.text(fewer));
+      if (still.failure.empty()) continue;
+      without = std::move(fewer);
+      failure = std::move(still.failure);
+    }
+  }
+  co_return without;
+}
+
+// Returns    the script of a seed that fails, with only the faults that it needs, and a comment.
+Task<std::string> shrunk_script(const SimulateFlags& flags, std::string failure) {
+  const RandomScript drawn = flags.drawn(flags.seed);
+  const std::set<std::size_t> without = co_await find_needless(flags, drawn, failure);
+  co_return fmt::format("{}# {}\n# fails with only {} of its {} faults:\n#   {}\n",
+                        drawn.text(without), flags.command_for(flags.seed),
+                        drawn.faults() - without.size(), drawn.faults(), failure);
+}
+
+// The whole output is a valid script, so it can be saved as one.
+//   Returns    the exit code.
+Task<int> shrink(const SimulateFlags& flags) {
+  const Outcome outcome = co_await play(flags, flags.seed, flags.drawn(flags.seed).text());
+  if (outcome.failure.empty()) {
+    fmt::print("# {} passes: there is nothing to shrink.\n", flags.command_for(flags.seed));
+    co_return 0;
+  }
+  const std::string script = co_await shrunk_script(flags, outcome.failure);
+  fmt::print("{}", script);
+  if (!flags.trace.empty() || !flags.history.empty() || !flags.html.empty()) {
+    co_await play(flags, flags.seed, script);
+  }
+  co_return 1;
+}
+
+// ---- Many seeds ----
+
+class Tally {
+ public:
+  explicit Tally(const SimulateFlags& flags)
+      : flags_(flags), shows_progress_(isatty(STDERR_FILENO) != 0) {}
+
+  void ended(std::uint64_t seed, const Outcome& outcome) {
+    ++done_;
+    if (!outcome.failure.empty()) {
+      ++failed_;
+      clear_line();
+      fmt::print("{}   # {}\n", flags_.command_for(seed), outcome.failure);
+      if (!outcome.page.empty()) fmt::print("  replay it: {}\n", outcome.page);
+      if (!outcome.script.empty())
+        fmt::print("  with fewer faults: {} scenario {}\n", program_name(), outcome.script);
+      if (flags_.seeds == 1 || (outcome.is_mistake && failed_ == 1))
+        fmt::print("{}", outcome.details);
+      std::fflush(stdout);
+    }
+    if (!shows_progress_) return;
+    fmt::print(stderr, "\r{} of {} seeds, {} failed", done_, flags_.seeds, failed_);
+    std::fflush(stderr);
+  }
+
+  // Clears the progress line and prints the totals: of the seeds that have ended, if others have
+  // not.
+  void close() {
+    clear_line();
+    fmt::print("{} passed, {} failed\n", done_ - failed_, failed_);
+    std::fflush(stdout);
+    if (done_ == flags_.seeds) return;
+    fmt::print(stderr, "{}: stopped early: {} of {} seeds have no result\n", program_name(),
+               flags_.seeds - done_, flags_.seeds);
+  }
+
+  [[nodiscard]] std::uint64_t failed() const { return failed_; }
+  // Shrinking takes many runs, and further seeds mostly show the same mistake.
+  [[nodiscard]] bool take_turn_to_shrink() { return !std::exchange(has_shrunk_, true); }
+
+ private:
+  void clear_line() const {
+    if (shows_progress_) fmt::print(stderr, "\r\033[K");
+  }
+
+  const SimulateFlags& flags_;
+  const bool shows_progress_;
+  std::uint64_t done_ = 0;
+  std::uint64_t failed_ = 0;
+  bool has_shrunk_ = false;
+};
+
+// Plays it once more, because recording every run would take much longer.
+Task<std::string> write_page(SimulateFlags flags, std::uint64_t seed) {
+  while (flags.html.ends_with('/')) flags.html.pop_back();
+  co_await make_directory(flags.html);
+  flags.html += "/seed-" + std::to_string(seed) + ".html";
+  co_await demand_own_page(flags.html);
+  co_await play(flags, seed, flags.drawn(seed).text());
+  co_return flags.html;
+}
+
+Task<> run_seeds(const SimulateFlags& flags, Tally& tally, std::uint64_t& next) {
+  SimulateFlags plain = flags;
+  if (flags.seeds > 1) plain.html.clear();
+  while (next < flags.seed + flags.seeds) {
+    const std::uint64_t seed = next++;
+    Outcome outcome = co_await play(plain, seed, flags.drawn(seed).text());
+    const bool has_page = !outcome.failure.empty() && !flags.html.empty();
+    if (has_page && flags.seeds > 1) {
+      outcome.page = co_await write_page(flags, seed);
+      if (outcome.is_mistake && tally.take_turn_to_shrink()) {
+        plain.seed = seed;
+        const std::string script = co_await shrunk_script(plain, outcome.failure);
+        outcome.script = outcome.page.substr(0, outcome.page.rfind('.')) + ".txt";
+        co_await write_whole_file(outcome.script, script);
+      }
+    } else if (has_page) {
+      outcome.page = flags.html;
+    }
+    tally.ended(seed, outcome);
+  }
+}
+
+Task<> run_jobs(const SimulateFlags& flags, Tally& tally) {
+  const std::uint64_t jobs = flags.jobs == 0 ? available_processors() : flags.jobs;
+  std::uint64_t next = flags.seed;
+  co_await task_group([&](TaskGroup& group) -> Task<> {
+    for (std::uint64_t job = 0; job < jobs; ++job) {
+      group.spawn("seeds", run_seeds, std::cref(flags), std::ref(tally), std::ref(next));
+    }
+    co_return;
+  });
+}
+
+//   Returns    the exit code.
+Task<int> run_all(const SimulateFlags& flags) {
+  Tally tally(flags);
+  try {
+    co_await run_jobs(flags, tally);
+  } catch (...) {  // also when it is interrupted
+    tally.close();
+    throw;
+  }
+  tally.close();
+  co_return tally.failed() == 0 ? 0 : 1;
+}
+
+// ---- Baselines ----
+
+int save_baseline(const SimulateFlags& flags) {
+  RunLogs runs;
+  std::size_t commands = 0;
+  for (std::uint64_t seed = flags.seed; seed - flags.seed < flags.seeds; ++seed) {
+    ServiceLoad load(*flags.service);
+    const std::string failure = play_here(flags.drawn(seed).text(), load);
+    if (!failure.empty()) throw Mistake(flags.command_for(seed) + " fails: " + failure);
+    commands += runs.emplace_back(load.log()).size();
+  }
+  const std::string content = make_baseline(*flags.service, std::move(runs));
+  run_command(write_whole_file(flags.new_baseline, content));
+  fmt::print("{}: {} commands\n", flags.new_baseline, commands);
+  return 0;
+}
+
+int compare_with_baseline(const SimulateFlags& flags) {
+  const std::string mistake =
+      check_baseline(*flags.service, run_command(read_file(flags.baseline, kAnySize)));
+  fmt::print("{}: {}\n", flags.baseline,
+             mistake.empty() ? "all commands do what they did" : mistake);
+  return mistake.empty() ? 0 : 1;
+}
+
+int simulate(const SimulateFlags& flags) {
+  if (const std::string why = why_not_simulated(*flags.service); !why.empty()) throw Mistake(why);
+  if (!flags.new_baseline.empty()) return save_baseline(flags);
+  if (!flags.baseline.empty()) return compare_with_baseline(flags);
+  if (flags.prints) {
+    fmt::print("{}", flags.drawn(flags.seed).text());
+    return 0;
+  }
+  return run_command(flags.shrinks ? shrink(flags) : run_all(flags));
+}
+
+}  // namespace
+
+void add_simulate(Flags& program, const Definition& service) {
+  Flags command = program.add_command(
+      "simulate", "Runs simulated clusters with random faults and checks that no data is lost");
+  const auto flags = std::make_shared<SimulateFlags>();
+  flags->service = &service;
+  flags->add_to(command);
+  command.on_chosen([flags] {
+    flags->check();
+    return simulate(*flags);
+  });
+}
+
+}  // namespace coracle::service_detail

@@ -1,0 +1,146 @@
+#include <coracle/raft/service/struct_machine.h>
+
+#include <algorithm>
+#include <new>
+#include <tuple>
+
+#include <coracle/runtime/log.h>
+#include <coracle/runtime/quote.h>
+#include <coracle/runtime/run_blocking.h>
+#include <coracle/runtime/sleep.h>
+
+namespace coracle::service_detail {
+namespace {
+
+using raft::Refused;
+using raft::SharedBytes;
+
+// No MessagePack value begins with it, and so no reply.
+constexpr std::byte kRefusalMark{0xc1};
+using PackedRefusal = std::tuple<std::string, std::string, int>;
+
+SharedBytes as_result(const Refused& refused) {
+  std::vector<std::byte> bytes{kRefusalMark};
+  net::Packer out(bytes);
+  net::pack_value(out, PackedRefusal(refused.code(), refused.message(), refused.status()));
+  return bytes;
+}
+
+class StructImage final : public raft::StateImage {
+ public:
+  Task<> write(raft::SnapshotWriter& out) override {
+    for (std::span<const std::byte> rest = bytes; !rest.empty();) {
+      const auto piece = rest.first(std::min(rest.size(), raft::SnapshotWriter::kBlockBytes));
+      co_await out.write(piece);
+      rest = rest.subspan(piece.size());
+    }
+  }
+
+  std::vector<std::byte> bytes;
+};
+
+}  // namespace
+
+void throw_if_refusal(std::span<const std::byte> result) {
+  if (result.empty() || result.front() != kRefusalMark) return;
+  const auto [code, message, status] = unpacked<PackedRefusal>(result.subspan(1));
+  throw Refused(code, message, status);
+}
+
+const Method* take_method(const Definition& service, net::Unpacker& command) {
+  std::uint32_t parts = 0;
+  std::string_view name;
+  const Method* const method =
+      command.array(parts) && command.string(name) ? service.find(name) : nullptr;
+  return method != nullptr && method->kind != Method::Kind::query ? method : nullptr;
+}
+
+const void* struct_in(const raft::StateMachine& machine) {
+  return static_cast<const StructMachine&>(machine).state();
+}
+
+Task<std::vector<SharedBytes>> StructMachine::apply(std::span<const raft::Command> commands) {
+  constexpr Duration kTurn = std::chrono::milliseconds(2);  // then heartbeats get theirs
+  std::vector<SharedBytes> results;
+  results.reserve(commands.size());
+  const auto apply_next = [&] { results.push_back(apply_one(commands[results.size()])); };
+  if (service_.runs_on_thread) {
+    co_await run_blocking([&] {
+      while (results.size() < commands.size()) apply_next();
+    });
+  }
+  while (results.size() < commands.size()) {
+    if (!results.empty()) co_await yield();
+    const TimePoint end = now() + kTurn;
+    do apply_next();
+    while (results.size() < commands.size() && now() < end);
+  }
+  if (const std::uint64_t count = unreported_.empty() ? 0 : failures_.count()) {
+    log_error("event=command_threw {} count={}", unreported_, count);
+  }
+  unreported_.clear();
+  co_return results;
+}
+
+// An exception must not end the server: all would end, and again at each start. Only a lack of
+// memory does, because the other servers may have enough.
+SharedBytes StructMachine::apply_one(const raft::Command& command) {
+  net::Unpacker in(command.data);
+  const Method* const method = take_method(service_, in);
+  if (method == nullptr || method->since > command.behaviour) {
+    return as_result(
+        Refused("unknown_command", "not all servers know this command: finish the upgrade", 501));
+  }
+  try {
+    raft::Step step(service_, command);
+    return run(*method, in, &step);
+  } catch (const Refused& refused) {
+    return as_result(refused);
+  } catch (const std::bad_alloc&) {
+    throw;
+  } catch (...) {
+    const std::string why = describe_exception(std::current_exception());
+    unreported_ =
+        fmt::format("command={} index={} error={}", method->name, command.index, quote(why));
+    return as_result(Refused(kThrew, why, 500));
+  }
+}
+
+SharedBytes StructMachine::run(const Method& method, net::Unpacker& request, raft::Step* step) {
+  reply_.clear();
+  net::Packer out(reply_);
+  if (!method.run(state_.get(), request, step, out)) {
+    throw std::runtime_error("the request does not fit this program: " + request.error());
+  }
+  return reply_;
+}
+
+Task<SharedBytes> StructMachine::query(const Method& method, SharedBytes request) {
+  net::Unpacker in(request);
+  if (!service_.runs_on_thread) co_return run(method, in, nullptr);
+  co_return co_await run_blocking([&] { return run(method, in, nullptr); });
+}
+
+// Nothing is applied meanwhile, so the state needs no copy.
+Task<std::unique_ptr<raft::StateImage>> StructMachine::image() {
+  auto image = std::make_unique<StructImage>();
+  net::Packer out(image->bytes);
+  co_await run_blocking([&] { service_.state->pack(out, state_.get()); });
+  co_return image;
+}
+
+Task<> StructMachine::restore(raft::SnapshotReader& in) {
+  std::vector<std::vector<std::byte>> pieces;
+  while (auto piece = co_await in.read<std::vector<std::byte>>())
+    pieces.push_back(*std::move(piece));
+  Object other = co_await run_blocking([&] {
+    std::vector<std::byte> bytes;
+    for (const auto& piece : std::exchange(pieces, {}))
+      bytes.insert(bytes.end(), piece.begin(), piece.end());
+    return object_in(bytes, *service_.state);
+  });
+  state_.swap(other);
+  co_await run_blocking([&] { other.reset(); });
+}
+
+}  // namespace coracle::service_detail

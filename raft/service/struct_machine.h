@@ -1,0 +1,50 @@
+// The state machine of a service whose state is a struct. docs/reference/disk-format.md has the
+// format of its commands, results and snapshots.
+#pragma once
+
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include <coracle/raft/service/definition.h>
+#include <coracle/runtime/log_throttle.h>
+
+namespace coracle::service_detail {
+
+class StructMachine final : public raft::StateMachine {
+ public:
+  //   Borrows    `service` for its lifetime.
+  explicit StructMachine(const Definition& service)
+      : service_(service), state_(make_object(*service.state)) {}
+
+  Task<std::vector<raft::SharedBytes>> apply(std::span<const raft::Command> commands) override;
+  Task<std::unique_ptr<raft::StateImage>> image() override;
+  Task<> restore(raft::SnapshotReader& in) override;
+  [[nodiscard]] std::uint64_t newest_behaviour() const override { return service_.version; }
+  [[nodiscard]] std::string state_machine_name() const override { return service_.name; }
+
+  //   Requires   no other call in progress.
+  [[nodiscard]] Task<raft::SharedBytes> query(const Method& method, raft::SharedBytes request);
+  [[nodiscard]] const void* state() const { return state_.get(); }
+
+ private:
+  [[nodiscard]] raft::SharedBytes apply_one(const raft::Command& command);
+  [[nodiscard]] raft::SharedBytes run(const Method& method, net::Unpacker& request,
+                                      raft::Step* step);
+
+  const Definition& service_;
+  Object state_;
+  std::vector<std::byte> reply_;
+  std::string unreported_;  // the latest exception that was not a Refused
+  LogThrottle failures_;
+};
+
+// Reads a command up to its request.
+//   Returns    nullptr if the service has no such command.
+[[nodiscard]] const Method* take_method(const Definition& service, net::Unpacker& command);
+
+//   Throws     the Refused that a result of this state machine stands for.
+void throw_if_refusal(std::span<const std::byte> result);
+
+}  // namespace coracle::service_detail

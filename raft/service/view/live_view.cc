@@ -1,0 +1,403 @@
+#include <coracle/raft/service/view/live_view.h>
+
+#include <algorithm>
+#include <charconv>
+#include <optional>
+#include <utility>
+
+#include <coracle/net/rpc_client.h>
+#include <coracle/raft/service/page/page.h>
+#include <coracle/raft/service/view/server_status.h>
+#include <coracle/runtime/duration_text.h>
+#include <coracle/runtime/error.h>
+#include <coracle/runtime/sleep.h>
+#include <coracle/runtime/timeout.h>
+
+namespace coracle::service_detail {
+namespace {
+
+using raft::ServerId;
+
+// How often a server is asked although nothing happens: with and without a browser.
+constexpr Duration kShownEvery = std::chrono::milliseconds(100);
+constexpr Duration kHiddenEvery = std::chrono::milliseconds(500);
+// How long a server may take to answer before the page says that it is down.
+constexpr Duration kAnswerMax = std::chrono::seconds(1);
+constexpr Duration kRetryAfter = std::chrono::milliseconds(100);
+constexpr Duration kTreeTimeout = std::chrono::seconds(2);
+// How many microseconds the clocks of two machines may drift apart between two answers.
+constexpr std::int64_t kDriftMax = 50;
+
+std::vector<ServerId> voters_of(const std::vector<raft::MemberInfo>& members) {
+  std::vector<ServerId> voters;
+  for (const raft::MemberInfo& member : members) {
+    if (member.role == "voter") voters.push_back(member.id);
+  }
+  return voters;
+}
+
+}  // namespace
+
+struct LiveView::Server {
+  ServerId id = raft::kNobody;
+  net::HostPort address;
+  ServerPicture picture{};
+  PageTime pictured = 0;  // when the picture has changed
+  bool is_watched = true;
+  bool has_watcher = false;
+  bool is_member = false;
+  bool answers = false;
+  std::int64_t clock = 0;  // how many microseconds that of this process is ahead
+  std::uint64_t life = 0;
+  std::uint64_t seen = 0;  // the number of the last event
+  std::map<ServerId, ObservedLink> links{};
+};
+
+LiveView::LiveView(const LiveViewOptions& options)
+    : options_(options), begun_(microseconds_now()) {}
+
+LiveView::~LiveView() = default;
+
+PageTime LiveView::time_of(std::int64_t microseconds) const {
+  return static_cast<double>(microseconds - begun_) / 1000;
+}
+
+PageTime LiveView::time_now() const { return time_of(microseconds_now()); }
+
+// ---- Asking the servers ----
+
+Task<> LiveView::run() {
+  co_await task_group([&](TaskGroup& group) -> Task<> {
+    for (;;) {
+      for (const auto& [id, server] : servers_) {
+        const bool is_new = !std::exchange(server->has_watcher, true);
+        if (is_new) group.spawn("watch", &LiveView::watch, this, server);
+      }
+      co_await followed_.wait();
+    }
+  });
+}
+
+void LiveView::follow(ServerId id, const net::HostPort& address) {
+  auto& server = servers_[id];
+  if (server && server->is_watched && server->address == address) return;
+  if (server) server->is_watched = false;
+  server = std::make_shared<Server>(Server{.id = id, .address = address});
+  server->picture.id = id;
+  server->picture.name = std::to_string(id);
+  server->picture.state = "down";
+  server->pictured = time_now();
+  open_gap_.add(id);
+  open_gap_.fails(id, "other", server->pictured);  // until it answers
+  followed_.notify_all();
+  feed_.changes();
+}
+
+Task<> LiveView::watch(std::shared_ptr<Server> server) {
+  while (server->is_watched) {
+    try {
+      co_await watch_once(*server);
+    } catch (const Error&) {  // it is down, has been paused, or has just started
+      const bool was_up = std::exchange(server->answers, false);
+      if (was_up && !options_.has_controls) loses(*server);  // the demo knows better
+    }
+    co_await sleep_for(kRetryAfter);
+  }
+}
+
+// Follows one connection until it ends.
+Task<> LiveView::watch_once(Server& server) {
+  net::RpcClientOptions options;
+  options.connect_timeout = kAnswerMax;
+  options.encryption = options_.encryption;
+  net::RpcClient client = co_await net::RpcClient::connect(server.address, options);
+  while (server.is_watched) {
+    const Duration wait = feed_.has_browsers() ? kShownEvery : kHiddenEvery;
+    const Observation seen = co_await with_timeout(wait + kAnswerMax, ask(client, server, wait));
+    take(server, seen);
+  }
+}
+
+// During a rolling upgrade, some servers do not know `observe` yet.
+Task<Observation> LiveView::ask(net::RpcClient& client, const Server& server, Duration wait) {
+  try {
+    co_return co_await client.call<Observation>("observe", server.life, server.seen, wait);
+  } catch (const net::RpcError& error) {
+    if (error.fault().code != net::kUnknownMethod) throw;
+  }
+  co_await sleep_for(wait);
+  Observation seen;
+  seen.status = co_await client.call<ServerStatus>("status");
+  co_return seen;
+}
+
+void LiveView::take(Server& server, const Observation& seen) {
+  const PageTime at = time_now();
+  const bool is_back = !std::exchange(server.answers, true);
+  if (is_back) recovers(server.id);
+  // Of all answers, the fastest says best how the clocks differ.
+  const std::int64_t clock = microseconds_now() - seen.now;
+  server.clock = is_back ? clock : std::min(server.clock + kDriftMax, clock);
+  if (server.life != seen.life) {
+    server.life = seen.life;
+    server.seen = 0;
+    server.links.clear();
+  }
+  if (seen.timing != timing_ && seen.life != 0) {
+    timing_ = seen.timing;
+    feed_.at(Worth::fact, at).add(at, timing_, seen.adaptive_timeouts);
+  }
+  for (const ObservedEvent& event : seen.events) take(server, event);
+  for (const ObservedVote& vote : seen.votes) take(server, vote);
+  take_messages(server, seen.links);
+  const ServerStatus& status = seen.status;
+  open_gap_.says(server.id, status.role, status.leader, status.term, at);
+  if (open_gap_.leader() == server.id && !seen.members.empty()) take_members(seen.members);
+  add_gap();
+
+  server.pictured = at;
+  ServerPicture& picture = server.picture;
+  picture.take(status);
+  picture.log = seen.log;
+  picture.timeout = in_milliseconds(seen.timeout);
+  const bool may_stand = status.role != "leader" && seen.timeout > Duration::zero();
+  picture.deadline = may_stand ? at + in_milliseconds(seen.until_election) : 0;
+  picture.voters = voters_of(seen.members);
+  picture.accepts = seen.accepts.number;
+  picture.stalls = seen.stalls;
+  feed_.changes();
+}
+
+// Only the leader's word counts: others may not have heard of the latest change.
+void LiveView::take_members(const std::vector<raft::MemberInfo>& members) {
+  open_gap_.set_voters(voters_of(members));
+  for (const auto& [id, server] : servers_) {
+    const bool is_member = std::ranges::count(members, id, &raft::MemberInfo::id) > 0;
+    if (!std::exchange(server->is_member, is_member) || is_member) continue;
+    set_state(*server, "removed");
+    server->is_watched = false;
+  }
+  if (options_.follows_members) follow_members(members);
+}
+
+void LiveView::take(Server& server, const ObservedEvent& event) {
+  server.seen = std::max(server.seen, event.number);
+  const PageTime at = time_of(event.at + server.clock);
+  if (!event.text.empty()) {
+    feed_.tell(Worth::story, "note", at,
+               {{"about", event.about}, {"server", server.id}, {"text", event.text}});
+  }
+  if (at < 0) return;  // from before: that is history, and not measured
+  feed_.tell(Worth::passing, "server", at,
+             {{"id", server.id}, {"role", event.role}, {"term", event.term}});
+  open_gap_.happened(server.id, event.kind, event.term, at);
+  add_gap();
+}
+
+// When the request arrived is not known: about halfway.
+void LiveView::take(Server& server, const ObservedVote& vote) {
+  server.seen = std::max(server.seen, vote.number);
+  const PageTime sent = time_of(vote.sent + server.clock);
+  const PageTime answered = time_of(vote.answered + server.clock);
+  const PageTime arrived = vote.answered == 0 ? time_now() : (sent + answered) / 2;
+  Json request{{"kind", vote.kind}, {"from", server.id}, {"to", vote.to}, {"sent", sent}};
+  if (vote.answered == 0) request.update({{"lost", true}});
+  feed_.tell(Worth::passing, "message", arrived, request);
+  if (vote.answered == 0) return;
+  feed_.tell(Worth::passing, "message", answered,
+             {{"kind", vote.kind + "_reply"},
+              {"from", vote.to},
+              {"to", server.id},
+              {"sent", arrived},
+              {"granted", vote.granted}});
+}
+
+// The servers count their messages; the page shows how many there were since the last time.
+void LiveView::take_messages(Server& server, const std::vector<ObservedLink>& links) {
+  for (const ObservedLink& link : links) {
+    ObservedLink& before = server.links[link.peer];
+    const bool is_new = before.messages.size() != link.messages.size();
+    for (std::size_t kind = 0; kind < link.messages.size() && !is_new; ++kind) {
+      const std::uint64_t times = link.messages[kind] - before.messages[kind];
+      const std::string_view name = to_string(static_cast<raft::MessageKind>(kind));
+      if (times == 0 || name.empty() || name.find("vote") != std::string_view::npos) continue;
+      const bool is_reply = name.ends_with("_reply");
+      Json fields{{"kind", name},
+                  {"from", is_reply ? link.peer : server.id},
+                  {"to", is_reply ? server.id : link.peer},
+                  {"times", times}};
+      if (name == "append_entries") fields.update({{"entries", link.entries - before.entries}});
+      feed_.tell(Worth::passing, "message", time_now(), fields);
+    }
+    before = link;
+  }
+}
+
+void LiveView::follow_members(const std::vector<raft::MemberInfo>& members) {
+  for (const raft::MemberInfo& member : members) {
+    const std::optional<net::HostPort> address = net::HostPort::parse(member.address);
+    const auto known = servers_.find(member.id);
+    const bool is_watched = known != servers_.end() && known->second->is_watched;
+    if (address && !is_watched) follow(member.id, *address);
+  }
+}
+
+void LiveView::add_gap() {
+  const std::optional<LeaderGap> gap = open_gap_.take();
+  if (!gap) return;
+  gaps_.push_back(*gap);
+  feed_.at(Worth::fact, gap->began + gap->elapsed).add(*gap, timing_);
+}
+
+Task<ServerId> LiveView::settled() {
+  while (!open_gap_.is_settled()) co_await feed_.changed();
+  co_return open_gap_.leader();
+}
+
+bool LiveView::can_replace(ServerId leader) const {
+  const std::vector<ServerId>& voters = servers_.at(leader)->picture.voters;
+  const auto others = std::ranges::count_if(voters, [&](ServerId id) {
+    const auto found = servers_.find(id);
+    return id != leader && found != servers_.end() && found->second->picture.state == "up";
+  });
+  return static_cast<std::size_t>(others) > voters.size() / 2;
+}
+
+// ---- What the demo does ----
+
+// Browsers get this with its own time, before the next picture.
+void LiveView::set_state(Server& server, std::string_view state) {
+  if (!server.is_watched) return;  // it was removed from the cluster
+  server.pictured = time_now();
+  server.picture.state = state;
+  feed_.tell(Worth::passing, "server", server.pictured, {{"id", server.id}, {"state", state}});
+}
+
+void LiveView::started(ServerId server) {
+  recovers(server);
+  note("fault", server, "Server " + std::to_string(server) + " is started.");
+}
+
+void LiveView::fails(ServerId server, std::string_view cause) {
+  open_gap_.fails(server, cause, time_now());
+  const std::string name = "Server " + std::to_string(server);
+  if (cause == "stop") return note("fault", server, name + " is told to stop.");
+  const bool is_paused = cause == "pause";
+  set_state(*servers_.at(server), is_paused ? "paused" : "down");
+  note("fault", server, name + (is_paused ? " is paused." : " is killed."));
+}
+
+void LiveView::loses(Server& server) {
+  open_gap_.fails(server.id, "other", time_now());
+  set_state(server, "down");
+}
+
+void LiveView::ended(ServerId server) {
+  const bool was_killed = servers_.at(server)->picture.state == "down";
+  loses(*servers_.at(server));
+  if (was_killed) return;
+  note("fault", server, "The process of server " + std::to_string(server) + " has ended.");
+}
+
+void LiveView::recovers(ServerId server) {
+  open_gap_.recovers(server);
+  set_state(*servers_.at(server), "up");
+}
+
+void LiveView::fell_silent(ServerId server, std::int64_t at) {
+  open_gap_.fails(server, "silence", time_of(at + servers_.at(server)->clock));
+  note("fault", server, "Server " + std::to_string(server) + " falls silent.");
+}
+
+void LiveView::breaks_link(ServerId one, ServerId other, bool cut, Duration delay) {
+  const PageTime at = time_now();
+  cut ? open_gap_.cut(one, other, at) : open_gap_.mend(one, other);
+  const bool slow = delay > Duration::zero();
+  for (const auto& [from, to] : {std::pair(one, other), std::pair(other, one)}) {
+    feed_.tell(Worth::fact, "link", at,
+               {{"from", from},
+                {"to", to},
+                {"state", cut    ? "cut"
+                          : slow ? "slow"
+                                 : "open"},
+                {"delay", in_milliseconds(delay)}});
+  }
+  const std::string link =
+      "The link between servers " + std::to_string(one) + " and " + std::to_string(other);
+  note("fault", raft::kNobody,
+       link + (cut    ? " is cut."
+               : slow ? " delays messages by " + print_duration(delay) + "."
+                      : " is mended."));
+}
+
+void LiveView::note(std::string_view about, ServerId server, std::string_view text) {
+  Json fields{{"about", about}, {"text", text}};
+  if (server != raft::kNobody) fields.update({{"server", server}});
+  feed_.tell(Worth::story, "note", time_now(), fields);
+}
+
+Task<std::string> LiveView::tasks(ServerId server) {
+  const auto found = servers_.find(server);
+  if (found == servers_.end()) co_return "There is no such server.\n";
+  try {
+    co_return co_await ask_tasks(found->second->address, kTreeTimeout, options_.encryption);
+  } catch (const Error& error) {
+    co_return std::string("It does not answer: ") + error.what() + "\n";
+  }
+}
+
+// ---- Browsers ----
+
+Task<> LiveView::show(net::HttpResponseStream& browser) {
+  std::string start;
+  Json fields{{"title", "Coracle"}, {"live", true}, {"controls", options_.has_controls}};
+  std::vector<Json> links;
+  for (const PageLink& link : options_.links) {
+    links.push_back({{"path", link.path}, {"content", link.content}});
+  }
+  if (!links.empty()) fields.update({{"links", links}});
+  Records([&](std::string_view record) { start = record; }).add("start", 0, fields);
+  const auto add_pictures = [this](BrowserFeed::Batch& batch) {
+    for (const auto& [id, server] : servers_) {
+      const PageTime at = server->pictured;
+      Records([&](std::string_view record) { batch.emplace(at, record); }).add(at, server->picture);
+    }
+  };
+  co_await feed_.show(browser, start, add_pictures);
+}
+
+net::HttpResponse page_response() {
+  net::HttpResponse response(live_page());
+  response.set_header("Content-Type", "text/html; charset=utf-8");
+  response.set_header("Content-Security-Policy", kPagePolicy);
+  response.set_header("Cache-Control", "no-store");
+  return response;
+}
+
+Task<net::HttpResponse> LiveView::answer_tasks(net::HttpRequest& request) {
+  const std::string id = request.parameter("id");
+  ServerId server = raft::kNobody;
+  std::from_chars(id.data(), id.data() + id.size(), server);
+  std::string text = co_await tasks(server);
+  co_return text;
+}
+
+void LiveView::add_to(net::HttpServer& server, Check check) {
+  const auto allow = [check = std::move(check)](const net::HttpRequest& request) {
+    if (check) check(request);
+  };
+  server.get("/", [allow](net::HttpRequest& request) {
+    allow(request);
+    return page_response();
+  });
+  server.get("/events", [this, allow](net::HttpRequest& request, net::HttpResponseStream& browser) {
+    allow(request);
+    return show(browser);
+  });
+  server.get("/tasks/{id}", [this, allow](net::HttpRequest& request) {
+    allow(request);
+    return answer_tasks(request);
+  });
+}
+
+}  // namespace coracle::service_detail

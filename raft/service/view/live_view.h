@@ -1,0 +1,153 @@
+// Watches a cluster, and tells browsers what happens (docs/internals/web-ui.md).
+//
+//   LiveView view;
+//   view.follow(1, address);                     // and the others
+//   group.spawn("view", &LiveView::run, &view);
+//   view.add_to(http_server);
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <coracle/net/encryption.h>
+#include <coracle/net/host_port.h>
+#include <coracle/net/http_server.h>
+#include <coracle/net/rpc_client.h>
+#include <coracle/raft/service/page/leader_gaps.h>
+#include <coracle/raft/service/page/records.h>
+#include <coracle/raft/service/view/browser_feed.h>
+#include <coracle/raft/service/view/server_observer.h>
+#include <coracle/raft/types.h>
+#include <coracle/runtime/condition.h>
+#include <coracle/runtime/task.h>
+#include <coracle/runtime/task_group.h>
+
+namespace coracle::service_detail {
+
+// Another page of the same server.
+struct PageLink {
+  std::string path;
+  std::string content;
+};
+
+struct LiveViewOptions {
+  bool has_controls = false;     // whether the page may send commands
+  bool follows_members = false;  // whether to watch the members that the servers name, too
+  std::vector<PageLink> links{};
+  // Of the connections to the servers; must outlive the view. nullptr: none.
+  const net::Encryption* encryption = nullptr;
+};
+
+// Returns    the page itself.
+[[nodiscard]] net::HttpResponse page_response();
+
+// Belongs to one loop.
+class LiveView {
+ public:
+  explicit LiveView(const LiveViewOptions& options = {});
+  LiveView(const LiveView&) = delete;
+  LiveView& operator=(const LiveView&) = delete;
+  ~LiveView();
+
+  // Watches the servers.
+  //   Returns    never.
+  //   Canceled   throws.
+  //   Borrows    this view.
+  //   Requires   to be called once.
+  [[nodiscard]] Task<> run();
+
+  // Sends everything to one browser, from the beginning.
+  //   Returns    never.
+  //   Throws     Error when the browser has gone.
+  //   Canceled   throws.
+  //   Borrows    this view and `browser`.
+  [[nodiscard]] Task<> show(net::HttpResponseStream& browser);
+
+  // Throws net::HttpError to refuse a request.
+  using Check = std::function<void(const net::HttpRequest& request)>;
+
+  // Serves the page and what it needs: `/`, `/events` and `/tasks/{id}`.
+  //   Borrows    this view as long as `server` serves.
+  void add_to(net::HttpServer& server, Check check = {});
+
+  // Answers `GET /tasks/{id}`: the tree of tasks of a server, or a sentence that says why there is
+  // none.
+  //   Canceled   throws.
+  //   Borrows    this view and `request`.
+  [[nodiscard]] Task<net::HttpResponse> answer_tasks(net::HttpRequest& request);
+
+  // Watches those members that it does not watch yet.
+  void follow_members(const std::vector<raft::MemberInfo>& members);
+
+  // ---- What only the demo knows ----
+  // Begins to watch a server, or watches it at another address.
+  void follow(raft::ServerId server, const net::HostPort& address);
+  // Its process was started.
+  void started(raft::ServerId server);
+  // All servers are about to start again, which is not a time without a leader.
+  void starts_over() { open_gap_.start_over(); }
+  // The demo is about to do something to a server; see the record `gap` for causes.
+  void fails(raft::ServerId server, std::string_view cause);
+  void recovers(raft::ServerId server);
+  // Its process has ended, for whatever reason.
+  void ended(raft::ServerId server);
+  // The link between two servers was cut, or delays messages, or neither.
+  void breaks_link(raft::ServerId one, raft::ServerId other, bool cut, Duration delay);
+  // Adds a sentence to the timeline.
+  void note(std::string_view about, raft::ServerId server, std::string_view text);
+
+  // The time at which a server fell silent, by its own clock (ServerObserver).
+  void fell_silent(raft::ServerId server, std::int64_t at);
+
+  // Waits until there is a leader that all others follow if they can.
+  //   Returns    that leader.
+  //   Canceled   throws.
+  //   Borrows    this view.
+  [[nodiscard]] Task<raft::ServerId> settled();
+
+  // Returns    whether the others are a majority that can elect a successor of `leader`.
+  [[nodiscard]] bool can_replace(raft::ServerId leader) const;
+
+  // Waits for the next change of anything that the page shows.
+  //   Canceled   throws.
+  //   Borrows    this view.
+  [[nodiscard]] Condition::Wait changed() { return feed_.changed(); }
+
+  // Returns    all times without a leader so far.
+  [[nodiscard]] const std::vector<LeaderGap>& gaps() const { return gaps_; }
+
+ private:
+  struct Server;
+
+  [[nodiscard]] Task<std::string> tasks(raft::ServerId server);
+  [[nodiscard]] PageTime time_now() const;
+  [[nodiscard]] PageTime time_of(std::int64_t microseconds) const;
+  Task<> watch(std::shared_ptr<Server> server);
+  Task<> watch_once(Server& server);
+  [[nodiscard]] static Task<Observation> ask(net::RpcClient& client, const Server& server,
+                                             Duration wait);
+  void take(Server& server, const Observation& seen);
+  void take(Server& server, const ObservedEvent& event);
+  void take(Server& server, const ObservedVote& vote);
+  void take_messages(Server& server, const std::vector<ObservedLink>& links);
+  void take_members(const std::vector<raft::MemberInfo>& members);
+  void loses(Server& server);
+  void set_state(Server& server, std::string_view state);
+  void add_gap();
+
+  const LiveViewOptions options_;
+  const std::int64_t begun_;  // as microseconds_now()
+  std::map<raft::ServerId, std::shared_ptr<Server>> servers_;
+  Condition followed_;               // there is a server without a watcher
+  raft::Timing timing_{{}, {}, {}};  // none yet
+  LeaderGaps open_gap_;
+  std::vector<LeaderGap> gaps_;
+  BrowserFeed feed_;
+};
+
+}  // namespace coracle::service_detail

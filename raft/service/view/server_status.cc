@@ -1,0 +1,151 @@
+#include <coracle/raft/service/view/server_status.h>
+
+#include <spdlog/fmt/fmt.h>
+
+#include <sstream>
+#include <utility>
+
+#include <coracle/raft/client_service.h>
+#include <coracle/raft/service/page/json.h>
+#include <coracle/runtime/dump_tasks.h>
+#include <coracle/runtime/timeout.h>
+
+namespace coracle::service_detail {
+namespace {
+
+Task<net::RpcClient> connect_to(net::HostPort server, const net::Encryption* encryption) {
+  net::RpcClientOptions options;
+  options.encryption = encryption;
+  co_return co_await net::RpcClient::connect(server, options);
+}
+
+Task<std::string> ask_for_tasks(net::HostPort server, const net::Encryption* encryption) {
+  net::RpcClient client = co_await connect_to(server, encryption);
+  co_return co_await client.call_reserved<std::string>("tasks");
+}
+
+// Before 0.3, only `coracle serve` had this method, under its bare name.
+Task<ServerStatus> ask_for_status(net::HostPort server, const net::Encryption* encryption) {
+  net::RpcClient client = co_await connect_to(server, encryption);
+  co_return co_await client.call_reserved<ServerStatus>("status");
+}
+
+Task<> ask_to_read(net::HostPort server, const net::Encryption* encryption) {
+  net::RpcClient client = co_await connect_to(server, encryption);
+  try {
+    co_await client.call_reserved("read_barrier");
+  } catch (const net::RpcError& refusal) {
+    if (refusal.fault().code != raft::kNotLeader || !refusal.fault().text.empty()) throw;
+    throw net::RpcError(
+        {.code = refusal.fault().code, .text = "it knows of no leader: does a majority run?"},
+        server.to_string());
+  }
+}
+
+}  // namespace
+
+std::string describe(const ServerStatus& status) {
+  const std::string leader = status.leader == 0 ? "none" : std::to_string(status.leader);
+  return fmt::format("role={} term={} leader={}", status.role, status.term, leader);
+}
+
+std::string describe_all(const ServerStatus& status) {
+  const std::string vote = status.vote == 0 ? "none" : std::to_string(status.vote);
+  return fmt::format("node={} {} vote={} commit={} applied={} last_index={}", status.id,
+                     describe(status), vote, status.commit_index, status.applied_index,
+                     status.last_index);
+}
+
+std::string describe_log(const ServerStatus& status) {
+  std::string text = fmt::format("log={}..{} snapshot=", status.first_index, status.last_index);
+  text += status.snapshot_index == 0
+              ? "none\n"
+              : fmt::format("{} snapshot_bytes={}\n", status.snapshot_index, status.snapshot_bytes);
+  const bool tells_releases = status.known_release != raft::kUnnamedRelease;
+  for (const raft::MemberStatus& member : status.members) {
+    text +=
+        fmt::format("member={} matched={} silent_for={}ms", member.id, member.matched_index,
+                    std::chrono::duration_cast<std::chrono::milliseconds>(member.silent).count());
+    text += tells_releases ? fmt::format(" knows={}\n", member.knows.number) : "\n";
+  }
+  if (!status.awaited_members.empty()) {
+    text += fmt::format("awaits_members={} (a new cluster starts when all are there)\n",
+                        raft::print_ids(status.awaited_members));
+  }
+  if (!status.founding_problem.empty()) {
+    text += fmt::format("problem=\"{}\"\n", status.founding_problem);
+  }
+  if (!status.objection.empty()) text += fmt::format("objection=\"{}\"\n", status.objection);
+  text += fmt::format("release={} knows={}", status.release.number, status.known_release.number);
+  if (status.release.behaviour > 1 || status.known_release.behaviour > 1) {
+    text += fmt::format(" behaviour={} knows_behaviour={}", status.release.behaviour,
+                        status.known_release.behaviour);
+  }
+  if (!status.release_waits_for.empty()) {
+    text += fmt::format(
+        " waits_for={} (to be up, know {}, and have no --keep-release; all need the same state "
+        "machine)",
+        raft::print_ids(status.release_waits_for), raft::to_string(status.known_release));
+  } else if (status.leader != 0 && status.leader != status.id &&
+             !status.release.includes(status.known_release)) {
+    text += fmt::format(" (server {} leads: its status shows what the cluster waits for)",
+                        status.leader);
+  }
+  return text + "\n";
+}
+
+std::string to_json(const ServerStatus& status) {
+  const auto known = [](std::uint64_t id) { return id == 0 ? Json(nullptr) : Json(id); };
+  std::vector<Json> members;
+  for (const raft::MemberStatus& member : status.members) {
+    members.push_back({{"id", member.id},
+                       {"matched_index", member.matched_index},
+                       {"silent_seconds", std::chrono::duration<double>(member.silent).count()},
+                       {"known_release", member.knows.number},
+                       {"known_behaviour", member.knows.behaviour}});
+  }
+  const Json all{{"id", status.id},
+                 {"role", status.role},
+                 {"term", status.term},
+                 {"leader", known(status.leader)},
+                 {"vote", known(status.vote)},
+                 {"commit_index", status.commit_index},
+                 {"last_index", status.last_index},
+                 {"applied_index", status.applied_index},
+                 {"first_index", status.first_index},
+                 {"snapshot_index", status.snapshot_index},
+                 {"snapshot_bytes", status.snapshot_bytes},
+                 {"members", members},
+                 {"awaited_members", status.awaited_members},
+                 {"founding_problem", status.founding_problem},
+                 {"objection", status.objection},
+                 {"state_machine", status.state_machine},
+                 {"release", status.release.number},
+                 {"behaviour", status.release.behaviour},
+                 {"known_release", status.known_release.number},
+                 {"known_behaviour", status.known_release.behaviour},
+                 {"release_waits_for", status.release_waits_for}};
+  return all.print(2) + "\n";
+}
+
+std::string tasks_as_text() {
+  std::ostringstream text;
+  dump_tasks(text);
+  return text.str();
+}
+
+Task<> ask_if_ready(net::HostPort server, Duration timeout, const net::Encryption* encryption) {
+  co_await with_timeout(timeout, ask_to_read(server, encryption));
+}
+
+Task<ServerStatus> ask_status(net::HostPort server, Duration timeout,
+                              const net::Encryption* encryption) {
+  co_return co_await with_timeout(timeout, ask_for_status(server, encryption));
+}
+
+Task<std::string> ask_tasks(net::HostPort server, Duration timeout,
+                            const net::Encryption* encryption) {
+  co_return co_await with_timeout(timeout, ask_for_tasks(server, encryption));
+}
+
+}  // namespace coracle::service_detail

@@ -1,0 +1,48 @@
+// Asks a server for its status, and prints that.
+#pragma once
+
+#include <string>
+
+#include <coracle/net/encryption.h>
+#include <coracle/net/host_port.h>
+#include <coracle/net/rpc_client.h>
+#include <coracle/raft/server_status.h>
+#include <coracle/runtime/task.h>
+
+namespace coracle::service_detail {
+
+using raft::ServerStatus;
+using raft::status_of;
+
+// Returns    all fields under their own names, as JSON; null for a leader or a vote if there is
+//            none.
+[[nodiscard]] std::string to_json(const ServerStatus& status);
+
+// Returns    the tree of this server's tasks, as dump_tasks() prints it.
+[[nodiscard]] std::string tasks_as_text();
+
+// Returns    `role=leader term=3 leader=2`, or `leader=none` if the server knows of no leader.
+[[nodiscard]] std::string describe(const ServerStatus& status);
+// Returns    the state of the server, starting with `node=1`.
+[[nodiscard]] std::string describe_all(const ServerStatus& status);
+
+// Returns    one line about its log and its snapshot, one for each member if it leads, one about
+//            the members that a new cluster still waits for, and one about releases.
+[[nodiscard]] std::string describe_log(const ServerStatus& status);
+
+// Asks one server for its status.
+//   Throws     Error when it does not answer within `timeout`.
+[[nodiscard]] Task<ServerStatus> ask_status(net::HostPort server, Duration timeout,
+                                            const net::Encryption* encryption = nullptr);
+
+// Waits until the server could answer a read.
+//   Throws     Error when that takes longer than `timeout`.
+[[nodiscard]] Task<> ask_if_ready(net::HostPort server, Duration timeout,
+                                  const net::Encryption* encryption = nullptr);
+
+// Returns    the server's tree of tasks, as dump_tasks() prints it (method `tasks`).
+//   Throws     Error when it does not answer within `timeout`.
+[[nodiscard]] Task<std::string> ask_tasks(net::HostPort server, Duration timeout,
+                                          const net::Encryption* encryption = nullptr);
+
+}  // namespace coracle::service_detail

@@ -1,0 +1,90 @@
+// A disk and a state machine that the demo can stall.
+#pragma once
+
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include <coracle/raft/state_machine.h>
+#include <coracle/raft/storage.h>
+#include <coracle/runtime/event.h>
+#include <coracle/runtime/task.h>
+
+namespace coracle::service_detail {
+
+class Stall {
+ public:
+  Stall() { works_.set(); }
+
+  void set(bool is_stalled) { is_stalled ? works_.reset() : works_.set(); }
+  [[nodiscard]] bool is_set() const { return !works_.is_set(); }
+  // Waits while it is stalled.
+  [[nodiscard]] Event::Wait passed() { return works_.wait(); }
+
+ private:
+  Event works_;
+};
+
+struct Stalls {
+  Stall disk;
+  Stall apply;
+};
+
+// Holds up the writes of the log, the term and the vote.
+class StallingStorage final : public raft::Storage {
+ public:
+  //   Borrows    both for its own life.
+  StallingStorage(raft::Storage& inner, Stall& stall) : inner_(inner), stall_(stall) {}
+
+  [[nodiscard]] Task<> write(std::span<const raft::Change> changes) override {
+    co_await stall_.passed();
+    co_await inner_.write(changes);
+  }
+
+  [[nodiscard]] std::string name() const override { return inner_.name(); }
+  [[nodiscard]] raft::Identity identity() const override { return inner_.identity(); }
+  [[nodiscard]] const raft::Recovered& recovered() const override { return inner_.recovered(); }
+  [[nodiscard]] const std::vector<std::string>& repairs() const override {
+    return inner_.repairs();
+  }
+  [[nodiscard]] Task<std::vector<raft::Entry>> read(raft::LogIndex first, raft::LogIndex last,
+                                                    std::size_t bytes_max) override {
+    return inner_.read(first, last, bytes_max);
+  }
+  [[nodiscard]] raft::SnapshotFolder* snapshots() override { return inner_.snapshots(); }
+  [[nodiscard]] raft::Space space() const override { return inner_.space(); }
+  [[nodiscard]] Task<> reserve() override { return inner_.reserve(); }
+
+ private:
+  raft::Storage& inner_;
+  Stall& stall_;
+};
+
+// Holds up apply().
+class StallingMachine final : public raft::StateMachine {
+ public:
+  //   Borrows    both for its own life.
+  StallingMachine(raft::StateMachine& inner, Stall& stall) : inner_(inner), stall_(stall) {}
+
+  Task<std::vector<raft::SharedBytes>> apply(std::span<const raft::Command> commands) override {
+    co_await stall_.passed();
+    co_return co_await inner_.apply(commands);
+  }
+
+  Task<std::unique_ptr<raft::StateImage>> image() override { return inner_.image(); }
+  Task<> restore(raft::SnapshotReader& in) override { return inner_.restore(in); }
+  [[nodiscard]] std::uint64_t newest_behaviour() const override {
+    return inner_.newest_behaviour();
+  }
+  [[nodiscard]] std::string state_machine_name() const override {
+    return inner_.state_machine_name();
+  }
+  [[nodiscard]] raft::DurableStateMachine* as_durable() override { return inner_.as_durable(); }
+
+ private:
+  raft::StateMachine& inner_;
+  Stall& stall_;
+};
+
+}  // namespace coracle::service_detail

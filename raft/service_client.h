@@ -1,0 +1,88 @@
+// Calls the commands and queries of a service (service.h) with their structs.
+//
+//   raft::ServiceClient client(jobs, servers);
+//   const Submit submit{.id = "a"};
+//   const Job job = co_await client.call(submit);
+#pragma once
+
+#include <type_traits>
+#include <vector>
+
+#include <coracle/raft/client.h>
+#include <coracle/raft/client_codec.h>
+#include <coracle/raft/service.h>
+
+namespace coracle::service_detail {
+
+struct Deduced;
+
+template <class Reply, class State, class Request>
+struct ChosenReply : std::type_identity<Reply> {};
+template <class State, class Request>
+struct ChosenReply<Deduced, State, Request> {
+  static_assert(HasApply<State, Request> || HasQuery<State, Request>,
+                "name the type of the reply: call<Reply>(request)");
+  using type = ReplyOf<State, Request>;
+};
+
+//   Requires   a command or query with these types; nil fits any reply.
+[[nodiscard]] const Method& method_with(const Definition& service, const Type& request,
+                                        const Type& reply);
+
+template <class Reply, class Request>
+const Method& method_for(const Definition& service) {
+  static_assert(net::kSafeArgument<Request>,
+                "GCC 12 would destroy this temporary aggregate twice inside co_await: name it "
+                "first and pass the name");
+  return method_with(service, TypeOf<std::remove_cvref_t<Request>>::kType, TypeOf<Reply>::kType);
+}
+
+// Returns    the packed reply.
+[[nodiscard]] Task<raft::SharedBytes> call_packed(raft::Client& client, const Method& method,
+                                                  raft::SharedBytes request,
+                                                  raft::WatchPosition* position = nullptr);
+
+}  // namespace coracle::service_detail
+
+namespace coracle::raft {
+
+// A Client (client.h): it finds the leader, retries, and has each command applied once. Decode the
+// events of watch() with unpack() (client_codec.h).
+template <class Data>
+class ServiceClient : public Client {
+ public:
+  //   Borrows    `service` for its lifetime.
+  ServiceClient(const Service<Data>& service, const std::vector<net::HostPort>& servers,
+                const ClientOptions& options = {})
+      : Client(servers, options), service_(service.definition()) {}
+  ServiceClient(Service<Data>&&, const std::vector<net::HostPort>&,
+                const ClientOptions& = {}) = delete;
+
+  // Calls a command or query. If the state is a StateMachine, name the type of the reply. A query
+  // can also set `position`, to watch from the state that it has read.
+  //   Returns    a Task of the reply.
+  //   Throws     Refused, without its HTTP status; what Client::write() throws.
+  //   Canceled   throws; a command may be applied.
+  //   Borrows    this client and `position` until it returns.
+  //   Requires   a request that the service has added.
+  template <class Reply = service_detail::Deduced, class Request>
+  [[nodiscard]] auto call(Request&& request, WatchPosition* position = nullptr) {
+    using Chosen =
+        typename service_detail::ChosenReply<Reply, Data, std::remove_cvref_t<Request>>::type;
+    return send<Chosen>(service_detail::method_for<Chosen, Request>(service_),
+                        service_detail::Value(request).packed(), position);
+  }
+
+ private:
+  template <class Reply>
+  Task<Reply> send(const service_detail::Method& method, SharedBytes request,
+                   WatchPosition* position) {
+    const SharedBytes reply =
+        co_await service_detail::call_packed(*this, method, std::move(request), position);
+    co_return service_detail::unpacked<Reply>(reply);
+  }
+
+  const service_detail::Definition& service_;
+};
+
+}  // namespace coracle::raft

@@ -1,0 +1,106 @@
+// One server of a service (service.h): how it is set up, and what a program can add to it.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <coracle/net/encryption.h>
+#include <coracle/net/host_port.h>
+#include <coracle/net/http_json.h>
+#include <coracle/net/http_server.h>
+#include <coracle/net/metrics.h>
+#include <coracle/net/rpc_server.h>
+#include <coracle/raft/client_service.h>
+#include <coracle/raft/node.h>
+#include <coracle/raft/service.h>
+#include <coracle/raft/service_client.h>
+#include <coracle/runtime/task_group.h>
+
+namespace coracle::raft {
+
+// The flags of `serve`, for Program::serve().
+struct ServerSetup {
+  ServerId id = 0;
+  // All servers, including this one, at the addresses that others connect to.
+  std::map<ServerId, net::HostPort> members{};
+  // The address to listen on; nullopt: the first address that this server's own name resolves to.
+  std::optional<net::Address> listen{};
+  std::optional<net::Address> http{};    // for the web UI, metrics and health checks
+  std::optional<net::Address> api{};     // for commands, queries and events over HTTP
+  std::vector<std::string> api_hosts{};  // names that a proxy on this machine may send as Host
+  std::string data{};                    // the data directory
+  Options options{};
+  // Encrypts RPC and the API; must live as long as the server. nullptr: it listens only on loopback
+  // addresses, unless `insecure` is set.
+  const net::Encryption* encryption = nullptr;
+  const net::Encryption* http_encryption = nullptr;
+  bool insecure = false;
+  // Lets whoever reaches this server cut and slow down its links to others, and stall its disk and
+  // its state machine, as the demo does.
+  bool breakable = false;
+  std::uint64_t connections_max = 0;  // at each of its ports; 0: no limit
+};
+
+// Program::on_start() gets it. It lives, with all its parts, until the server and its tasks have
+// ended.
+class ServiceServer {
+ public:
+  ServiceServer(const ServiceServer&) = delete;
+  ServiceServer& operator=(const ServiceServer&) = delete;
+
+  [[nodiscard]] Node& node() { return node_; }
+  [[nodiscard]] StateMachine& machine() { return machine_; }
+  [[nodiscard]] ClientService& clients() { return clients_; }
+  [[nodiscard]] net::RpcServer& rpc() { return rpc_; }
+  // Returns    the routes of `--api`. Refused and the errors of Node become responses there.
+  [[nodiscard]] net::HttpServer& api() { return api_; }
+  [[nodiscard]] net::Metrics& metrics() { return metrics_; }
+  // Returns    a group whose tasks are canceled when the server stops. One that fails ends the
+  //            server.
+  [[nodiscard]] TaskGroup& tasks() { return *tasks_; }
+
+  // Carries out a command or query of this service, without authorization. With a key, a command is
+  // applied once.
+  //   Throws     Refused; what Node::propose_once() and Node::read_state() throw.
+  //   Canceled   throws; a command may be applied.
+  //   Requires   a request that was added; the type of its reply, or void.
+  template <class Reply = void, class Request>
+  [[nodiscard]] Task<Reply> call(Request&& request, std::optional<IdempotencyKey> key = {}) {
+    const service_detail::Method& method = service_detail::method_for<Reply, Request>(service_);
+    return finish<Reply>(method, begin(method, &request, std::move(key)));
+  }
+
+  // ---- Mechanism ----
+
+  ServiceServer(const service_detail::Definition& service, Node& node, StateMachine& machine,
+                net::RpcServer& rpc);
+  // Calls the functions of Program::on_start().
+  void start(TaskGroup& tasks);
+
+  // Carry out a request, which is not borrowed; and turn the result of that into a packed reply.
+  [[nodiscard]] Task<SharedBytes> begin(const service_detail::Method& method, const void* request,
+                                        std::optional<IdempotencyKey> key);
+  [[nodiscard]] SharedBytes reply_in(const service_detail::Method& method, SharedBytes result);
+
+ private:
+  template <class Reply>
+  Task<Reply> finish(const service_detail::Method& method, Task<SharedBytes> begun) {
+    SharedBytes result = co_await std::move(begun);
+    co_return service_detail::unpacked<Reply>(reply_in(method, std::move(result)));
+  }
+  Task<SharedBytes> read(const service_detail::Method& method, SharedBytes request);
+
+  const service_detail::Definition& service_;
+  Node& node_;
+  StateMachine& machine_;
+  net::RpcServer& rpc_;
+  ClientService clients_;
+  net::HttpServer api_;
+  net::Metrics metrics_;
+  TaskGroup* tasks_ = nullptr;
+};
+
+}  // namespace coracle::raft

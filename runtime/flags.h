@@ -1,0 +1,109 @@
+// The command line of a program: its options, its commands, and its help. Link Coracle::flags.
+#pragma once
+
+#include <coracle/runtime/duration_text.h>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace CLI {  // the library that does the parsing; only flags.cc includes it
+class App;
+class Option;
+}  // namespace CLI
+
+namespace coracle {
+
+// One command-line option. Each function adds a rule to it and returns it, so that calls can be
+// chained.
+class Flag {
+ public:
+  explicit Flag(CLI::Option& option) : option_(option) {}
+
+  // The user must set it.
+  Flag& required();
+
+  // If it is not set, its value comes from this environment variable.
+  Flag& environment(const std::string& variable);
+
+  // Only these values are allowed; help lists them.
+  Flag& at_least(std::int64_t least);
+  Flag& between(std::int64_t least, std::int64_t most);
+  Flag& one_of(const std::vector<std::string>& words);
+
+  // It cannot be combined with `other`.
+  //   Requires   `other` has been added.
+  Flag& excludes(const std::string& other);
+
+  // It takes only the next word, with values between commas, so that arguments may follow it.
+  Flag& one_word();
+  // The help does not show it.
+  Flag& hidden();
+
+ private:
+  Flag& limit(const std::string& limits, std::function<bool(const std::string&)> allows);
+
+  CLI::Option& option_;
+};
+
+// An option has an invalid value. parse() shows the message to the user.
+class FlagError final : public std::runtime_error {
+ public:
+  FlagError(const std::string& name, const std::string& what)
+      : std::runtime_error(name + ": " + what) {}
+};
+
+// None of several alternative options was set. parse() treats it like a missing required option.
+class MissingFlag final : public std::runtime_error {
+ public:
+  explicit MissingFlag(const std::string& names) : std::runtime_error(names) {}
+};
+
+// The options of a program, or of one of its commands. A copy refers to the same options.
+class Flags {
+ public:
+  // `about` is the first line of the help: what the program does.
+  explicit Flags(const std::string& about);
+
+  // Adds an option (`--queue`) or a positional argument (`address`). `value` holds the default,
+  // which the help shows. A `bool` is an option without a value, which sets it to true. A
+  // `std::vector` takes several values; for an option they may also be separated by commas.
+  //   Borrows    `value` until parse() has returned.
+  //   Requires   T is bool, int, std::uint64_t, double, std::string, Duration or DurationRange; or
+  //              a std::optional<std::string>, std::optional<std::uint64_t>,
+  //              std::optional<Duration>, std::vector<std::string> or std::vector<std::uint64_t>.
+  template <class T>
+  Flag add(const std::string& name, T& value, const std::string& help);
+
+  // Adds a command (`coracle serve`). The user must choose one of the commands.
+  //   Returns    the options of the command.
+  Flags add_command(const std::string& name, const std::string& about);
+
+  // Sets the function that runs when this command is chosen. `action` returns the program's exit
+  // code, and may throw FlagError or MissingFlag.
+  void on_chosen(std::function<int()> action);
+
+  // Adds `--version`, which prints this line.
+  void add_version(const std::string& line);
+
+  // Sets the last paragraph of the help.
+  void explain(const std::string& text);
+
+  // Parses the command line and runs the chosen command. Prints the help if requested, and errors
+  // in the command line.
+  //   Returns    an exit code if the program should exit now; that of finish_output()
+  //              (standard_output.h) if what it or the command has printed was lost.
+  //   Throws     whatever the command's action throws, except FlagError and MissingFlag.
+  [[nodiscard]] std::optional<int> parse(int argc, const char* const* argv);
+
+ private:
+  explicit Flags(std::shared_ptr<CLI::App> app) : app_(std::move(app)) {}
+
+  std::shared_ptr<CLI::App> app_;
+};
+
+}  // namespace coracle

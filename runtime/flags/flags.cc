@@ -1,0 +1,300 @@
+#include <coracle/runtime/flags.h>
+
+#include <spdlog/fmt/fmt.h>
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <charconv>
+#include <concepts>
+#include <limits>
+#include <string_view>
+#include <vector>
+
+#include <coracle/runtime/duration_text.h>
+#include <coracle/runtime/quote.h>
+#include <coracle/runtime/standard_output.h>
+
+namespace coracle {
+namespace {
+
+// ---- Values ----
+
+// How to parse and print a type, and what to call it.
+template <class T>
+struct Form {
+  const char* type;         // in the help
+  const char* description;  // in error messages
+  std::optional<T> (*parse)(std::string_view);
+  std::string (*print)(const T&);
+};
+
+template <class Number>
+std::optional<Number> parse_number(std::string_view text) {
+  Number number{};
+  const char* const end = text.data() + text.size();
+  const auto [stop, error] = std::from_chars(text.data(), end, number);
+  if (error != std::errc() || stop != end) return std::nullopt;
+  return number;
+}
+
+bool is_between(const std::string& text, double least, double most) {
+  const std::optional<double> number = parse_number<double>(text);
+  return number && *number >= least && *number <= most;
+}
+
+template <class T>
+constexpr Form<T> kForm{.type = "NUMBER",
+                        .description = std::integral<T> ? "a whole number" : "a number",
+                        .parse = parse_number<T>,
+                        .print = [](const T& number) { return fmt::format("{}", number); }};
+
+template <>
+constexpr Form<std::string> kForm<std::string>{
+    .type = "TEXT",
+    .description = "a text",
+    .parse = [](std::string_view text) { return std::optional(std::string(text)); },
+    .print = [](const std::string& text) { return text; }};
+
+template <>
+constexpr Form<Duration> kForm<Duration>{
+    .type = "DURATION",
+    .description = "a duration such as 10s or 150ms",
+    .parse = parse_duration,
+    .print = [](const Duration& duration) { return print_duration(duration); }};
+
+template <>
+constexpr Form<DurationRange> kForm<DurationRange>{
+    .type = "RANGE",
+    .description = "a range of durations such as 150-300ms",
+    .parse = parse_duration_range,
+    .print = print_duration_range};
+
+template <class T>
+T read(const std::string& name, const std::string& text) {
+  const std::optional<T> value = kForm<T>.parse(text);
+  if (!value) throw FlagError(name, fmt::format("`{}` is not {}", text, kForm<T>.description));
+  return *value;
+}
+
+CLI::Option* add_to(CLI::App& app, const std::string& name, bool& value, const std::string& help) {
+  return app.add_flag(name, value, help);
+}
+
+template <class T>
+CLI::Option* add_to(CLI::App& app, const std::string& name, std::optional<T>& value,
+                    const std::string& help) {
+  const auto set = [name, &value](const std::string& text) { value = read<T>(name, text); };
+  return app.add_option_function<std::string>(name, set, help)->type_name(kForm<T>.type);
+}
+
+template <class T>
+CLI::Option* add_to(CLI::App& app, const std::string& name, std::vector<T>& values,
+                    const std::string& help) {
+  const auto set = [name, &values](const std::vector<std::string>& texts) {
+    values.clear();
+    for (const std::string& text : texts) values.push_back(read<T>(name, text));
+  };
+  CLI::Option* option = app.add_option_function<std::vector<std::string>>(name, set, help);
+  if (option->nonpositional()) option->delimiter(',');
+  return option->type_name(kForm<T>.type);
+}
+
+template <class T>
+CLI::Option* add_to(CLI::App& app, const std::string& name, T& value, const std::string& help) {
+  const auto set = [name, &value](const std::string& text) { value = read<T>(name, text); };
+  return app.add_option_function<std::string>(name, set, help)
+      ->type_name(kForm<T>.type)
+      ->default_str(kForm<T>.print(value));
+}
+
+// ---- Help: our own format, because each version of CLI11 words it differently ----
+
+// Returns    one entry of the help: what the user types, and what it means.
+std::string help_line(const std::string& written, const std::string& meaning) {
+  constexpr std::size_t kColumn = 30;
+  std::string line = "  " + written;
+  if (line.size() + 2 > kColumn) {
+    line += "\n" + std::string(kColumn, ' ');
+  } else {
+    line.resize(kColumn, ' ');
+  }
+  return line + meaning + "\n";
+}
+
+bool takes_several(const CLI::Option& option) { return option.get_items_expected_max() > 1; }
+
+// Returns    an option as the user types it, with its default and its rules.
+std::string written(const CLI::App& app, const CLI::Option& option) {
+  std::string text = option.get_name(false, true);
+  if (option.get_items_expected_max() > 0) text += " " + option.get_type_name();
+  if (takes_several(option)) text += " ...";
+  if (option.get_required()) {
+    text += " REQUIRED";
+  } else if (!option.get_default_str().empty()) {
+    text += "=" + option.get_default_str();
+  }
+  if (!option.get_envname().empty()) text += " (Env:" + option.get_envname() + ")";
+  const std::set<CLI::Option*> excluded = option.get_excludes();
+  if (!excluded.empty()) text += " Excludes:";
+  for (const CLI::Option* other : app.get_options()) {
+    if (std::ranges::count(excluded, other) > 0) text += " " + other->get_name();
+  }
+  return text;
+}
+
+std::string usage(const CLI::App& app, const std::string& command) {
+  std::string text = "Usage: " + command + " [OPTIONS]";
+  for (const CLI::Option* option : app.get_options()) {
+    if (!option->get_positional()) continue;
+    const std::string name = option->get_name() + (takes_several(*option) ? "..." : "");
+    text += option->get_required() ? " " + name : " [" + name + "]";
+  }
+  return text + (app.get_subcommands({}).empty() ? "\n" : " COMMAND\n");
+}
+
+// Returns    the whole help of a program or a command.
+std::string help_text(const CLI::App* app, const std::string& command, CLI::AppFormatMode) {
+  std::string arguments;
+  std::string options;
+  std::string commands;
+  for (const CLI::Option* option : app->get_options()) {
+    if (option->get_group().empty()) continue;  // hidden
+    (option->get_positional() ? arguments : options) +=
+        help_line(written(*app, *option), option->get_description());
+  }
+  for (const CLI::App* one : app->get_subcommands({})) {
+    commands += help_line(one->get_name(), one->get_description());
+  }
+  std::string text = app->get_description() + "\n" + usage(*app, command);
+  if (!arguments.empty()) text += "\nArguments:\n" + arguments;
+  text += "\nOptions:\n" + options;
+  if (!commands.empty()) text += "\nCommands:\n" + commands;
+  if (!app->get_footer().empty()) text += "\n" + app->get_footer() + "\n";
+  return text;
+}
+
+}  // namespace
+
+// ---- Flag ----
+
+Flag& Flag::required() {
+  option_.required();
+  return *this;
+}
+
+Flag& Flag::environment(const std::string& variable) {
+  option_.envname(variable);
+  return *this;
+}
+
+Flag& Flag::at_least(std::int64_t least) {
+  return limit(fmt::format("at least {}", least), [least](const std::string& text) {
+    return is_between(text, static_cast<double>(least), std::numeric_limits<double>::infinity());
+  });
+}
+
+Flag& Flag::between(std::int64_t least, std::int64_t most) {
+  return limit(fmt::format("{} to {}", least, most), [least, most](const std::string& text) {
+    return is_between(text, static_cast<double>(least), static_cast<double>(most));
+  });
+}
+
+Flag& Flag::one_of(const std::vector<std::string>& words) {
+  std::string list = words.front();
+  for (std::size_t word = 1; word < words.size(); ++word) {
+    list += (word + 1 == words.size() ? " or " : ", ") + words[word];
+  }
+  return limit(list,
+               [words](const std::string& text) { return std::ranges::count(words, text) > 0; });
+}
+
+Flag& Flag::excludes(const std::string& other) {
+  option_.excludes(other);
+  return *this;
+}
+
+Flag& Flag::one_word() {
+  option_.allow_extra_args(false);
+  return *this;
+}
+
+Flag& Flag::hidden() {
+  option_.group("");
+  return *this;
+}
+
+Flag& Flag::limit(const std::string& limits, std::function<bool(const std::string&)> allows) {
+  option_.description(fmt::format("{} ({})", option_.get_description(), limits));
+  option_.check([limits, allows = std::move(allows)](const std::string& text) {
+    return allows(text) ? "" : fmt::format("must be {}, not `{}`", limits, text);
+  });
+  return *this;
+}
+
+// ---- Flags ----
+
+Flags::Flags(const std::string& about) : app_(std::make_shared<CLI::App>(about)) {
+  app_->set_help_flag("-h,--help", "Prints this help");
+  app_->formatter_fn(help_text);
+  app_->failure_message(CLI::FailureMessage::help);
+}
+
+template <class T>
+Flag Flags::add(const std::string& name, T& value, const std::string& help) {
+  return Flag(*add_to(*app_, name, value, help));
+}
+
+template Flag Flags::add(const std::string&, bool&, const std::string&);
+template Flag Flags::add(const std::string&, int&, const std::string&);
+template Flag Flags::add(const std::string&, std::uint64_t&, const std::string&);
+template Flag Flags::add(const std::string&, double&, const std::string&);
+template Flag Flags::add(const std::string&, std::string&, const std::string&);
+template Flag Flags::add(const std::string&, Duration&, const std::string&);
+template Flag Flags::add(const std::string&, DurationRange&, const std::string&);
+template Flag Flags::add(const std::string&, std::optional<std::uint64_t>&, const std::string&);
+template Flag Flags::add(const std::string&, std::optional<Duration>&, const std::string&);
+template Flag Flags::add(const std::string&, std::optional<std::string>&, const std::string&);
+template Flag Flags::add(const std::string&, std::vector<std::uint64_t>&, const std::string&);
+template Flag Flags::add(const std::string&, std::vector<std::string>&, const std::string&);
+
+Flags Flags::add_command(const std::string& name, const std::string& about) {
+  app_->require_subcommand(1);
+  app_->failure_message(CLI::FailureMessage::simple);  // the help of commands is long
+  return Flags(app_->get_subcommand_ptr(app_->add_subcommand(name, about)));
+}
+
+void Flags::on_chosen(std::function<int()> action) {
+  app_->callback([action = std::move(action)] {
+    const int exit_code = action();
+    if (exit_code != 0) throw CLI::RuntimeError(exit_code);
+  });
+}
+
+void Flags::add_version(const std::string& line) {
+  app_->set_version_flag("--version", line, "Prints the version");
+}
+
+void Flags::explain(const std::string& text) { app_->footer(text); }
+
+std::optional<int> Flags::parse(int argc, const char* const* argv) {
+  try {
+    app_->parse(argc, argv);
+    return std::nullopt;
+  } catch (const CLI::RequiredError& error) {
+    const bool lacks_command = app_->get_require_subcommand_min() > app_->get_subcommands().size();
+    if (!lacks_command || argc < 2) return finish_output(app_->exit(error));
+    std::string text = "There is no command " + quote(argv[1]) + ". The commands are:";
+    for (const CLI::App* command : app_->get_subcommands({})) {
+      if (!command->get_group().empty()) text += " " + command->get_name();
+    }
+    return finish_output(app_->exit(CLI::RequiredError(text, CLI::ExitCodes::RequiredError)));
+  } catch (const CLI::ParseError& error) {
+    return finish_output(app_->exit(error));
+  } catch (const MissingFlag& missing) {
+    return finish_output(app_->exit(CLI::RequiredError(missing.what())));
+  } catch (const FlagError& error) {
+    return finish_output(app_->exit(CLI::ValidationError(error.what())));
+  }
+}
+
+}  // namespace coracle

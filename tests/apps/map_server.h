@@ -1,0 +1,17 @@
+// One server of the key-value store, as `coracle serve` runs it.
+#pragma once
+
+#include <coracle/raft/service/commands/members_flag.h>
+#include <coracle/raft/service_server.h>
+#include "apps/cli/map/store.h"
+
+namespace coracle::app {
+
+using namespace service_detail;
+
+inline Task<> run_map_server(raft::ServerSetup setup) {
+  const raft::Program store = make_store();
+  co_await store.serve(setup);
+}
+
+}  // namespace coracle::app
