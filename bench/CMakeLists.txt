@@ -35,7 +35,7 @@ coracle_bench(bench_election SOURCES election/cluster.cc election/main.cc USES r
 coracle_bench(bench_election_sim SOURCES election_sim/main.cc USES raft_sim)
 coracle_bench(bench_simulator SOURCES simulator/main.cc USES raft_sim)
 coracle_bench(bench_service SOURCES service/main.cc USES raft net runtime)
-coracle_bench(commit_server SOURCES commit/server.cc USES raft net runtime)
+coracle_bench(commit_server SOURCES commit/server.cc USES program)
 coracle_bench(commit_load SOURCES commit/load.cc USES net runtime)
 coracle_bench(snapshot_load SOURCES snapshot/load.cc USES store raft net runtime)
 coracle_bench(failover_load SOURCES failover/load.cc USES store raft net runtime)

@@ -40,7 +40,7 @@ struct Settings {
 };
 
 Task<> propose_until(net::RpcClient& client, TimePoint end, Latencies& took) {
-  const std::string entry(64, 'x');
+  const std::tuple entry(std::string(64, 'x'));
   while (now() < end) {
     const TimePoint begin = now();
     co_await client.call<bool>("commit", entry);

@@ -6,6 +6,7 @@ MessagePack-RPC. `disk`: each server writes and syncs its log. `2ms`: the same, 
 2 ms longer. `unsynced`: on a file system in memory, where a sync costs nothing. `memory`: nothing
 is stored. `raw`: no cluster; one thread writes the given number of 128-byte records to the same
 disk, syncs, and repeats. `libraft` and `etcd` (peers.py) use the same disk, in the same rounds.
+`by-hand` and `typed`: a small service on the disk, as a StateMachine and as a raft::Service.
 """
 import argparse
 import json
@@ -24,7 +25,8 @@ from bench.servers import free_ports
 
 HEADINGS = ["storage", "clients", "in flight", "per second", "p50 ms", "p99 ms", "p99.9 ms",
             "entries per sync", "required", "target"]
-STORAGES = {"disk": [], "unsynced": [], "2ms": ["--sync-delay", "2000"], "memory": ["--memory"]}
+STORAGES = {"disk": [], "unsynced": [], "2ms": ["--sync-delay", "2000"], "memory": ["--memory"],
+            "by-hand": ["--by-hand"], "typed": ["--typed"]}
 IN_MEMORY = "/dev/shm"
 # Set on a machine whose disk syncs a record in 44 µs, 22,700 per second: compare the `raw` rows.
 TARGETS = {1: (6_000, 10_000), 16: (35_000, 60_000), 64: (60_000, 150_000), 256: (100_000, 300_000)}
@@ -32,6 +34,9 @@ PEERS = {"libraft": "own", "etcd": "rpc"}  # with the clients that each of them 
 TIMES_LIBRAFT = {1: 1.05, 16: 1.5, 64: 2.5, 256: 4.0}  # required
 COMPARISON = ["peer", "clients", "in flight", "peer per second", "coracle per second", "ratio",
               "lowest ratio", "highest ratio", "required"]
+TYPED = ["compared with", "clients", "in flight", "ratio", "lowest ratio", "highest ratio",
+         "required"]
+UNCOUNTED = ("memory", "by-hand", "typed", *PEERS)  # their syncs
 
 Rounds = dict[tuple[str, str, int], list[peers.Figures]]  # by storage, clients and in flight
 
@@ -138,6 +143,16 @@ def compare(figures: Rounds) -> Iterator[list[object]]:
                TIMES_LIBRAFT.get(in_flight) if peer == "libraft" else None]
 
 
+def compare_typed(figures: Rounds) -> Iterator[list[object]]:
+    """A row of TYPED for each row of `by-hand` and `disk`."""
+    for other in figures:
+        typed = ("typed", other[1], other[2])
+        if other[0] in ("by-hand", "disk") and typed in figures:
+            each = ratios(figures, typed, other, "per_second")
+            yield [*other, statistics.median(each), each[0], each[-1],
+                   0.9 if other[0] == "by-hand" else None]
+
+
 def measure_round(chosen, figures, found):
     """Measures all rows once, so that the state of the machine is the same for all."""
     def add(storage, clients, in_flight, figure):
@@ -176,7 +191,7 @@ def main():
         targets = TARGETS.get(in_flight, (None, None)) if storage == "disk" else (None, None)
         rows.append([storage, clients, in_flight, median("per_second"), median("p50_us") / 1000,
                      median("p99_us") / 1000, median("p999_us") / 1000,
-                     None if storage in ("memory", *PEERS) else median("entries_per_sync"),
+                     None if storage in UNCOUNTED else median("entries_per_sync"),
                      *targets])
         raw += [[storage, clients, in_flight, number] + list(figure.values())
                 for number, figure in enumerate(rounds)]
@@ -192,3 +207,7 @@ def main():
                    "sync each write, entries of 64 bytes; Coracle's ratio to the peer in the same "
                    f"round, medians of {chosen.rounds} rounds", COMPARISON, comparison)
         table.save(os.path.join(chosen.out, "commit_peers.csv"), COMPARISON, comparison)
+    if typed := list(compare_typed(figures)):
+        table.show("Commits per second of a typed service, as a ratio in the same round; medians "
+                   f"of {chosen.rounds} rounds", TYPED, typed)
+        table.save(os.path.join(chosen.out, "commit_typed.csv"), TYPED, typed)

@@ -1,6 +1,7 @@
 """How long g++ compiles an echo server that uses Coracle, and one that uses Asio.
 
-Each is a single file, compiled with -O2 and not linked. The compilers take turns.
+Each is a single file, compiled with -O2 and not linked. The compilers take turns. `linked` compares
+the example `jobs` with the echo server, and links both.
 """
 import argparse
 import os
@@ -18,6 +19,9 @@ from bench.rounds import ratios, take_turns
 README = "README.md"
 PLAIN = {"coracle": README, "asio": "bench/compile/peer_asio.cc"}
 TLS = {"coracle": "bench/echo/echo_coracle.cc", "asio": "bench/echo/peer_asio.cc"}
+JOBS = "apps/examples/jobs/jobs.cc"
+LINKED = {"coracle": README, "jobs": JOBS}
+PACKAGES = {README: "coracle-net", JOBS: "coracle-service"}
 YARDSTICK = "coracle"
 HEADINGS = ["program", "library", "CPU s", "wall s", "CPU ratio", "ratio p25", "ratio p75"]
 
@@ -39,7 +43,16 @@ def first_program(page: str) -> str:
     return found.group(1)
 
 
-def compile_once(source: str, headers: str, folder: str) -> dict[str, float]:
+def link_flags(source: str, build: str) -> list[str]:
+    """What pkg-config says, with the libraries of the build folder."""
+    said = subprocess.run(["pkg-config", "--libs", PACKAGES[source]], check=True, text=True,
+                          capture_output=True, env=os.environ | {"PKG_CONFIG_PATH": build}).stdout
+    return [f"-L{build}/{layer}" for layer in ("runtime", "net", "raft")] + said.split()
+
+
+def compile_once(source: str, build: str, folder: str, links: bool) -> dict[str, float]:
+    headers = os.path.join(build, "include")
+    flags = link_flags(source, build) if links else ["-c"]
     if source == README:
         with open(README, encoding="utf-8") as page:
             program = first_program(page.read())
@@ -47,7 +60,7 @@ def compile_once(source: str, headers: str, folder: str) -> dict[str, float]:
         with open(source, "w", encoding="utf-8") as file:
             file.write(program)
     began, before = time.monotonic(), resource.getrusage(resource.RUSAGE_CHILDREN)
-    subprocess.run(["g++", "-std=c++20", "-O2", "-I", headers, "-I", ".", "-c", source,
+    subprocess.run(["g++", "-std=c++20", "-O2", "-I", headers, "-I", ".", source, *flags,
                     "-o", os.path.join(folder, "echo.o")], check=True, capture_output=True,
                    text=True, env=os.environ | {"CCACHE_DISABLE": "1"})  # g++ may be ccache
     after = resource.getrusage(resource.RUSAGE_CHILDREN)
@@ -58,10 +71,10 @@ def compile_once(source: str, headers: str, folder: str) -> dict[str, float]:
 def measure_program(chosen: argparse.Namespace,
                     sources: dict[str, str]) -> dict[str, list[dict[str, float]]]:
     """All rounds, by library."""
-    headers = os.path.join(chosen.binaries, "..", "include")
+    build, links = os.path.join(chosen.binaries, ".."), sources is LINKED
     with tempfile.TemporaryDirectory() as folder:
         return take_turns(list(sources), chosen.rounds,
-                          lambda library: compile_once(sources[library], headers, folder))
+                          lambda library: compile_once(sources[library], build, folder, links))
 
 
 def main() -> None:
@@ -69,6 +82,7 @@ def main() -> None:
     programs = {"echo server": PLAIN}
     if not chosen.quick:
         programs["with TLS"] = TLS
+        programs["linked"] = LINKED
     rows: list[list[object]] = []
     raw: list[list[object]] = []
     for program, sources in programs.items():

@@ -89,6 +89,7 @@ TEST(Interrupted, CommandsEndByTheirSignal) {
            {"get", "x", "--servers", at},
            {"set", "x", "1", "--servers", at},  // it has not sent the write
            {"delete", "x", "--servers", at},
+           {"call", "delete", R"({"key":"x"})", "--servers", at},
            {"status", "--servers", at + "," + at, "--timeout", "1m"},
            {"backup", directory / "backup", "--servers", at + "," + at},
            {"dump", "--servers", at},

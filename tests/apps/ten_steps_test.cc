@@ -112,8 +112,8 @@ TEST_F(MapCommands, Delete) {
 
 TEST_F(MapCommands, Watch) {
   for (const char* key : {"a", "job", "job/1", "z"}) EXPECT_EQ(ask({"set", key, "1"}).status, 0);
-  Program watch({Program::path("coracle"), "watch", "job", "--existing", "--progress", "--count",
-                 "1", "--servers", servers_});
+  Program watch({Program::path("coracle"), "watch", "--servers", servers_, "job", "--existing",
+                 "--progress", "--count", "1"});
   while (!std::regex_search(watch.printed(), std::regex("watching\n.* watching\n"))) {
     ASSERT_TRUE(watch.read_on()) << watch.printed();
   }

@@ -2,7 +2,7 @@
 import unittest
 
 from bench.commit import peers
-from bench.commit.measure import compare
+from bench.commit.measure import compare, compare_typed
 
 
 def rounds(*speeds):
@@ -34,6 +34,11 @@ class Comparison(unittest.TestCase):
                    ("memory", "own", 16): rounds(900, 900, 900)}
         self.assertEqual(list(compare(figures)), [["libraft", "own", 16, 20, 40, 3, 1, 4, 1.5],
                                                   ["etcd", "rpc", 16, 1, 6, 6, 5, 7, None]])
+
+    def test_divides_the_typed_form_by_the_others(self):
+        figures = {("by-hand", "own", 1): rounds(10, 20, 40), ("disk", "rpc", 1): rounds(1, 1, 1),
+                   ("typed", "own", 1): rounds(5, 20, 30)}
+        self.assertEqual(list(compare_typed(figures)), [["by-hand", "own", 1, 0.75, 0.5, 1, 0.9]])
 
 
 if __name__ == "__main__":

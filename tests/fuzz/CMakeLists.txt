@@ -29,10 +29,10 @@ function(fuzzed name folder)
 endfunction()
 
 fuzzed(fuzzed_runtime runtime basics/error.cc core/frame_pool.cc core/home.cc basics/quote.cc basics/random.cc
-  ../tests/fuzz/failed_check.cc)
+  basics/plain_text.cc ../tests/fuzz/failed_check.cc)
 fuzzed(fuzzed_net net core/address.cc msgpack/describe_value.cc core/host_port.cc rpc/message_decoder.cc
   rpc/message_frame.cc msgpack/packer.cc rpc/read_buffer.cc rpc/rpc_fault.cc rpc/rpc_message.cc msgpack/unpacker.cc
-  msgpack/stack_room.cc msgpack/value_header.cc msgpack/value_scanner.cc)
+  msgpack/stack_room.cc msgpack/value_header.cc msgpack/value_scanner.cc msgpack/named_fields.cc)
 file(GLOB state_sources RELATIVE ${root}/raft CONFIGURE_DEPENDS ${root}/raft/state/*.cc
   ${root}/raft/identity/*.cc)
 list(REMOVE_ITEM state_sources state/timers.cc)  # it has coroutines
@@ -40,14 +40,15 @@ fuzzed(fuzzed_raft raft ${state_sources} disk/entry_index.cc node/events.cc disk
   disk/log_record.cc disk/log_scan.cc disk/log_segment.cc disk/release_0_0.cc
   node/proposal_errors.cc map/map_command.cc transport/wire.cc)
 fuzzed(fuzzed_http net http/http_grammar.cc http/http_parser.cc http/http_range.cc
-  http/http_reader.cc http/http_repair.cc http/http_url.cc http/http_message.cc)
+  http/http_reader.cc http/http_repair.cc http/http_url.cc http/http_message.cc
+  json/base64.cc json/json_reader.cc json/json_writer.cc json/shape.cc)
 target_sources(fuzzed_http PRIVATE $<TARGET_OBJECTS:llhttp_objects>)
 target_link_libraries(fuzzed_http PUBLIC fuzzed_net ${CORACLE_DEPENDENCY_llhttp})
 target_link_libraries(fuzzed_net PUBLIC fuzzed_runtime)
 target_link_libraries(fuzzed_raft PUBLIC fuzzed_net)
 
 foreach(source addresses_fuzz.cc disk_fuzz.cc http_fuzz.cc map_fuzz.cc messages_fuzz.cc peers_fuzz.cc
-    stream_fuzz.cc)
+    stream_fuzz.cc json_fuzz.cc)
   cmake_path(GET source STEM harness)
   add_executable(${harness} ${source})
   target_link_libraries(${harness} fuzzed_raft fuzzed_http)

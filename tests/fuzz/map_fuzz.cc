@@ -8,6 +8,7 @@
 #include <utility>
 
 #include <coracle/raft/replicated_map.h>
+#include <coracle/raft/state/keyed_command.h>
 #include <coracle/raft/state/sessions.h>
 #include <coracle/runtime/check.h>
 #include "tests/fuzz/choices.h"
@@ -30,6 +31,12 @@ void decode_all(std::span<const std::byte> bytes) {
   }
   if (const auto change = decode_change(bytes)) {
     CORACLE_CHECK(is_same(encode(*change)), "a change of a session must have only one encoding");
+  }
+  if (const auto keyed = decode_keyed(bytes)) {
+    IdempotencyKey key(keyed->key, keyed->lifetime);
+    key.fingerprint = keyed->fingerprint;
+    CORACLE_CHECK(is_same(encode_keyed(key, keyed->command)),
+                  "a command with a key must have only one encoding");
   }
   if (const auto command = decode_command(bytes)) {
     CORACLE_CHECK(is_same(encode(*command, bytes.subspan(kSessionCommandBytes))),

@@ -104,3 +104,5 @@ coracle_test(raft_service_tests
     service/watches_test.cc
     service/while_leading_test.cc
   USES raft net_sim)
+
+coracle_test(raft_program_tests SOURCES program/api_test.cc program/mistakes_test.cc USES service)

@@ -9,6 +9,9 @@
 namespace coracle::service_detail {
 namespace {
 
+// Changes each part of a date.
+constexpr Duration kLater = std::chrono::hours(24 * 400) + std::chrono::milliseconds(3'661'001);
+
 constexpr std::string_view kAdviceOnDeterminism =
     "\n  It must not depend on a clock (use log_time or steady_time), on random numbers, on "
     "addresses, on global variables, or on the order of an unordered container.";
@@ -25,6 +28,7 @@ class Model {
   }
 
   Task<> replay() {
+    co_await sleep_for(kLater);  // than any server
     model_.emplace(co_await Replica::open(service_));
     twin_.emplace(co_await Replica::open(service_));
     co_await check_reads();
@@ -101,11 +105,18 @@ class Model {
   Task<> renew_twin(const Logged& command) {
     if (!done_.back().state) co_return;
     twin_.emplace(co_await Replica::open(service_));
-    co_await twin_->restore(*done_.back().state);
+    co_await check_restore(*twin_, command, "a snapshot does not restore the same state");
+    if (service_.state != nullptr) co_return;
+    if (!used_) used_.emplace(co_await Replica::open(service_));
+    co_await check_restore(*used_, command, "restore() does not replace the whole state");
+  }
+
+  Task<> check_restore(Replica& replica, const Logged& command, std::string mistake) {
+    co_await replica.restore(*done_.back().state);
     Done restored = done_.back();
-    restored.state = co_await twin_->save(command.behaviour);
+    restored.state = co_await replica.save(command.behaviour);
     if (restored.state == done_.back().state) co_return;
-    fail("a snapshot does not restore the same state after " + name_of(command),
+    fail(mistake + " after " + name_of(command),
          contrast(service_, command, done_.back(), restored));
   }
 
@@ -139,7 +150,7 @@ class Model {
     constexpr int kReplays = 16;
     std::optional<Done> other;
     for (int replay = 0; replay < kReplays; ++replay) {
-      co_await sleep_for(std::chrono::hours(24 * 40) + std::chrono::milliseconds(3'661'001));
+      co_await sleep_for(kLater);
       Replica replica = co_await Replica::open(service_);
       for (std::size_t at = 0; at < done_.size(); ++at) {
         Done done = co_await replica.apply_one(run_.log[at]);
@@ -163,7 +174,8 @@ class Model {
   std::multimap<std::size_t, const Operation*> reads_;  // by position
   std::optional<Replica> model_;
   std::optional<Replica> twin_;
-  std::vector<Done> done_;  // by the model
+  std::optional<Replica> used_;  // is restored again and again
+  std::vector<Done> done_;       // by the model
 };
 
 // Returns    what is wrong with the place of an operation in the log; empty if nothing is.

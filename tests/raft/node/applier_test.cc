@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <coracle/runtime/error.h>
+#include "tests/raft/disk/memory_blocks.h"
 #include "tests/raft/node/recording_machine.h"
 #include "tests/raft/state/server.h"
 
@@ -252,6 +253,41 @@ TEST(TheApplier, PassesOverWhatItCannotRead) {
   EXPECT_EQ(log.apply({no_change}), Texts{"expired"});
   const Entry no_command{.term = 1, .kind = EntryKind::session_command, .data = SharedBytes("?")};
   EXPECT_EQ(log.apply({no_command, command_entry("y")}), (Texts{"expired", "y@3"}));
+}
+
+Entry keyed_entry(const std::string& key, std::string_view text, std::int64_t time = 0) {
+  Entry entry = command_entry("", time);
+  entry.kind = EntryKind::keyed_command;
+  entry.data = encode_keyed(IdempotencyKey(key, 100ns), SharedBytes(text));
+  return entry;
+}
+
+// R13
+TEST(TheApplier, AppliesACommandOnceWhileItsKeyLives) {
+  using namespace std::string_literals;
+  AppliedLog log;
+  EXPECT_EQ(
+      log.apply({keyed_entry("a", "x"), keyed_entry("b", "x"), keyed_entry("a", "x"),
+                 keyed_entry("a", "y"), keyed_entry("a", "x", 99), keyed_entry("a", "y", 100)}),
+      (Texts{"\0x@1"s, "\0x@2"s, "\0x@1"s, "\1", "\0x@1"s, "\0y@6"s}));
+  EXPECT_EQ(log.machine.calls, 2);
+}
+
+TEST(IdempotencyKeys, AreRefusedRatherThanForgotten) {
+  IdempotencyKeys keys;
+  const SharedBytes large(std::string(IdempotencyKeys::kBytesMax / 8, 'x'));
+  for (int key = 0; key < 8; ++key) {
+    keys.collect(key);
+    EXPECT_FALSE(keys.is_full());
+    keys.answered({.key = std::to_string(key), .lifetime = 100ns}, key, large);
+  }
+  EXPECT_FALSE(keys.look_up({.key = "new"}, 8)) << "it must not depend on batches";
+  keys.collect(99);
+  EXPECT_EQ(keys.look_up({.key = "new"}, 99), keyed_result(KeyVerdict::no_room));
+  EXPECT_EQ(keys.look_up({.key = "0"}, 99).value().size(), large.size());
+  keys.collect(100);
+  EXPECT_FALSE(keys.look_up({.key = "new"}, 100));
+  EXPECT_EQ(keys.size(), 7);
 }
 
 }  // namespace

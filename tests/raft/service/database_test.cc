@@ -95,5 +95,20 @@ TEST_F(ServerWithDatabase, CheckpointsAreDueAtTheSameEntriesDespiteRestarts) {
   EXPECT_EQ(checkpoints_after, (std::vector{2, 4, 6, 9, 14}));
 }
 
+TEST_F(ServerWithDatabase, KeepsIdempotencyKeysInReceiptsAndCheckpoints) {
+  for (std::size_t starts = 1; starts <= 6; ++starts) {
+    const auto write = [&](Node& node) -> Task<> {
+      for (std::size_t key = 0; key < starts; ++key) {
+        const SharedBytes result = co_await node.propose_once(
+            SharedBytes(std::string(300'000, 'x')), IdempotencyKey(std::to_string(key)));
+        EXPECT_TRUE(result.empty());
+      }
+      EXPECT_EQ(node.status().timers, starts);
+    };
+    ASSERT_EQ(serve(write), "");
+  }
+  EXPECT_GE(database_.checkpoints, 2);
+}
+
 }  // namespace
 }  // namespace coracle::raft

@@ -1,0 +1,23 @@
+# A service of your own: copy this folder anywhere. README.md says how to build it.
+cmake_minimum_required(VERSION 3.25)
+project(counter LANGUAGES CXX)
+
+if(NOT CMAKE_BUILD_TYPE)
+  set(CMAKE_BUILD_TYPE Release)
+endif()
+
+set(CORACLE_GIT_URL "" CACHE STRING "Where to clone Coracle from; empty: use the installed package")
+set(CORACLE_GIT_TAG main CACHE STRING "Its branch, tag or commit")
+if(CORACLE_GIT_URL)
+  include(FetchContent)
+  FetchContent_Declare(Coracle GIT_REPOSITORY ${CORACLE_GIT_URL} GIT_TAG ${CORACLE_GIT_TAG})
+  FetchContent_MakeAvailable(Coracle)
+else()
+  find_package(Coracle 0.3 REQUIRED COMPONENTS service)
+endif()
+
+add_executable(counter counter.cc)
+target_link_libraries(counter PRIVATE Coracle::service)
+
+enable_testing()
+add_test(NAME simulate COMMAND counter simulate --seeds 10 --time 20s)

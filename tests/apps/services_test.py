@@ -1,0 +1,298 @@
+"""Services with real processes: the examples jobs and bank, and the store's HTTP API.
+
+usage: services_test.py FOLDER_OF_THE_PROGRAMS [TEST...]
+"""
+import concurrent.futures
+import http.client
+import json
+import pathlib
+import re
+import signal
+import ssl
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+import unittest
+import uuid
+import warnings
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tests/releases"))
+
+from cluster import PATIENCE, Cluster, free_ports  # noqa: E402
+
+
+class WithService(unittest.TestCase):
+    def setUp(self):
+        warnings.simplefilter("ignore", ResourceWarning)
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.program = str(APPS / self.name)
+        self.tls = None
+
+    def begin(self, servers=3, flags=()):
+        ids = range(1, servers + 1)
+        self.cluster = self.enterContext(Cluster(self.program, self.folder, ids))
+        ports = free_ports(2 * servers)
+        self.cluster.ports, self.api = dict(zip(ids, ports)), dict(zip(ids, ports[servers:]))
+        self.servers = ",".join(map(self.cluster.address, ids))
+        for server in ids:
+            self.start(server, flags)
+
+    def start(self, server, flags=()):
+        self.cluster.start(server, flags=["--api", f"127.0.0.1:{self.api[server]}", *flags])
+
+    def until(self, holds):
+        deadline = time.monotonic() + PATIENCE
+        while not (result := holds()):
+            self.assertLess(time.monotonic(), deadline, self.cluster.logs())
+            time.sleep(0.05)
+        return result
+
+    def open(self, path, body=None, server=1, headers=None, timeout=PATIENCE):
+        kind = http.client.HTTPSConnection if self.tls else http.client.HTTPConnection
+        extra = {"context": self.tls} if self.tls else {}
+        connection = kind("127.0.0.1", self.api[server], timeout=timeout, **extra)
+        data = None if body is None else json.dumps(body)
+        connection.request("GET" if body is None else "POST", path, data, headers or {})
+        return connection.getresponse()
+
+    def ask(self, path, body=None, server=1, key=None):
+        """Returns the status and the body of the first answer that no election disturbs."""
+        headers = {"Idempotency-Key": key or str(uuid.uuid4())}
+
+        def attempt():
+            try:
+                response = self.open(path, body, server, headers)
+            except OSError:
+                return None
+            return response.status not in (503, 504) and response
+        self.last = response = self.until(attempt)
+        is_json = response.headers["Content-Type"] == "application/json"
+        return response.status, json.load(response) if is_json else response.read().decode()
+
+    def command(self, *arguments, status=0, text=None):
+        ended = subprocess.run([self.program, *map(str, arguments)], input=text, text=True,
+                               capture_output=True, timeout=5 * PATIENCE)
+        self.assertEqual(ended.returncode, status, ended.stdout + ended.stderr)
+        return ended.stdout + ended.stderr
+
+
+class Jobs(WithService):
+    name = "jobs"
+
+    def leader(self):
+        status = self.cluster.await_answer(1, "coracle.await_leader", 0)
+        return status[2]
+
+    def follow(self, position, events, stop):
+        server = 1
+        while not stop.is_set():
+            try:
+                fields = {}
+                for line in self.open("/events", None, server, {"Last-Event-ID": position}, 1):
+                    if line != b"\n":
+                        name, _, fields[name] = line.decode().rstrip().partition(": ")
+                        continue
+                    position = fields.get("id", position)
+                    if "event" not in fields and "data" in fields:
+                        events.append(json.loads(fields["data"])["value"])
+                    fields = {}
+                    if stop.is_set():
+                        return
+            except (OSError, http.client.HTTPException):
+                pass
+            server = server % 3 + 1
+
+    def test_is_short(self):
+        source = (ROOT / "apps/examples/jobs/jobs.cc").read_text("utf-8").splitlines()
+        self.assertLessEqual(len(source), 100)
+
+    def test_loses_no_job_and_accepts_no_stale_token(self):
+        self.begin()
+        self.assertEqual(self.ask("/list"), (200, {}))
+        events, stop = [], threading.Event()
+        watcher = threading.Thread(target=self.follow,
+                                   args=(self.last.headers["Watch-Position"], events, stop))
+        watcher.start()
+        self.addCleanup(watcher.join)
+        self.addCleanup(stop.set)
+        submitted = []
+
+        def submit(server):
+            for _ in range(20):
+                submitted.append(f"job{len(submitted)}")
+                body = {"id": submitted[-1], "payload": submitted[-1]}
+                self.assertEqual(self.ask("/submit", body, server)[0], 200)
+
+        def done():
+            return [event["id"] for event in events if event["state"] == "done"]
+
+        submit(1)
+        stale = self.ask("/take", {"worker": "asleep"})[1]
+        self.until(lambda: self.ask("/list")[1][stale["id"]]["state"] == "ready")
+        fresh = self.ask("/take", {"worker": "gone"})[1]
+        self.assertEqual(fresh["id"], stale["id"])
+        late = {"id": stale["id"], "token": stale["token"], "result": "stale"}
+        self.assertEqual(self.ask("/finish", late, 2)[1]["error"], "lease_lost")
+
+        urls = [f"http://127.0.0.1:{port}" for port in self.api.values()]
+        workers = []
+        for name in "abc":
+            workers.append(self.enterContext(subprocess.Popen(
+                [sys.executable, "-S", ROOT / "apps/examples/jobs/worker.py", name, *urls],
+                stdout=subprocess.DEVNULL)))
+            self.addCleanup(workers[-1].kill)
+            urls.append(urls.pop(0))
+        self.until(done)
+        killed = self.until(self.leader)
+        self.cluster.kill(killed)
+        workers[0].kill()
+        submit(killed % 3 + 1)
+        self.start(killed)
+        self.assertEqual(self.ask("/finish", late, killed)[0], 409)
+
+        hung = self.until(self.leader)
+        for process in (self.cluster.processes[hung], workers[1]):
+            process.send_signal(signal.SIGSTOP)
+        submit(hung % 3 + 1)
+        self.until(lambda: len(done()) >= len(submitted))
+        for process in (self.cluster.processes[hung], workers[1]):
+            process.send_signal(signal.SIGCONT)
+        submit(hung)
+        self.until(lambda: len(done()) >= len(submitted))
+
+        self.assertCountEqual(done(), submitted)
+        for job in submitted:
+            states = " ".join(event["state"] for event in events if event["id"] == job)
+            self.assertRegex(states, "^(ready leased )+done$")
+        tokens = [event["token"] for event in events if event["state"] == "leased"]
+        self.assertEqual(tokens, sorted(set(tokens)))
+        for server in self.api:
+            results = {id: job["result"] for id, job in self.ask("/list", None, server)[1].items()}
+            self.assertEqual(results, {job: job.upper() for job in submitted})
+
+    def test_call_backup_and_restore(self):
+        self.begin(1)
+        call = ["call", "--timeout", "1m", "--servers", self.servers]
+        said = self.command(*call, "submit", '{"id": "a", "payload": "x, y"}')
+        self.assertEqual(json.loads(said)["payload"], "x, y")
+        self.command(*call, "submit", "-", text='\ufeff{"id": "b"}\r\n')
+        self.assertIn("jobs: refused: lease_lost", self.command(*call, "renew", status=3))
+        self.assertIn('field "id"', self.command(*call, "submit", '{"id": 1}', status=105))
+        self.assertIn('take {"worker":""}', self.command(*call, "expire", status=105))
+        first = self.ask("/take", {}, key="k")
+        self.command("backup", self.folder / "backup", "--servers", self.servers)
+        self.cluster.stop(1)
+        (self.folder / "1").rename(self.folder / "old")
+        self.command("restore", self.folder / "1", "--from", self.folder / "backup", "--id", 1)
+        self.start(1)
+        self.assertEqual(self.ask("/take", {}, key="k"), first)
+        self.assertEqual(list(json.loads(self.command(*call, "list"))), ["a", "b"])
+        self.program = str(APPS / "bank")
+        self.assertIn("jobs", self.command("serve", "--id", 1, "--members",
+                                           f"1=127.0.0.1:{free_ports(1)[0]}",
+                                           "--data", self.folder / "old", status=78))
+
+    def test_calls_itself_by_its_own_name(self):
+        commands = re.findall(r"^  ([a-z]+) ", self.command("--help"), re.M)
+        self.assertLessEqual({"demo", "serve", "call", "replace", "simulate"}, set(commands))
+        for command in commands:
+            self.assertNotIn("`coracle ", self.command(command, "--help"))
+
+    def test_api_is_only_on_loopback_without_tls(self):
+        said = self.command("serve", "--id", 1, "--members", "1=127.0.0.1:1", "--api", "0.0.0.0:1",
+                            "--data", self.folder / "data", status=78)
+        self.assertIn("`jobs certificates", said)
+
+    def test_demo(self):
+        said = self.command("demo", text='wait-leader 60s\ncall submit {"id": "a  b"}\ncall x\n')
+        self.assertIn('{"id":"a  b","payload":"","state":"ready"', said)
+        self.assertIn('there is no "x"', said)
+
+    def test_simulate(self):
+        self.assertEqual(self.command("simulate", "--seeds", 12, "--time", "20s"),
+                         "12 passed, 0 failed\n")
+        self.command("simulate", "--time", "10s", "--save-baseline", self.folder / "base")
+        self.assertIn("do what", self.command("simulate", "--baseline", self.folder / "base"))
+
+
+class Bank(WithService):
+    name = "bank"
+
+    def use_certificate(self, client):
+        self.tls = ssl.create_default_context(cafile=self.folder / "ca.crt")
+        if client:
+            self.tls.load_cert_chain(*(self.folder / client / f for f in ("tls.crt", "tls.key")))
+
+    def test_routes_flags_and_permissions(self):
+        self.command("certificates", self.folder, "--server", "db", "--client", "admin,auditor")
+        self.begin(3, ["--tls", str(self.folder / "db"), "--currency", "CHF"])
+        deposit = {"account": "a", "cents": 105}
+        self.use_certificate("admin")
+        self.assertEqual(self.ask("/deposit", deposit, key="k"), (200, 105))
+        self.assertEqual(self.ask("/statement/a", server=2), (200, "1.05 CHF\n"))
+        self.assertEqual(self.last.headers["Server"], "bank")
+        self.assertEqual(self.ask("/statement/b")[1]["error"], "no_account")
+        self.use_certificate("db")
+        self.assertEqual(self.ask("/deposit", deposit, key="k"), (200, 210), "its own keys")
+        self.use_certificate("auditor")
+        self.assertEqual(self.ask("/balance?account=a"), (200, 210))
+        self.assertEqual(self.ask("/readyz")[0], 200)
+        for path, body in (("/deposit", deposit), ("/%64eposit", deposit), ("/statement/a", None)):
+            self.assertEqual(self.ask(path, body)[0], 403, path)
+        auditor = ["--servers", self.servers, "--tls", self.folder / "auditor"]
+        self.assertEqual(self.command("call", "balance", '{"account": "a"}', *auditor), "210\n")
+        for command in (["call", "deposit"], ["remove", 3], ["backup", self.folder / "backup"]):
+            self.assertIn("CN=auditor may not", self.command(*command, *auditor, status=1))
+        self.use_certificate(None)
+        self.assertRaises(OSError, self.open, "/balance?account=a")
+
+    def test_refuses_the_names_of_other_sites(self):
+        self.begin(1, ["--api-host", "bank.example"])
+        self.ask("/readyz")
+        for host, status in (("other.example", 403), ("Bank.Example:443", 200), ("[::1]:1", 200)):
+            self.assertEqual(self.open("/openapi.json", headers={"Host": host}).status, status)
+
+    def test_many_clients_on_every_server(self):
+        self.begin()
+        with concurrent.futures.ThreadPoolExecutor(32) as pool:
+            answers = list(pool.map(
+                lambda n: self.ask("/deposit", {"cents": 1}, n % 3 + 1, str(n // 2))[1],
+                range(600)))
+        self.assertEqual(answers[::2], answers[1::2])
+        self.assertCountEqual(answers[::2], range(1, 301))
+
+
+class Store(WithService):
+    name = "coracle"
+
+    def test_api(self):
+        pages = free_ports(1)[0]
+        self.begin(1, ["--http", f"127.0.0.1:{pages}"])
+        for key in ("", "a", "b", "b/1", "c"):
+            self.assertEqual(self.ask("/set", {"key": key, "value": "1"}),
+                             (200, {"done": True, "previous": None}))
+        self.ask("/append", {"key": "b", "value": "2"})
+        swap = {"key": "b", "value": "3", "expected": None}
+        self.assertEqual(self.ask("/compare_and_set", swap)[1], {"done": False, "previous": "12"})
+        self.assertEqual(self.ask("/list?prefix=b")[1]["pairs"], {"b": "12", "b/1": "1"})
+        self.assertEqual(list(self.ask("/list?after=b/1")[1]["pairs"]), ["c"])
+        position = self.last.headers["Watch-Position"]
+        self.assertEqual(self.ask("/delete", {})[1]["message"], 'field "key" is missing')
+        self.ask("/delete", {"key": "a"})
+        self.assertEqual(self.ask("/get?key=a"), (200, None))
+        events = self.open(f"/events?after={position}")
+        self.assertEqual([events.readline() for _ in range(2)][1],
+                         b'data: {"key":"a","value":{"kind":"deleted","value":null}}\n')
+        self.assertEqual(self.command("get", "b", "--servers", self.servers), "12\n")
+        self.api[1] = pages
+        self.assertEqual(self.ask("/get?key=b")[0], 404)
+
+
+if __name__ == "__main__":
+    if len(sys.argv) < 2:
+        sys.exit(__doc__)
+    APPS = pathlib.Path(sys.argv.pop(1)).resolve()
+    unittest.main()

@@ -1,0 +1,263 @@
+// The servers of a service, and their clients, on virtual time.
+#include <gtest/gtest.h>
+
+#include <coracle/net/http_client.h>
+#include <coracle/net/sim/network.h>
+#include <coracle/raft/service_server.h>
+#include <coracle/runtime/sleep.h>
+#include <coracle/runtime/timeout.h>
+
+namespace coracle::raft {
+namespace {
+
+using namespace std::chrono_literals;
+
+struct Note {
+  std::string key;
+  std::string text{};
+};
+CORACLE_FIELDS(Note, key, text)
+struct Count {
+  std::string key{};
+  bool twice = false;
+};
+CORACLE_FIELDS(Count, key, twice)
+struct Forget {
+  std::string key;
+};
+CORACLE_FIELDS(Forget, key)
+struct Clear {};
+CORACLE_FIELDS(Clear)
+
+struct Notes {
+  std::map<std::string, std::string> texts;
+
+  std::size_t apply(const Note& note, Step& step) {
+    if (note.key == "no") throw Refused("not_leader", "a code that clients know", 418);
+    if (note.key == "bug") throw std::out_of_range("a bug");
+    step.publish(note.key, note);
+    if (note.key == "brief") step.set_timer(note.key, 5s, Forget{note.key});
+    return texts[note.key].append(note.text).size();
+  }
+  void apply(const Forget& forget, Step&) { texts.erase(forget.key); }
+  void apply(Clear, Step&) { texts.clear(); }
+  std::size_t query(const Count& count) const {
+    return texts.at(count.key).size() * (count.twice ? 2 : 1);
+  }
+};
+CORACLE_FIELDS(Notes, texts)
+
+Service<Notes> notes_service(std::uint64_t version) {
+  Service<Notes> notes("notes");
+  notes.version(version);
+  notes.command<Note>("note");
+  notes.timer<Forget>("forget");
+  notes.query<Count>("tasks");  // every server has a method with this name
+  if (version > 1) notes.command<Clear>("clear").since(2);
+  if (version > 1) notes.run_on_thread();
+  notes.events<Note>();
+  notes.keep_idempotency_keys(1min);
+  notes.configure([](Options& options) { options.snapshot_log_bytes = 2000; });
+  return notes;
+}
+
+class ServiceApi : public testing::Test {
+ protected:
+  ServiceApi() {
+    for (ServerId id = 1; id <= 3; ++id) {
+      hosts_[id] = &world_.add_host("s" + std::to_string(id));
+      hosts_[id]->options().log_sink = [this](std::string_view line) { logged_ += line; };
+      servers_.emplace_back(net::sim::Network::address_of(*hosts_[id], 7000));
+      members_.emplace(id, servers_.back());
+    }
+    for (ServerId id = 1; id <= 3; ++id) start(id, first_);
+  }
+  ~ServiceApi() override {
+    for (const auto& host : world_.hosts()) host->end_all();
+  }
+
+  void start(ServerId id, const Program& program) {
+    if (hosts_[id]->running()) hosts_[id]->crash();
+    hosts_[id]->start([this, id, &program] {
+      const ServerSetup setup{
+          .id = id, .members = members_, .api = api(id), .data = "/data", .insecure = true};
+      return program.serve(setup);
+    });
+    world_.run_for(2s);
+  }
+  net::Address api(ServerId id) { return net::sim::Network::address_of(*hosts_[id], 8000); }
+
+  void run_client(const std::function<Task<>()>& client) {
+    client_.start(client);
+    EXPECT_TRUE(world_.run_until([&] { return !client_.running(); }, 5min));
+    if (client_.failure() != nullptr) ADD_FAILURE() << describe_exception(client_.failure());
+  }
+
+  // Returns the status and the body, or what has come of it within two seconds.
+  std::string ask(ServerId id, const std::string& line, const std::string& body = {},
+                  const std::string& header = "X: y") {
+    const std::string request = fmt::format("{} HTTP/1.0\r\n{}\r\nContent-Length: {}\r\n\r\n{}",
+                                            line, header, body.size(), body);
+    raw_.clear();
+    const auto exchange = [&]() -> Task<> {
+      net::TcpStream stream = co_await net::TcpStream::connect(api(id));
+      co_await stream.write(request);
+      std::array<char, 4096> buffer{};
+      while (const std::size_t bytes =
+                 co_await stream.read(std::as_writable_bytes(std::span(buffer))))
+        raw_.append(buffer.data(), bytes);
+    };
+    run_client([&]() -> Task<> { co_await try_for(2s, exchange()); });
+    if (raw_.ends_with('\n')) raw_.pop_back();
+    return raw_.empty() ? "" : raw_.substr(9, 4) + raw_.substr(raw_.find("\r\n\r\n") + 4);
+  }
+  std::string word_after(const std::string& text) {
+    const std::size_t begin = raw_.find(text) + text.size();
+    return raw_.substr(begin, raw_.find_first_of("\r\n", begin) - begin);
+  }
+
+  const Service<Notes> first_ = notes_service(1);
+  const Service<Notes> second_ = notes_service(2);
+  const std::string note_ = R"({"key":"a","text":"x"})";
+  std::string logged_;
+  std::string raw_;
+  coracle::sim::Simulation world_{1};
+  net::sim::Network network_{world_};
+  coracle::sim::Host& client_ = world_.add_host("client");
+  std::map<ServerId, coracle::sim::Host*> hosts_;
+  std::map<ServerId, net::HostPort> members_;
+  std::vector<net::HostPort> servers_;
+};
+
+#define EXPECT_HAS(text, part) EXPECT_PRED_FORMAT2(testing::IsSubstring, part, text)
+
+TEST_F(ServiceApi, HasATypedClient) {
+  run_client([&]() -> Task<> {
+    ServiceClient client(first_, servers_);
+    Note note{"brief", "abc"};
+    const Count count{"brief"};
+    co_await client.call(note);
+    WatchPosition position;
+    const std::size_t size = co_await client.call(count, &position);
+    EXPECT_EQ(size, 3);
+    note.text = "d";
+    co_await client.call(note);
+    const WatchBatch batch = co_await client.watch(position);
+    EXPECT_EQ(unpack<Note>(batch.events.at(0).data).value().text, "d");
+    co_await sleep_for(6s);
+    const std::size_t anew = co_await client.call(note);
+    EXPECT_EQ(anew, 1) << "the timer has fired";
+    note.key = "no";
+    try {
+      co_await client.call(note);
+      ADD_FAILURE();
+    } catch (const Refused& refused) {
+      EXPECT_EQ(refused.code(), "not_leader");
+    }
+  });
+}
+
+TEST_F(ServiceApi, AnswersWithFittingStatuses) {
+  EXPECT_EQ(ask(1, "POST /note", note_), "200 1");
+  EXPECT_EQ(ask(2, "GET /tasks?key=%61&twice=True"), "200 2");
+  EXPECT_EQ(ask(3, "POST /tasks", R"({"key":"a"})"), "200 1");
+  EXPECT_HAS(ask(1, "GET /tasks?twice=maybe"),
+             R"(400 {"error":"bad_request","message":"field \"twice\")");
+  EXPECT_HAS(ask(1, "GET /tasks?kye=a"), "unknown field");
+  EXPECT_HAS(ask(1, "GET /tasks", "{}"), "400 ");
+  EXPECT_HAS(ask(1, "POST /note?key=a"), "400 ");
+  EXPECT_HAS(ask(1, "GET /note"), R"(405 {"error":"method_not_allowed")");
+  EXPECT_HAS(ask(1, "POST /forget"), "404 ");
+  EXPECT_HAS(ask(1, "POST /note", R"({"key":"no"})"), R"(418 {"error":"not_leader")");
+  EXPECT_HAS(ask(1, "POST /note", R"({"text":")" + std::string(1 << 20, 'x') + "\"}"), "413 ");
+  hosts_[2]->crash();
+  hosts_[3]->crash();
+  world_.run_for(2s);
+  EXPECT_HAS(ask(1, "POST /note", note_), R"(503 {"error":"no_leader")");
+  EXPECT_HAS(raw_, "Retry-After: 1");
+  EXPECT_HAS(ask(1, "GET /events"), "200 event: unavailable");
+}
+
+TEST_F(ServiceApi, SurvivesExceptionsOfCommandsAndQueries) {
+  EXPECT_EQ(ask(1, "POST /note", R"({"key":"bug"})"),
+            R"(500 {"error":"internal_error","message":"a bug"})");
+  EXPECT_HAS(logged_, "event=command_threw command=note");
+  EXPECT_HAS(ask(1, "GET /tasks?key=none"), "500 ");
+  EXPECT_EQ(ask(1, "POST /note", note_), "200 1");
+}
+
+TEST_F(ServiceApi, AppliesACommandOnceForEachKey) {
+  const std::string key = "Idempotency-Key: k";
+  EXPECT_EQ(ask(1, "POST /note", note_, key), "200 1");
+  EXPECT_EQ(ask(2, "POST /note", R"({ "text": "x", "key": "a" })", "idempotency-key: \"k\""),
+            "200 1");
+  EXPECT_HAS(ask(3, "POST /note", R"({"key":"b"})", key), "422 ");
+  EXPECT_HAS(ask(3, "POST /note", note_, "Idempotency-Key:"), "400 ");
+  EXPECT_EQ(ask(1, "POST /note", R"({"key":"a","text":")" + std::string(600'000, 'x') + "\"}"),
+            "200 600001");
+  world_.run_for(45s);
+  for (ServerId id = 1; id <= 3; ++id) start(id, first_);  // from snapshots
+  EXPECT_EQ(ask(3, "POST /note", note_, key), "200 1");
+  world_.run_for(61s);
+  EXPECT_EQ(ask(3, "POST /note", note_, key), "200 600002");
+}
+
+TEST_F(ServiceApi, ContinuesEventsOnAnotherServer) {
+  ask(1, "POST /note", note_);
+  ask(1, "GET /tasks?key=a");
+  const std::string events = "GET /events?prefix=b&after=" + word_after("Watch-Position: ");
+  for (const std::string key : {"b1", "c", "b2"}) ask(1, "POST /note", R"({"key":")" + key + "\"}");
+  EXPECT_HAS(ask(1, events), R"(data: {"key":"b1","value":{"key":"b1","text":""}})");
+  hosts_[1]->crash();
+  ask(2, events, "", "Last-Event-ID: " + word_after("id: "));
+  EXPECT_HAS(word_after("data: "), "b2");
+  EXPECT_HAS(ask(2, "GET /events"), "200 event: position\nid: ");
+  EXPECT_HAS(ask(2, "GET /events?after=1-1-0"), "410 ");
+  EXPECT_HAS(ask(2, "GET /events?after=x"), "400 ");
+}
+
+TEST_F(ServiceApi, RefusesANewCommandUntilAllServersKnowIt) {
+  ask(1, "POST /note", note_);
+  start(1, second_);
+  start(2, second_);
+  EXPECT_HAS(ask(1, "POST /clear"), "501 ");
+  for (ServerId id = 1; id <= 3; ++id) EXPECT_EQ(ask(id, "GET /tasks?key=a"), "200 1");
+  start(3, second_);
+  EXPECT_EQ(ask(1, "POST /clear"), "200 null");
+  EXPECT_EQ(ask(3, "POST /note", note_), "200 1");
+}
+
+TEST_F(ServiceApi, DescribesItself) {
+  using Object = std::map<std::string, net::Packed>;
+  const auto document = net::parse_json<Object>(ask(1, "GET /openapi.json").substr(4));
+  std::string paths;
+  const auto routes = unpack<Object>(document.at("paths").bytes);
+  for (const auto& [path, operations] : routes.value()) paths += path;
+  EXPECT_EQ(paths, "/events/note/tasks");
+  EXPECT_EQ(net::print_json(document.at("servers")), R"([{"url":"."}])");
+  EXPECT_HAS(net::print_json(document.at("components")),
+             R"("Count":{"properties":{"key":{"type":"string"},"twice":{"type":"boolean"}},)");
+}
+
+// Logs and snapshots outlive every binary.
+TEST(ServiceData, KeepsItsFormat) {
+  const Service<Notes> notes = notes_service(1);
+  CommandEffects effects;
+  Step step(notes, {.effects = &effects});
+  Notes state;
+  state.apply(Note{"brief", "x"}, step);
+  EXPECT_EQ(effects.timers.at(0).command, pack(std::tuple("forget", std::tuple("brief"))));
+  EXPECT_EQ(effects.events.at(0).data, pack(std::tuple("brief", "x")));
+  EXPECT_THROW(step.publish("key", Count()), std::logic_error);
+  EXPECT_THROW(step.set_timer("key", 1s, Count()), std::logic_error);
+}
+
+TEST(ServiceDeathTest, RefusesNamesThatAreTaken) {
+  Service<Notes> notes = notes_service(1);
+  EXPECT_DEATH(notes.command<Clear>("events"), "another name");
+  EXPECT_DEATH(notes.command<Clear>("note"), "only once");
+  EXPECT_DEATH(notes.command<Note>("other"), "a struct of its own");
+}
+
+}  // namespace
+}  // namespace coracle::raft
