@@ -188,8 +188,9 @@ struct Codec<T> {
 };
 
 // An enum is sent as its number. The reader must check whether the number is a valid enumerator.
+// CORACLE_ENUM (fields.h) does that, with names.
 template <typename T>
-  requires std::is_enum_v<T>
+  requires std::is_enum_v<T> && (!requires { coracle_enumerators(std::type_identity<T>()); })
 struct Codec<T> {
   using Number = std::underlying_type_t<T>;
 
@@ -223,7 +224,9 @@ struct Codec<T> {
     double wide = 0;
     if (!in.real(wide)) return false;
     value = static_cast<T>(wide);
-    return true;
+    const bool is_finite =
+        value >= std::numeric_limits<T>::lowest() && value <= std::numeric_limits<T>::max();
+    return is_finite || !in.refuses_odd_numbers() || in.fail("expected a finite number");
   }
 };
 

@@ -12,15 +12,20 @@
 // MessagePack has the struct as an array, in the order of the list, as with fields(). So add new
 // fields at the end. A map with the names as keys is accepted, too. Fields that are missing keep
 // their defaults, except for the first `kRequiredFields`, if the struct has that constant.
+//
+// `CORACLE_ENUM(Color, red, green)` does the same for an enum: its values are written as these
+// names, which so must never change, and a request with any other value is refused.
 #pragma once
 
 #include <array>
 #include <concepts>
 #include <cstddef>
+#include <optional>
 #include <span>
 #include <string_view>
 #include <tuple>
 #include <type_traits>
+#include <utility>
 
 #include <coracle/net/codec.h>
 
@@ -38,8 +43,16 @@
     return visitor(__VA_OPT__(CORACLE_EACH(CORACLE_FIELD_OF_SELF, __VA_ARGS__)));                \
   }
 
+#define CORACLE_ENUM(Type, ...)                                                                  \
+  [[maybe_unused]] constexpr auto coracle_enumerators(std::type_identity<Type>) {                \
+    using CoracleEnum = Type;                                                                    \
+    return std::pair(std::array{CORACLE_EACH(CORACLE_ENUMERATOR, __VA_ARGS__)},                  \
+                     std::to_array<std::string_view>({CORACLE_EACH(CORACLE_FIELD_NAME, __VA_ARGS__)})); \
+  }
+
 // ---- Mechanism ----
 
+#define CORACLE_ENUMERATOR(name) CoracleEnum::name
 #define CORACLE_FIELD_BINDING(name) coracle_field_##name
 #define CORACLE_FIELD_NAME(name) #name
 #define CORACLE_FIELD_OF_SELF(name) self.name
@@ -72,6 +85,16 @@ constexpr std::size_t required() {
   return 0;
 }
 
+template <class T>
+concept NamedEnum = requires { coracle_enumerators(std::type_identity<T>()); };
+
+// The values, and their names.
+template <class T>
+inline constexpr auto kEnumerators = coracle_enumerators(std::type_identity<T>());
+
+// Returns    the index of the name; nothing after a failure, or if stored data has a number.
+std::optional<std::size_t> unpack_enumerator(Unpacker& in, std::span<const std::string_view> names);
+
 struct Field {
   void* value = nullptr;
   bool (*unpack)(Unpacker& in, void* value) = nullptr;
@@ -103,6 +126,26 @@ struct FallbackCodec<T> {
                                          {fields_detail::kNames<T>.data() + 1, sizeof...(field)},
                                          all, fields_detail::required<T>());
     });
+  }
+};
+
+// A value that the list lacks is written as its number, so that it is not lost.
+template <fields_detail::NamedEnum T>
+struct FallbackCodec<T> {
+  static void pack(Packer& out, T value) {
+    const auto& [values, names] = fields_detail::kEnumerators<T>;
+    for (std::size_t at = 0; at < values.size(); ++at) {
+      if (values[at] == value) return out.string(names[at]);
+    }
+    out.integer(static_cast<std::int64_t>(value));
+  }
+  static bool unpack(Unpacker& in, T& value) {
+    const auto& [values, names] = fields_detail::kEnumerators<T>;
+    const std::optional<std::size_t> at = fields_detail::unpack_enumerator(in, names);
+    std::int64_t number = 0;
+    if (!at && !unpack_value(in, number)) return false;
+    value = at ? values[*at] : static_cast<T>(number);
+    return true;
   }
 };
 

@@ -7,7 +7,8 @@
 //   std::variant                             object with one field, named by the tag
 //   std::optional                            null, or the value
 //   bytes                                    string in base64
-//   enums, durations                         number
+//   enums with CORACLE_ENUM                  string
+//   other enums; durations                   number; the count, in the type's own unit
 //   pairs, tuples, structs with fields()     array
 #pragma once
 

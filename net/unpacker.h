@@ -82,6 +82,10 @@ class Unpacker {
   [[nodiscard]] bool refuses_unknown_fields() const { return knows_all_fields_; }
   bool skip_unknown_fields(std::uint64_t fields);
 
+  // After this call, NaN, infinity, and a number for an enum with names (fields.h) are errors.
+  void refuse_odd_numbers() { refuses_odd_numbers_ = true; }
+  [[nodiscard]] bool refuses_odd_numbers() const { return refuses_odd_numbers_; }
+
   // After this call, what other languages send for "nothing" is understood: JavaScript's
   // `undefined` as nil; and nil, an empty array and an empty map as each other, by take_empty().
   // For messages, not for stored data, which every version must read in the same way.
@@ -156,6 +160,7 @@ class Unpacker {
   bool is_lenient_ = false;
   bool failed_ = false;
   bool knows_all_fields_ = false;
+  bool refuses_odd_numbers_ = false;
   std::string error_;
 };
 

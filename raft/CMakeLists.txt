@@ -372,6 +372,7 @@ coracle_library(service
     service/recorder/recording.cc
     service/recorder/tree_changes.cc
     service/sim/baseline.cc
+    service/sim/baseline_files.cc
     service/sim/model.cc
     service/sim/replica.cc
     service/sim/report.cc
@@ -384,3 +385,9 @@ coracle_library(service
     service/sim/simulated_program.cc
   USES program raft_sim json)
 target_compile_options(coracle_service PRIVATE $<$<CONFIG:Release>:-O1>)
+
+# A user's project builds these only if it links them.
+if(NOT PROJECT_IS_TOP_LEVEL AND NOT CORACLE_INSTALL)
+  set_target_properties(coracle_flags coracle_requests coracle_program coracle_service
+    PROPERTIES EXCLUDE_FROM_ALL ON)
+endif()

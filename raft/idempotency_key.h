@@ -21,7 +21,8 @@ struct IdempotencyKey {
       : text(std::move(key)), lifetime(kept_for) {}
 
   std::string text;
-  // The key and its result are kept at least this long after the command was applied.
+  // The key and its result are kept at least this long after the command was applied, and at least
+  // a minute.
   Duration lifetime;
   // A hash of what the client has asked for. By default, that of the command's bytes.
   std::optional<std::uint64_t> fingerprint;

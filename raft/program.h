@@ -90,7 +90,8 @@ class Program {
   //   Canceled   shuts down gracefully, and throws.
   //   Requires   `setup.id` among the members; valid options.
   [[nodiscard]] Task<> serve(const ServerSetup& setup) const;
-  Task<> serve(ServerSetup&& setup) const = delete;  // name it first: GCC 12 would destroy it twice
+  // Name the setup first: GCC 12 would destroy a temporary twice.
+  Task<> serve(ServerSetup&& setup) const = delete;
 
   // Does what `simulate` does, in this process: `EXPECT_EQ(jobs.simulate({.seeds = 20}), "")`.
   //   Returns    the first seed that fails, and why; an empty text if all pass.
@@ -108,7 +109,7 @@ class Program {
 
   // Decides who may call what, on a server with TLS. `client` is the subject of a certificate, such
   // as `CN=worker`. `method` is the name of a command or query, `events`, the name of any other RPC
-  // method (`coracle.take_backup`), or the path of a route of your own (`/report`). It is not asked
+  // method (`coracle.take_backup`), or a route of your own (`GET /report`). It is not asked
   // about servers of the cluster, or about sessions, status and health checks.
   void authorize(std::function<bool(std::string_view client, std::string_view method)> allows);
 

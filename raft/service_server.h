@@ -28,10 +28,11 @@ struct ServerSetup {
   std::map<ServerId, net::HostPort> members{};
   // The address to listen on; nullopt: the first address that this server's own name resolves to.
   std::optional<net::Address> listen{};
-  std::optional<net::Address> http{};    // for the web UI, metrics and health checks
-  std::optional<net::Address> api{};     // for commands, queries and events over HTTP
-  std::vector<std::string> api_hosts{};  // names that a proxy on this machine may send as Host
-  std::string data{};                    // the data directory
+  std::optional<net::Address> http{};      // for the web UI, metrics and health checks
+  std::optional<net::Address> api{};       // for commands, queries and events over HTTP
+  std::vector<std::string> api_hosts{};    // names that a proxy on this machine may send as Host
+  std::optional<Duration> key_lifetime{};  // instead of Program::keep_idempotency_keys()
+  std::string data{};                      // the data directory
   Options options{};
   // Encrypts RPC and the API; must live as long as the server. nullptr: it listens only on loopback
   // addresses, unless `insecure` is set.

@@ -1,4 +1,6 @@
-// From JSON to MessagePack.
+// From JSON to MessagePack. It builds no tree of values, which would take 30 times the text's size.
+#include <algorithm>
+#include <charconv>
 #include <nlohmann/json.hpp>
 
 #include <coracle/net/json.h>
@@ -9,110 +11,193 @@
 namespace coracle::net::json_detail {
 namespace {
 
-using Parsed = nlohmann::json;
-
-// Before the parser takes memory for each level.
-void check_nesting(std::string_view text) {
-  constexpr int kLevelsMax = 100;
-  std::ptrdiff_t levels = 0;
-  bool is_in_string = false;
-  for (std::size_t at = 0; at < text.size(); ++at) {
-    const char letter = text[at];
-    if (letter == '\0') throw JsonError("not JSON: it contains a zero byte");
-    if (letter == '\\') ++at;
-    if (letter == '"') is_in_string = !is_in_string;
-    if (is_in_string) continue;
-    if (letter == ']' || letter == '}') --levels;
-    if (letter == '[' || letter == '{') ++levels;
-    if (levels > kLevelsMax) throw JsonError("the JSON is nested deeper than 100 levels");
+class JsonReader final : public nlohmann::json_sax<nlohmann::json> {
+ public:
+  explicit JsonReader(const Shape& shape) {
+    open_.push_back({.shape = &shape, .form = Form::root});
   }
-}
 
-Parsed parse_text(std::string_view saved) {
-  const std::string text = to_plain_text(saved);
-  check_nesting(text);
-  try {
-    return Parsed::parse(text);
-  } catch (const Parsed::exception& error) {
+  std::vector<std::byte> take() { return std::move(open_.front().bytes); }
+
+  bool null() override {
+    if (expected().kind != Kind::optional) check_kind("null");
+    return add(std::monostate());
+  }
+  bool boolean(bool value) override { return check_kind("boolean") && add(value); }
+  bool number_integer(std::int64_t value) override { return check_kind("number") && add(value); }
+  bool number_unsigned(std::uint64_t value) override { return check_kind("number") && add(value); }
+  bool number_float(double value, const std::string& /*text*/) override {
+    return check_kind("number") && add(value);
+  }
+  bool binary(binary_t& /*value*/) override { return false; }  // JSON has none
+
+  bool string(std::string& text) override {
+    check_kind("string");
+    if (expected().without_optional().kind != Kind::bytes) return add(text);
+    const std::optional<std::string> bytes = decode_base64(text);
+    if (!bytes) fail("expected bytes in base64");
+    return add(std::as_bytes(std::span(*bytes)));
+  }
+
+  bool start_array(std::size_t /*unknown*/) override {
+    if (open_.back().form == Form::pairs) return open(*open_.back().shape, Form::pair);
+    check_kind("array");
+    const Shape& shape = expected().without_optional();
+    return open(shape, shape.kind == Kind::map ? Form::pairs : Form::array);
+  }
+
+  bool end_array() override {
+    const Container array = close();
+    if (array.form == Form::pair && array.count != 2) fail("expected [key, value]");
+    Packer out(open_.back().bytes);
+    if (array.form == Form::pairs) out.map(array.count);
+    if (array.form == Form::array) out.array(array.count);
+    append(array.bytes);
+    return count();
+  }
+
+  bool start_object(std::size_t /*unknown*/) override {
+    return check_kind("object") && open(expected().without_optional(), Form::object);
+  }
+
+  bool key(std::string& name) override {
+    Container& object = open_.back();
+    object.key = name;
+    object.starts.push_back(object.bytes.size());
+    Packer out(object.bytes);
+    if (object.shape->kind != Kind::map || object.shape->parts[0]().kind != Kind::integer) {
+      out.string(name);
+    } else if (name.starts_with('-')) {
+      out.integer(integer_in<std::int64_t>(name));
+    } else {
+      out.integer(integer_in<std::uint64_t>(name));
+    }
+    return true;
+  }
+
+  // Fields are sorted, so that their order does not change the bytes.
+  bool end_object() override {
+    Container object = close();
+    const bool is_variant = object.shape->kind == Kind::variant;
+    if (is_variant && object.count != 1)
+      fail("expected an object with one field, such as " + quote(object.shape->names[0]));
+    const auto values_at = [&](std::size_t start, std::uint64_t values) {
+      Unpacker in(std::span(object.bytes).subspan(start));
+      in.skip(values);
+      return std::string_view(reinterpret_cast<const char*>(object.bytes.data()) + start,
+                              in.offset());
+    };
+    std::ranges::sort(object.starts, {}, [&](std::size_t start) { return values_at(start, 1); });
+    Packer out(open_.back().bytes);
+    is_variant ? out.array(2) : out.map(object.count);
+    for (const std::size_t start : object.starts) {
+      const std::string_view field = values_at(start, 2);
+      append(std::as_bytes(std::span(field)));
+    }
+    return count();
+  }
+
+  bool parse_error(std::size_t /*offset*/, const std::string& /*token*/,
+                   const nlohmann::json::exception& error) override {
     const std::string_view why = error.what();  // begins with the library's [id]
     std::string message = "not JSON: ";
     append_printable(message, why.substr(why.find(']') + 2), 300);
     throw JsonError(message);
   }
-}
 
-void convert(const Parsed& value, const Shape& expected, Packer& out);
+ private:
+  using Kind = Shape::Kind;
+  // A map whose keys JSON cannot have is an array of pairs.
+  enum class Form : std::uint8_t { root, array, object, pairs, pair };
 
-void convert_object(const Parsed& object, const Shape& shape, Packer& out) {
-  const bool is_map = shape.kind == Shape::Kind::map;
-  shape.kind == Shape::Kind::variant ? out.array(2) : out.map(object.size());
-  for (const auto& [name, value] : object.get_ref<const Parsed::object_t&>()) {
-    try {
-      if (is_map && shape.parts[0]().kind == Shape::Kind::integer) {
-        const bool has_only_digits = name.find_first_not_of("-0123456789") == std::string::npos;
-        if (!has_only_digits) throw JsonError("the key must be an integer");
-        convert(parse_text(name), shape.parts[0](), out);
-      } else {
-        out.string(name);
-      }
-      convert(value, is_map ? shape.part(1) : shape.part(name), out);
-    } catch (const JsonError& error) {
-      throw JsonError("field " + quote(name, 64) + ": " + error.what());
+  struct Container {
+    const Shape* shape;
+    Form form;
+    std::size_t count = 0;
+    std::vector<std::byte> bytes{};
+    std::string key{};                  // of the field that is being read
+    std::vector<std::size_t> starts{};  // of each field
+  };
+
+  [[nodiscard]] const Shape& expected() const {
+    const Container& in = open_.back();
+    if (in.form == Form::root) return *in.shape;
+    if (in.form == Form::pairs) fail("expected [key, value]");
+    if (in.form == Form::object)
+      return in.shape->kind == Kind::map ? in.shape->part(1) : in.shape->part(in.key);
+    return in.shape->part(in.shape->kind == Kind::list ? 0 : in.count);
+  }
+
+  // The codecs check the rest.
+  bool check_kind(std::string_view got) const {
+    const Kind kind = expected().without_optional().kind;
+    if ((kind == Kind::record || kind == Kind::variant) && got != "object")
+      fail("expected object, got " + std::string(got));
+    return true;
+  }
+
+  template <class Integer>
+  Integer integer_in(std::string_view text) const {
+    Integer number = 0;
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+    if (error != std::errc() || end != text.data() + text.size())
+      fail("the key must be an integer");
+    return number;
+  }
+
+  template <class T>
+  bool add(const T& value) {
+    Packer out(open_.back().bytes);
+    pack_value(out, value);
+    return count();
+  }
+  void append(std::span<const std::byte> bytes) {
+    open_.back().bytes.insert(open_.back().bytes.end(), bytes.begin(), bytes.end());
+  }
+  bool count() {
+    ++open_.back().count;
+    return true;
+  }
+
+  bool open(const Shape& shape, Form form) {
+    if (open_.size() > 100) throw JsonError("the JSON is nested deeper than 100 levels");
+    open_.push_back({.shape = &shape, .form = form});
+    return true;
+  }
+  Container close() {
+    Container last = std::move(open_.back());
+    open_.pop_back();
+    return last;
+  }
+
+  [[noreturn]] void fail(const std::string& why) const {
+    std::string place;
+    for (const Container& each : std::span(open_).subspan(1)) {
+      place += (each.form == Form::object ? "field " + quote(each.key, 64)
+                                          : "element " + std::to_string(each.count + 1)) +
+               ": ";
     }
+    throw JsonError(place + why);
   }
-}
 
-void convert_array(const Parsed& array, const Shape& shape, Packer& out) {
-  const bool has_pairs = shape.kind == Shape::Kind::map;
-  has_pairs ? out.map(array.size()) : out.array(array.size());
-  for (std::size_t at = 0; at < array.size(); ++at) {
-    try {
-      if (!has_pairs) {
-        convert(array[at], shape.part(shape.kind == Shape::Kind::list ? 0 : at), out);
-        continue;
-      }
-      if (!array[at].is_array() || array[at].size() != 2) throw JsonError("expected [key, value]");
-      for (const std::size_t half : {0U, 1U}) convert(array[at][half], shape.part(half), out);
-    } catch (const JsonError& error) {
-      throw JsonError("element " + std::to_string(at + 1) + ": " + error.what());
-    }
-  }
-}
-
-void convert(const Parsed& value, const Shape& expected, Packer& out) {
-  const Shape& shape = value.is_null() ? expected : expected.without_optional();
-  if (shape.kind == Shape::Kind::record && !value.is_object()) {
-    throw JsonError(std::string("expected object, got ") + value.type_name());
-  }
-  if (shape.kind == Shape::Kind::variant && (!value.is_object() || value.size() != 1)) {
-    throw JsonError("expected an object with one field, such as " + quote(shape.names[0]));
-  }
-  if (value.is_object()) return convert_object(value, shape, out);
-  if (value.is_array()) return convert_array(value, shape, out);
-  if (value.is_boolean()) return out.boolean(value.get<bool>());
-  if (value.is_number_unsigned()) return out.integer(value.get<std::uint64_t>());
-  if (value.is_number_integer()) return out.integer(value.get<std::int64_t>());
-  if (value.is_number()) return out.real(value.get<double>());
-  if (value.is_null()) return out.nil();
-  const auto& text = value.get_ref<const std::string&>();
-  if (shape.kind != Shape::Kind::bytes) return out.string(text);
-  const std::optional<std::string> bytes = decode_base64(text);
-  if (!bytes) throw JsonError("expected bytes in base64");
-  out.bytes(std::as_bytes(std::span(*bytes)));
-}
+  std::vector<Container> open_;
+};
 
 }  // namespace
 
 std::vector<std::byte> to_packed(std::string_view text, const Shape& shape) {
-  std::vector<std::byte> packed;
-  Packer out(packed);
-  convert(parse_text(text), shape, out);
-  return packed;
+  const std::string plain = to_plain_text(text);
+  // The parser would take it for the end.
+  if (plain.find('\0') != std::string::npos) throw JsonError("not JSON: it contains a zero byte");
+  JsonReader reader(shape);
+  nlohmann::json::sax_parse(plain, &reader);
+  return reader.take();
 }
 
 Unpacker wary_unpacker(std::span<const std::byte> packed, UnknownFields unknown) {
   Unpacker in(packed);
   in.accept_other_languages();
+  in.refuse_odd_numbers();
   in.limit_allocations((std::size_t{16} << 20) + 32 * packed.size());
   if (unknown == UnknownFields::refuse) in.refuse_unknown_fields();
   return in;

@@ -25,6 +25,7 @@ struct Shape;
 using ShapeOf = const Shape& (*)();
 
 struct Shape {
+  // Baselines store these numbers.
   enum class Kind : std::uint8_t {
     any,
     nil,
@@ -43,7 +44,7 @@ struct Shape {
 
   Kind kind = Kind::any;  // a type with a Codec of the user's is `any`
   std::span<const ShapeOf> parts{};
-  std::span<const std::string_view> names{};  // of the parts of a record or variant
+  std::span<const std::string_view> names{};  // of fields, alternatives or enumerators
   std::string_view title{};                   // of a record
   std::size_t required = 0;                   // fields of a record
   std::int64_t lowest = 0;                    // of an integer
@@ -123,6 +124,8 @@ constexpr Shape describe(Is<T>) {
     return describe(Is<typename Codec<T>::Number>());
   } else if constexpr (requires { typename Codec<T>::Span::rep; }) {  // a duration
     return describe(Is<typename T::rep>());
+  } else if constexpr (fields_detail::NamedEnum<T> && LacksCodec<T>) {
+    return {.kind = Kind::string, .names = fields_detail::kEnumerators<T>.second};
   } else if constexpr (HasFields<T>) {
     return describe(Is<decltype(T::fields(std::declval<T&>()))>());
   } else if constexpr (fields_detail::Named<T> && LacksCodec<T>) {

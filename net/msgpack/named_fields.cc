@@ -1,4 +1,4 @@
-// Decodes the structs of CORACLE_FIELDS. Not a template, so that each struct compiles quickly.
+// Decodes the types of fields.h. Not a template, so that each struct compiles quickly.
 #include <algorithm>
 #include <string>
 #include <vector>
@@ -17,6 +17,18 @@ bool unpack_field(Unpacker& in, std::string_view name, const Field& field) {
 
 bool fail_missing(Unpacker& in, std::string_view name) {
   return in.fail("field " + quote(name) + " is missing");
+}
+
+bool fail_unknown(Unpacker& in, const std::string& what, std::string_view name, Names names) {
+  std::string known;
+  for (const std::string_view each : names) known.append(known.empty() ? "" : ", ").append(each);
+  return in.fail("unknown " + what + " " + quote(name, 64) +
+                 " (there are: " + (known.empty() ? "none" : known) + ")");
+}
+
+bool comes_next(const Unpacker& in, ValueType type) {
+  ValueHeader next;
+  return read_head(in.rest(), next) == HeadStatus::whole && next.type == type;
 }
 
 bool unpack_by_position(Unpacker& in, Names names, const Field* fields, std::size_t required) {
@@ -41,11 +53,7 @@ bool unpack_by_name(Unpacker& in, Names names, const Field* fields, std::size_t 
       is_present[at] = true;
       if (!unpack_field(in, name, fields[at])) return false;
     } else if (in.refuses_unknown_fields()) {
-      std::string known;
-      for (const std::string_view each : names)
-        known.append(known.empty() ? "" : ", ").append(each);
-      return in.fail("unknown field " + quote(name, 64) +
-                     " (there are: " + (known.empty() ? "none" : known) + ")");
+      return fail_unknown(in, "field", name, names);
     } else if (!in.skip()) {
       return false;
     }
@@ -60,10 +68,18 @@ bool unpack_by_name(Unpacker& in, Names names, const Field* fields, std::size_t 
 
 bool unpack_named(Unpacker& in, Names names, const Field* fields, std::size_t required) {
   required = std::min(required, names.size());
-  ValueHeader next;
-  const bool is_map =
-      read_head(in.rest(), next) == HeadStatus::whole && next.type == ValueType::map;
-  return (is_map ? unpack_by_name : unpack_by_position)(in, names, fields, required);
+  return (comes_next(in, ValueType::map) ? unpack_by_name : unpack_by_position)(in, names, fields,
+                                                                                required);
+}
+
+std::optional<std::size_t> unpack_enumerator(Unpacker& in, Names names) {
+  if (!in.refuses_odd_numbers() && comes_next(in, ValueType::integer)) return std::nullopt;
+  std::string_view name;
+  if (!in.string(name)) return std::nullopt;
+  const auto found = std::ranges::find(names, name);
+  if (found != names.end()) return found - names.begin();
+  fail_unknown(in, "value", name, names);
+  return std::nullopt;
 }
 
 }  // namespace coracle::net::fields_detail

@@ -18,12 +18,11 @@ struct SnapshotEffects {
   std::uint64_t timers = 0;        // how many timers follow the sessions (state/timers.h)
   std::uint64_t token_offset = 0;  // what restores have added to the fencing tokens
   LogIndex last_event = std::numeric_limits<LogIndex>::max();  // no later entry has published
-  std::uint64_t keys = 0;     // how many idempotency keys follow the timers
-  bool refuses_keys = false;  // IdempotencyKeys::is_full()
+  std::uint64_t keys = 0;  // how many idempotency keys follow the timers
 
   static constexpr std::size_t kRequiredFields = 3;
   static auto fields(auto& self) {
-    return std::tie(self.timers, self.token_offset, self.last_event, self.keys, self.refuses_keys);
+    return std::tie(self.timers, self.token_offset, self.last_event, self.keys);
   }
 };
 

@@ -5,6 +5,7 @@
 #include <exception>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -74,6 +75,7 @@ struct Applier::Waiting {
   std::vector<std::size_t> places;  // the place of each among the entries
   std::vector<std::optional<SessionCommand>> sessions;
   std::map<std::size_t, KeyedCommand> keyed;     // by place
+  std::set<std::string_view> keys;               // of those
   bool in_session = false;                       // whether one of them belongs to a session
   std::optional<ReplicatedTimers::Fired> timer;  // that the first of them belongs to
 
@@ -94,9 +96,9 @@ Task<std::vector<Applied>> Applier::apply(LogIndex first, std::span<const Entry>
     const LogIndex index = first + place;
     const std::int64_t time = advance_clock(entry, release);
     sessions_.advance(time);
+    if (keys_.size() > 0) keys_.collect(time);
     if (index % kEntriesPerLimit == 0) {
-      if (waiting.in_session || !waiting.keyed.empty()) co_await flush(waiting, applied);
-      keys_.collect(time);
+      if (waiting.in_session) co_await flush(waiting, applied);
       if (release.number >= 1) sessions_.limit_results();  // the first release had no limit
     }
     if (entry.kind == EntryKind::configuration) release = release_of_membership(entry.data);
@@ -152,15 +154,14 @@ Task<> Applier::take_keyed(Command command, std::size_t place, Waiting& waiting,
   std::optional<KeyedCommand> keyed = decode_keyed(command.data);
   applied[place].expired = !keyed;
   if (!keyed) co_return;
-  const auto has_same_key = [&](const auto& earlier) { return earlier.second.key == keyed->key; };
-  if (std::ranges::any_of(waiting.keyed, has_same_key)) co_await flush(waiting, applied);
+  if (waiting.keys.contains(keyed->key)) co_await flush(waiting, applied);
   if (std::optional<SharedBytes> known = keys_.look_up(*keyed, command.steady_time.count())) {
     applied[place].result = *std::move(known);
     co_return;
   }
   command.data = keyed->command;
   waiting.add(command, place, {});
-  waiting.keyed.emplace(place, *std::move(keyed));
+  waiting.keys.insert(waiting.keyed.emplace(place, *std::move(keyed)).first->second.key);
 }
 
 std::int64_t Applier::advance_clock(const Entry& entry, const Release& release) {
@@ -176,7 +177,7 @@ std::size_t Applier::first_part(LogIndex first, std::span<const Entry> entries) 
   bool in_session = false;
   for (std::size_t place = 0; place < entries.size(); ++place) {
     if (in_session && (first + place) % kEntriesPerLimit == 0) return place;
-    in_session = in_session || keeps_result(entries[place].kind);
+    in_session = in_session || entries[place].kind == EntryKind::session_command;
   }
   return entries.size();
 }
@@ -238,8 +239,7 @@ SnapshotBegin Applier::first_record() const {
   const SnapshotEffects effects{.timers = timers_.size(),
                                 .token_offset = token_offset_,
                                 .last_event = last_event_,
-                                .keys = keys_.size(),
-                                .refuses_keys = keys_.is_full()};
+                                .keys = keys_.size()};
   return {.sessions = sessions_.size(), .clock = clock_, .effects = effects};
 }
 
@@ -279,7 +279,7 @@ Task<> Applier::restore_own(SnapshotReader& in) {
   timers_ = {};
   co_await timers_.read(in, effects.timers);
   keys_ = {};
-  co_await keys_.read(in, effects.keys, effects.refuses_keys);
+  co_await keys_.read(in, effects.keys);
   sessions_ = std::move(sessions);
   clock_ = begin.clock.value_or(SteadyClock());
   token_offset_ = effects.token_offset;

@@ -84,6 +84,7 @@ class Applier {
 
   [[nodiscard]] const Sessions& sessions() const { return sessions_; }
   [[nodiscard]] const ReplicatedTimers& timers() const { return timers_; }
+  [[nodiscard]] const IdempotencyKeys& keys() const { return keys_; }
   // Returns    how many timers have been set since the start, except by the commands of timers.
   [[nodiscard]] std::size_t timers_set() const { return timers_set_; }
   // Returns    whether a timer was set ahead of all others since the last call.

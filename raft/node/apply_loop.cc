@@ -50,8 +50,14 @@ Task<> ApplyLoop::run() {
   }
 }
 
+// A long queue of slow readers lets the entries go first.
 Task<WatchPosition> ApplyLoop::pause_for(const std::function<Task<>()>& read) {
-  const Mutex::Guard turn = co_await changing_.lock();
+  constexpr Duration kReadersTurn = std::chrono::milliseconds(10);
+  std::optional<Mutex::Guard> turn;
+  do {
+    turn.reset();
+    turn.emplace(co_await changing_.lock());
+  } while (!has_ended_ && now() > deadline_after(waits_since_, kReadersTurn));
   if (has_ended_) throw NotLeader("read", kNobody);
   co_await read();
   co_return watches_.position();
@@ -75,7 +81,9 @@ Task<> ApplyLoop::restore() {
 
 Task<> ApplyLoop::apply_committed() {
   const std::vector<Entry> entries = co_await committed_entries();
+  waits_since_ = now();
   const Mutex::Guard turn = co_await changing_.lock();
+  waits_since_ = kNever;
   const TimePoint began = now();
   std::span<const Entry> rest = entries;
   // A snapshot may have replaced them in the meantime, also while they were being read.

@@ -44,7 +44,8 @@ class ApplyLoop {
   LeaderTasks& leader_tasks_;
   std::optional<ProgressJournal> journal_;  // if the state machine is durable
   Mutex changing_;
-  bool has_ended_ = false;  // perhaps in the middle of a change
+  TimePoint waits_since_ = kNever;  // for that mutex, to apply entries
+  bool has_ended_ = false;          // perhaps in the middle of a change
 };
 
 }  // namespace coracle::raft

@@ -43,6 +43,8 @@ Task<SharedBytes> Clients::propose_once(SharedBytes command, IdempotencyKey key)
   if (!knows_keys()) co_await confirm_read();  // this server may be behind
   if (!knows_keys())
     throw Error(EAGAIN, "propose", "(idempotency keys need cluster version 3: finish the upgrade)");
+  // This server may repeat it, too.
+  key.lifetime = std::max<Duration>(key.lifetime, std::chrono::minutes(1));
   SharedBytes data = encode_keyed(key, std::exchange(command, {}));
   const Done done = co_await propose_entry(EntryKind::keyed_command, std::move(data));
   if (done.result.empty()) throw OutcomeUnknown("propose");
@@ -52,6 +54,18 @@ Task<SharedBytes> Clients::propose_once(SharedBytes command, IdempotencyKey key)
     throw Error(EAGAIN, "propose",
                 "(there is no room for more idempotency keys until some expire)");
   co_return SharedBytes(done.result.view().subspan(1));
+}
+
+// The entry is appended even without room: it may be a retry, and keys age only with entries.
+SharedBytes Clients::within_room(SharedBytes keyed_command) {
+  if (node_.applier.keys().bytes() <= IdempotencyKeys::kBytesMax) return keyed_command;
+  if (const std::uint64_t count = keys_full_.count()) {
+    log_warn("node={} event=idempotency_keys_full count={}", state_.identity().self, count);
+  }
+  const KeyedCommand keyed = decode_keyed(keyed_command).value_or(KeyedCommand());
+  IdempotencyKey key(keyed.key, Duration::zero());
+  key.fingerprint = keyed.fingerprint;
+  return encode_keyed(key, {});
 }
 
 Task<SharedBytes> Clients::propose_in_term(SharedBytes command, Term term) {
@@ -160,6 +174,7 @@ void Clients::append_command(EntryKind kind, SharedBytes data, Proposal& proposa
         CommandResult{.outcome = Outcome::disk_full, .result = SharedBytes(why)});
   }
   if (kind == EntryKind::session) data = with_number(std::move(data));
+  if (kind == EntryKind::keyed_command) data = within_room(std::move(data));
   const std::size_t bytes = bytes_of(Entry{.data = data});
   const TimePoint time = now();
   const LogPosition at = state_.append(kind, std::move(data), time, node_.wall_clocks.date(time));

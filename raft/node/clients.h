@@ -10,6 +10,7 @@
 #include <coracle/raft/node/core.h>
 #include <coracle/raft/node/forwarding.h>
 #include <coracle/raft/state/sessions.h>
+#include <coracle/runtime/log_throttle.h>
 #include <coracle/runtime/mutex.h>
 #include <coracle/runtime/task.h>
 
@@ -56,6 +57,7 @@ class Clients {
                                            std::optional<Term> term);
   // Gives a session that is opened by an entry its number.
   [[nodiscard]] SharedBytes with_number(SharedBytes session_change);
+  [[nodiscard]] SharedBytes within_room(SharedBytes keyed_command);
   // Appends a command, if this server leads and there is space. `proposal` gets the result in any
   // case.
   void append_command(EntryKind kind, SharedBytes data, Proposal& proposal);
@@ -79,6 +81,7 @@ class Clients {
   State& state_;
   Forwarding leader_;
   Mutex proposing_;  // queues the proposals that wait for room
+  LogThrottle keys_full_;
 };
 
 }  // namespace coracle::raft

@@ -19,7 +19,9 @@ std::string fingerprint_of(const KeyedCommand& command) {
 std::optional<SharedBytes> IdempotencyKeys::look_up(const KeyedCommand& command,
                                                     std::int64_t time) {
   const std::optional<std::string_view> kept = expiries_.find_pending(command.key, time);
-  if (!kept) return is_full_ ? std::optional(keyed_result(KeyVerdict::no_room)) : std::nullopt;
+  if (!kept)
+    return command.lifetime <= Duration::zero() ? std::optional(keyed_result(KeyVerdict::no_room))
+                                                : std::nullopt;
   if (!kept->starts_with(fingerprint_of(command))) return keyed_result(KeyVerdict::reused);
   return SharedBytes(kept->substr(sizeof(command.fingerprint)));
 }
@@ -31,15 +33,8 @@ void IdempotencyKeys::answered(const KeyedCommand& command, std::int64_t time,
 }
 
 void IdempotencyKeys::collect(std::int64_t time) {
-  constexpr int kDroppedMax =
-      64;  // more than come between two calls, and too few to block the loop
+  constexpr int kDroppedMax = 4;  // more than come between two calls, and too few to block the loop
   for (int dropped = 0; dropped < kDroppedMax && expiries_.take_due(time);) ++dropped;
-  is_full_ = expiries_.bytes() > kBytesMax;
-}
-
-Task<> IdempotencyKeys::read(SnapshotReader& in, std::uint64_t count, bool is_full) {
-  is_full_ = is_full;
-  return expiries_.read(in, count);
 }
 
 }  // namespace coracle::raft

@@ -14,7 +14,7 @@ namespace coracle::raft {
 // instead.
 class IdempotencyKeys {
  public:
-  // Equal on all servers, because it decides which commands are applied.
+  // Only the leader looks at it: results may have other sizes in another binary.
   static constexpr std::size_t kBytesMax = std::size_t{256} << 20;
 
   // Returns    the result of the entry (keyed_result()); nothing if the command is to be applied,
@@ -22,20 +22,20 @@ class IdempotencyKeys {
   [[nodiscard]] std::optional<SharedBytes> look_up(const KeyedCommand& command, std::int64_t time);
   void answered(const KeyedCommand& command, std::int64_t time, const SharedBytes& result);
 
-  // Drops some expired keys, and decides whether there is room until the next call.
-  //   Requires   as Sessions::limit_results().
+  // Drops some expired keys, which changes no result.
   void collect(std::int64_t time);
 
   [[nodiscard]] std::size_t size() const { return expiries_.size(); }
-  [[nodiscard]] bool is_full() const { return is_full_; }
+  [[nodiscard]] std::size_t bytes() const { return expiries_.bytes(); }
 
   // As in ReplicatedTimers.
   [[nodiscard]] std::unique_ptr<StateImage> image() const { return expiries_.image(); }
-  [[nodiscard]] Task<> read(SnapshotReader& in, std::uint64_t count, bool is_full);
+  [[nodiscard]] Task<> read(SnapshotReader& in, std::uint64_t count) {
+    return expiries_.read(in, count);
+  }
 
  private:
   ReplicatedTimers expiries_;  // each holds the fingerprint, and then the result
-  bool is_full_ = false;
 };
 
 }  // namespace coracle::raft

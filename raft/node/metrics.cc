@@ -75,6 +75,8 @@ void write_log(MetricWriter& out, const Node& node, const Status& status) {
   out.gauge("coracle_raft_snapshot_bytes", "The size of the newest snapshot",
             status.snapshot_bytes);
   out.gauge("coracle_raft_timers", "Replicated timers that are set", status.timers);
+  out.gauge("coracle_raft_idempotency_key_bytes", "Idempotency keys and their results",
+            status.idempotency_key_bytes);
   out.gauge("coracle_raft_watches", "Watches that wait for an event on this server",
             status.watches);
   out.gauge("coracle_raft_disk_full", "1 if the disk has no space for new commands, else 0",

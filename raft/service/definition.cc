@@ -96,8 +96,9 @@ Task<SharedBytes> Definition::answer(const Method& method, raft::StateMachine& m
 SharedBytes command_for(const Method& method, const void* request) try {
   if (method.encode) return method.encode(request);
   return bytes_written_by([&](net::Packer& out) {
-    out.array(2);
+    out.array(3);
     out.string(method.name);
+    out.integer(method.since);
     method.request.pack(out, request);
   });
 } catch (const std::exception& thrown) {

@@ -41,6 +41,9 @@ void Step::set_timer_to(std::string_view key, TimeSpan after, service_detail::Va
     throw std::logic_error("the service must add timer<" + std::string(request.type.shape().title) +
                            ">()");
   }
+  if (method->since > behaviour)
+    throw std::logic_error("a timer for " + method->name +
+                           " must wait for its version: look at `behaviour`");
   Command::set_timer(key, after, command_for(*method, request.address));
 }
 

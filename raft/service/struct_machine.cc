@@ -26,6 +26,21 @@ SharedBytes as_result(const Refused& refused) {
   return bytes;
 }
 
+struct CommandHead {
+  std::string_view name;
+  std::uint64_t since = 0;
+  const Method* method = nullptr;  // if this program has it
+};
+
+CommandHead take_head(const Definition& service, net::Unpacker& in) {
+  CommandHead head;
+  std::uint32_t parts = 0;
+  if (in.array(parts) && in.string(head.name) && net::unpack_value(in, head.since))
+    head.method = service.find(head.name);
+  if (head.method != nullptr && head.method->kind == Method::Kind::query) head.method = nullptr;
+  return head;
+}
+
 class StructImage final : public raft::StateImage {
  public:
   Task<> write(raft::SnapshotWriter& out) override {
@@ -48,11 +63,20 @@ void throw_if_refusal(std::span<const std::byte> result) {
 }
 
 const Method* take_method(const Definition& service, net::Unpacker& command) {
-  std::uint32_t parts = 0;
-  std::string_view name;
-  const Method* const method =
-      command.array(parts) && command.string(name) ? service.find(name) : nullptr;
-  return method != nullptr && method->kind != Method::Kind::query ? method : nullptr;
+  return take_head(service, command).method;
+}
+
+Refused refusal_before_upgrade() {
+  return Refused("unknown_command", "not all servers know this command: finish the upgrade", 501);
+}
+
+StructMachine::StructMachine(const Definition& service)
+    : service_(service), state_(make_object(*service.state)) {
+  for (const Method& method : service.methods) {
+    if (method.since <= service.version) continue;
+    throw std::logic_error(fmt::format("`{0}` has since({1}), so the service needs version({1})",
+                                       method.name, method.since));
+  }
 }
 
 const void* struct_in(const raft::StateMachine& machine) {
@@ -69,11 +93,15 @@ Task<std::vector<SharedBytes>> StructMachine::apply(std::span<const raft::Comman
       while (results.size() < commands.size()) apply_next();
     });
   }
+  // The node may call this many times without waiting, as for a burst of timers.
   while (results.size() < commands.size()) {
-    if (!results.empty()) co_await yield();
-    const TimePoint end = now() + kTurn;
-    do apply_next();
-    while (results.size() < commands.size() && now() < end);
+    if (busy_for_ >= kTurn) {
+      co_await yield();
+      busy_for_ = {};
+    }
+    const TimePoint began = now() - busy_for_;
+    for (; results.size() < commands.size() && busy_for_ < kTurn; busy_for_ = now() - began)
+      apply_next();
   }
   if (const std::uint64_t count = unreported_.empty() ? 0 : failures_.count()) {
     log_error("event=command_threw {} count={}", unreported_, count);
@@ -86,10 +114,12 @@ Task<std::vector<SharedBytes>> StructMachine::apply(std::span<const raft::Comman
 // memory does, because the other servers may have enough.
 SharedBytes StructMachine::apply_one(const raft::Command& command) {
   net::Unpacker in(command.data);
-  const Method* const method = take_method(service_, in);
-  if (method == nullptr || method->since > command.behaviour) {
-    return as_result(
-        Refused("unknown_command", "not all servers know this command: finish the upgrade", 501));
+  const auto [name, since, method] = take_head(service_, in);
+  if (in.failed()) return as_result(Refused("bad_request", "not a command of this service", 400));
+  if (since > command.behaviour) return as_result(refusal_before_upgrade());
+  if (method == nullptr) {  // other servers apply it, so to go on would lose data
+    throw std::runtime_error("this binary lacks the command " + quote(name) +
+                             ": it was removed, or added without since()");
   }
   try {
     raft::Step step(service_, command);

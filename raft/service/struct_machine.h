@@ -14,9 +14,9 @@ namespace coracle::service_detail {
 
 class StructMachine final : public raft::StateMachine {
  public:
+  //   Throws     std::logic_error if a command is newer than the service.
   //   Borrows    `service` for its lifetime.
-  explicit StructMachine(const Definition& service)
-      : service_(service), state_(make_object(*service.state)) {}
+  explicit StructMachine(const Definition& service);
 
   Task<std::vector<raft::SharedBytes>> apply(std::span<const raft::Command> commands) override;
   Task<std::unique_ptr<raft::StateImage>> image() override;
@@ -36,6 +36,7 @@ class StructMachine final : public raft::StateMachine {
   const Definition& service_;
   Object state_;
   std::vector<std::byte> reply_;
+  Duration busy_for_{};     // since other tasks had a turn, at most
   std::string unreported_;  // the latest exception that was not a Refused
   LogThrottle failures_;
 };
@@ -43,6 +44,9 @@ class StructMachine final : public raft::StateMachine {
 // Reads a command up to its request.
 //   Returns    nullptr if the service has no such command.
 [[nodiscard]] const Method* take_method(const Definition& service, net::Unpacker& command);
+
+// Returns    the answer to a command that is newer than the cluster.
+[[nodiscard]] raft::Refused refusal_before_upgrade();
 
 //   Throws     the Refused that a result of this state machine stands for.
 void throw_if_refusal(std::span<const std::byte> result);

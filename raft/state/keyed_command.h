@@ -13,7 +13,7 @@ namespace coracle::raft {
 
 struct KeyedCommand {
   std::string key{};
-  Duration lifetime{};
+  Duration lifetime{};  // 0: the leader has no room for a new key, so it only asks for a result
   std::uint64_t fingerprint = 0;
   std::span<const std::byte> command{};
 };

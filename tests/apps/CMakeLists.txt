@@ -58,10 +58,11 @@ coracle_test(documents_test PART long:examples
   USES raft net_sim sqlite)
 add_dependencies(documents_test sqlite_documents)
 
+coracle_app(careless_service SOURCES careless_service.cc USES service)
 add_test(NAME apps:services COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/services_test.py
   $<TARGET_FILE_DIR:coracle>)
 set_tests_properties(apps:services PROPERTIES TIMEOUT 900)
-coracle_test_part(long:examples PROGRAMS bank coracle jobs TESTS apps:services)
+coracle_test_part(long:examples PROGRAMS bank careless_service coracle jobs TESTS apps:services)
 
 # Tests names as the system resolves them, if the kernel allows a private network.
 find_package(Python3 COMPONENTS Interpreter REQUIRED)

@@ -15,6 +15,7 @@ import tempfile
 import threading
 import time
 import unittest
+import unittest.mock
 import uuid
 import warnings
 
@@ -263,6 +264,31 @@ class Bank(WithService):
                 range(600)))
         self.assertEqual(answers[::2], answers[1::2])
         self.assertCountEqual(answers[::2], range(1, 301))
+
+
+class Careless(WithService):
+    name = "../tests/apps/careless_service"
+
+    def simulate(self, mistake, *flags, status=1):
+        self.enterContext(unittest.mock.patch.dict("os.environ", MISTAKE=mistake))
+        return self.command("simulate", "--seeds", 2, "--time", "5s", *flags, status=status)
+
+    def test_finds_what_is_the_same_within_one_process(self):
+        for mistake in ("order", "seconds"):
+            self.assertRegex(self.simulate(mistake), r"entry \d+ \(pick")
+
+    def test_warns_of_a_command_that_never_succeeds(self):
+        self.assertIn("`pick` has never succeeded", self.simulate("refusal", status=0))
+
+    def test_writes_a_replay_and_a_shrunk_script(self):
+        said = self.simulate("invariant", "--html", self.folder)
+        self.assertRegex(said, r'picker simulate --seed 1 .*# the invariant "few picks"')
+        self.assertIn("few picks", (self.folder / "seed-1.html").read_text("utf-8"))
+        script, = self.folder.glob("*.txt")
+        self.assertIn("fails with only 0 of", script.read_text("utf-8"))
+        self.assertIn("few picks", self.command("scenario", script, status=1))
+        self.assertIn("few picks", self.command("scenario", "-", status=1,
+                                                text="cluster 3\nclients 2\nrun 3s\n"))
 
 
 class Store(WithService):

@@ -35,6 +35,11 @@ class Rules(unittest.TestCase):
         self.refused("marked `cpp ignored`", block("cpp ignored", TASK))
         self.refused("begins at the margin", "  ```cpp\n")
 
+    def test_an_example_is_from_a_program(self):
+        parts = ["struct Counter {", "// ...", "return counter.main(argc,  argv);"]
+        self.assertEqual(parse(block("cpp example", *parts)).programs, [])
+        self.refused("no program in apps/", block("cpp example", *reversed(parts)))
+
     def test_a_block_ends(self):
         self.refused("page.md:1: this block has no end", "```cpp\n" + TASK)
 

@@ -11,10 +11,12 @@ The `text` block after a program is its output; without one, the program must pr
 """
 
 import dataclasses
+import pathlib
 import re
 
 MARKS = {
     "cpp": "a program, or the rest of one: compiled, run, and its output compared",
+    "cpp example": "parts of a program in apps/, with `// ...` between them",
     "cpp refused": "does not compile; the compiler's output must contain the text after it",
     "cpp aborts": "compiled and run; it must abort, and print the text after it",
     "cpp aborts-in-debug": "the same with debug checks; otherwise only compiled",
@@ -97,6 +99,15 @@ def entry_of(block):
     raise ValueError("this block has neither a `main` nor an `example`, so it cannot run")
 
 
+def is_from_an_example(block):
+    """Whether one program has all parts of the block, in this order, apart from spaces."""
+    parts = "".join("".join(block.text).split()).split("//...")
+    pattern = ".*?".join(map(re.escape, parts))
+    apps = pathlib.Path(__file__).resolve().parents[2] / "apps"
+    return any(re.search(pattern, "".join(path.read_text("utf-8").split()))
+               for folder in ("examples", "template") for path in (apps / folder).rglob("*.cc"))
+
+
 class Page:
     """The content of a page: its programs, and the sessions without a program.
 
@@ -129,7 +140,10 @@ class Page:
         only_dots = all(line.strip() in ("", "...") for line in output)
         if any(output) and only_dots and not self.frozen:
             raise ValueError("a sample must not be only `...`, which matches anything")
-        if block.mark.startswith("cpp"):
+        if block.mark == "cpp example":
+            if not self.frozen and not is_from_an_example(block):
+                raise ValueError("no program in apps/examples or apps/template has these parts")
+        elif block.mark.startswith("cpp"):
             if any(re.match(r'\s*#\s*include\s*"', line) for line in block.text):
                 raise ValueError("users include <coracle/...>, so the page must, too")
             self.programs.append(Program(block, entry_of(block)))

@@ -11,6 +11,7 @@
 #include <coracle/net/message_limits.h>
 #include <coracle/net/rpc_server.h>
 #include <coracle/raft/disk/disk_log.h>
+#include <coracle/raft/node/idempotency_keys.h>
 #include <coracle/raft/options.h>
 #include <coracle/raft/replicated_map.h>
 #include <coracle/raft/state/sessions.h>
@@ -30,6 +31,7 @@ const std::map<std::string, std::uint64_t> kLimits{
     {"Replication::cache_bytes", Replication().cache_bytes},
     {"Options::watch_history_bytes", Options().watch_history_bytes},
     {"Sessions::kSessionsMax", Sessions::kSessionsMax},
+    {"IdempotencyKeys::kBytesMax", IdempotencyKeys::kBytesMax},
     {"Sessions::kWindow", Sessions::kWindow},
     {"Sessions::kResultBytesMax", Sessions::kResultBytesMax},
     {"MessageLimits::message_bytes_max", net::MessageLimits().message_bytes_max},

@@ -12,7 +12,7 @@ from typing import Any
 
 
 class Refused(Exception):
-    """The service has said no. The first argument is its code."""
+    """The service has said no."""
 
 
 def call(servers: list[str], method: str, **fields: Any) -> Any:
@@ -27,7 +27,7 @@ def call(servers: list[str], method: str, **fields: Any) -> Any:
                 return json.load(response)
         except urllib.error.HTTPError as error:
             if error.code not in (502, 503, 504):
-                raise Refused(*json.load(error).values()) from None
+                raise Refused(error.read().decode(errors="replace").strip()) from None
         except (OSError, http.client.HTTPException):
             pass
         servers.append(servers.pop(0))
@@ -51,10 +51,11 @@ def run(name: str, servers: list[str]) -> None:
         try:
             while concurrent.futures.wait([work], timeout=0.5).not_done:
                 call(servers, "renew", id=job["id"], token=job["token"])
-            call(servers, "finish", id=job["id"], token=job["token"], result=work.result())
+            result = f"failed: {work.exception()}" if work.exception() else work.result()
+            call(servers, "finish", id=job["id"], token=job["token"], result=result)
             print("finished", job["id"], job["token"], flush=True)
         except Refused as refused:
-            print(refused.args[0], job["id"], job["token"], flush=True)
+            print("refused", job["id"], job["token"], refused, flush=True)
 
 
 if __name__ == "__main__":

@@ -115,6 +115,9 @@ void add_serve(Flags& program, const raft::Program& service) {
   command.add("--api-host", flags->server.api_hosts,
               "Names that a proxy on this machine sends to --api as Host. Without --tls or "
               "--insecure, other names than localhost are refused");
+  command.add("--keep-idempotency-keys", flags->server.key_lifetime,
+              "How long an Idempotency-Key is remembered, instead of " +
+                  print_duration(service.definition().key_lifetime) + "; at least 1m");
   command.add("--connections-max", flags->server.connections_max,
               "Connections that may be open at each port; each takes up to 500 KB. Further ones "
               "wait, also those of other servers. With 0, only descriptors limit them");

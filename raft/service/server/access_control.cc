@@ -25,11 +25,14 @@ constexpr std::array<std::string_view, 10> kOpenToAll = {"coracle.open_session",
 
 // Returns    why not; empty if it may.
 std::string objection_to(const Definition& service, const std::string& client,
-                         std::string_view method) {
+                         std::string_view method, std::string_view verb = {}) {
   if (method == "coracle.watch" || method == "/events") method = "events";
   if (method.starts_with('/') && service.find(method.substr(1)) != nullptr) method.remove_prefix(1);
-  if (std::ranges::count(kOpenToAll, method) > 0 || service.allows(client, method)) return {};
-  return client + " may not call " + std::string(method);
+  if (std::ranges::count(kOpenToAll, method) > 0) return {};
+  const std::string asked = method.starts_with('/')
+                                ? fmt::format("{} {}", verb == "HEAD" ? "GET" : verb, method)
+                                : std::string(method);
+  return service.allows(client, asked) ? "" : client + " may not call " + asked;
 }
 
 void check_certificates(const Definition& service, raft::ServiceServer& server) {
@@ -42,7 +45,8 @@ void check_certificates(const Definition& service, raft::ServiceServer& server) 
   server.api().on_request(
       [&service, member](net::HttpRequest& request) -> std::optional<net::HttpResponse> {
         if (request.route().empty() || request.proves_name(member)) return std::nullopt;
-        const std::string why = objection_to(service, request.peer_subject(), request.route());
+        const std::string why =
+            objection_to(service, request.peer_subject(), request.route(), request.method());
         if (why.empty()) return std::nullopt;
         return net::json_error(403, kForbidden, why);
       });

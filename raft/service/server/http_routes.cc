@@ -17,7 +17,7 @@ using net::HttpResponse;
 
 // Keys belong to their client, so nobody gets the reply to somebody else's command. The fingerprint
 // is that of the body, because the command's bytes change when its struct gets another field.
-std::optional<raft::IdempotencyKey> key_of(const Definition& service, const HttpRequest& request,
+std::optional<raft::IdempotencyKey> key_of(Duration lifetime, const HttpRequest& request,
                                            std::span<const std::byte> body) {
   constexpr std::size_t kKeyBytesMax = 255;
   std::optional<std::string_view> text = request.header("Idempotency-Key");
@@ -26,7 +26,7 @@ std::optional<raft::IdempotencyKey> key_of(const Definition& service, const Http
     text = text->substr(1, text->size() - 2);
   if (text->empty() || text->size() > kKeyBytesMax)
     throw HttpError(400, "an Idempotency-Key must have 1 to 255 bytes");
-  raft::IdempotencyKey key(request.peer_subject().append("\n").append(*text), service.key_lifetime);
+  raft::IdempotencyKey key(request.peer_subject().append("\n").append(*text), lifetime);
   key.fingerprint = XXH3_64bits_withSeed(
       body.data(), body.size(), XXH3_64bits(request.route().data(), request.route().size()));
   return key;
@@ -53,11 +53,11 @@ Task<HttpResponse> respond_with(const Method& method, raft::SharedBytes reply) {
   co_return response;
 }
 
-Task<HttpResponse> command_by_http(const Definition& service, raft::ServiceServer& server,
+Task<HttpResponse> command_by_http(Duration key_lifetime, raft::ServiceServer& server,
                                    const Method& method, HttpRequest& request) {
   std::vector<std::byte> body = co_await packed_request(method, request);
-  Task<raft::SharedBytes> applying =
-      server.begin(method, checked_request(body, method).get(), key_of(service, request, body));
+  Task<raft::SharedBytes> applying = server.begin(method, checked_request(body, method).get(),
+                                                  key_of(key_lifetime, request, body));
   body = std::vector<std::byte>();
   raft::SharedBytes result = co_await std::move(applying);
   co_return co_await respond_with(method, reply_for(method, std::move(result)));
@@ -136,6 +136,8 @@ std::optional<HttpResponse> response_for(const HttpRequest& /*request*/, const E
   if (error.operation() != "propose") return std::nullopt;
   if (error.code() == std::errc::argument_list_too_long)
     return net::json_error(413, "content_too_large", "the command is too large " + error.subject());
+  if (error.code() == std::errc::message_size)
+    return net::json_error(500, "reply_too_large", error.what());
   if (error.code() == std::errc::no_space_on_device)
     return net::json_error(507, raft::kDiskFull, error.what());
   if (error.code() == std::errc::resource_unavailable_try_again) return later("try_again");
@@ -144,13 +146,14 @@ std::optional<HttpResponse> response_for(const HttpRequest& /*request*/, const E
 
 }  // namespace
 
-void add_http_routes(const Definition& service, raft::ServiceServer& server) {
+void add_http_routes(const Definition& service, Duration key_lifetime,
+                     raft::ServiceServer& server) {
   net::HttpServer& api = server.api();
   for (const Method& method : service.methods) {
     const std::string path = "/" + method.name;
     if (method.kind == Method::Kind::command) {
-      api.post(path, [&](HttpRequest& request) {
-        return command_by_http(service, server, method, request);
+      api.post(path, [&, key_lifetime](HttpRequest& request) {
+        return command_by_http(key_lifetime, server, method, request);
       });
     } else if (method.kind == Method::Kind::query) {
       const auto query = [&](HttpRequest& request) {
@@ -165,8 +168,9 @@ void add_http_routes(const Definition& service, raft::ServiceServer& server) {
       return stream_events(service.event->shape(), server.node(), request, stream);
     });
   }
-  api.get("/openapi.json", [text = open_api_of(service, server.machine().newest_behaviour())](
-                               HttpRequest& /*request*/) { return HttpResponse::json(text); });
+  api.get("/openapi.json",
+          [text = open_api_of(service, server.machine().newest_behaviour(), key_lifetime)](
+              HttpRequest& /*request*/) { return HttpResponse::json(text); });
   add_health_checks(api, server.node());
 }
 

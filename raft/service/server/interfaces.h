@@ -10,7 +10,7 @@
 namespace coracle::service_detail {
 
 void add_rpc_methods(const Definition& service, raft::ServiceServer& server);
-void add_http_routes(const Definition& service, raft::ServiceServer& server);
+void add_http_routes(const Definition& service, Duration key_lifetime, raft::ServiceServer& server);
 
 // Turns the exceptions of all routes into responses.
 void add_http_errors(net::HttpServer& api);
@@ -20,6 +20,7 @@ void add_access_control(const Definition& service, const raft::ServerSetup& setu
                         raft::ServiceServer& server);
 
 // Returns    the routes in OpenAPI 3.1.
-[[nodiscard]] std::string open_api_of(const Definition& service, std::uint64_t version);
+[[nodiscard]] std::string open_api_of(const Definition& service, std::uint64_t version,
+                                      Duration key_lifetime);
 
 }  // namespace coracle::service_detail

@@ -36,7 +36,8 @@ Json text_parameter(const char* name, const char* in, const std::string& descrip
 
 class OpenApi {
  public:
-  explicit OpenApi(const Definition& service) : service_(service) {}
+  OpenApi(const Definition& service, Duration key_lifetime)
+      : service_(service), key_lifetime_(key_lifetime) {}
 
   Json document(std::uint64_t version) {
     Json paths;
@@ -88,7 +89,7 @@ class OpenApi {
     all.update(object_with("requestBody",
                            object_with("content", json_content(schema(method.request.shape())))));
     const std::string once =
-        "For " + print_duration(service_.key_lifetime) +
+        "For " + print_duration(key_lifetime_) +
         ", the same request with this key gets the first reply, and is not applied again.";
     if (!is_query)
       all.update(
@@ -136,7 +137,10 @@ class OpenApi {
       case Shape::Kind::boolean: return of_type("boolean");
       case Shape::Kind::integer: return integer(shape);
       case Shape::Kind::real: return of_type("number");
-      case Shape::Kind::string: return of_type("string");
+      case Shape::Kind::string:
+        if (shape.names.empty()) return of_type("string");
+        return {{"type", "string"},
+                {"enum", std::vector<std::string>(shape.names.begin(), shape.names.end())}};
       case Shape::Kind::bytes: return {{"type", "string"}, {"contentEncoding", "base64"}};
       case Shape::Kind::list: return {{"type", "array"}, {"items", schema(shape.parts[0]())}};
       case Shape::Kind::optional:
@@ -198,6 +202,7 @@ class OpenApi {
   }
 
   const Definition& service_;
+  const Duration key_lifetime_;
   Json schemas_;
   std::map<const Shape*, std::string> titles_;
   std::set<std::string> taken_;
@@ -206,8 +211,8 @@ class OpenApi {
 
 }  // namespace
 
-std::string open_api_of(const Definition& service, std::uint64_t version) {
-  return OpenApi(service).document(version).print(2) + "\n";
+std::string open_api_of(const Definition& service, std::uint64_t version, Duration key_lifetime) {
+  return OpenApi(service, key_lifetime).document(version).print(2) + "\n";
 }
 
 }  // namespace coracle::service_detail

@@ -128,7 +128,7 @@ Task<> run_server(const Definition& service, raft::ServerSetup setup) {
   raft::ServiceServer server(service, node, *own_machine, rpc.server());
   add_access_control(service, setup, server);
   add_rpc_methods(service, server);
-  add_http_routes(service, server);
+  add_http_routes(service, setup.key_lifetime.value_or(service.key_lifetime), server);
   server.api().on_response(net::errors_as_json);
   observer.serve(rpc.server(), node, transport, setup.breakable);
   rpc.server().handle_reserved({.name = "tasks", .has_bare_name = true}, tasks_as_text);

@@ -2,6 +2,7 @@
 
 #include <coracle/raft/metrics.h>
 #include <coracle/raft/service/definition.h>
+#include <coracle/raft/service/struct_machine.h>
 
 namespace coracle::raft {
 namespace {
@@ -12,6 +13,13 @@ net::HttpServerOptions api_options(const Options& options) {
   limits.body_bytes_max =
       std::max(limits.body_bytes_max, 6 * options.replication.command_bytes_max);
   return limits;
+}
+
+Task<SharedBytes> propose_if_upgraded(Node& node, std::uint64_t since, SharedBytes command,
+                                      IdempotencyKey key) {
+  co_await node.read_barrier();  // this server may be behind
+  if (since > node.state().release().behaviour) throw service_detail::refusal_before_upgrade();
+  co_return co_await node.propose_once(std::move(command), std::move(key));
 }
 
 }  // namespace
@@ -37,6 +45,9 @@ Task<SharedBytes> ServiceServer::begin(const service_detail::Method& method, con
                                        std::optional<IdempotencyKey> key) {
   if (method.kind == service_detail::Method::Kind::query)
     return read(method, service_detail::Value(method.request, request).packed());
+  // Else the key would keep a refusal beyond the upgrade.
+  if (key && method.since > node_.state().release().behaviour)
+    return propose_if_upgraded(node_, method.since, command_for(method, request), *std::move(key));
   if (key) return node_.propose_once(command_for(method, request), *std::move(key));
   return node_.propose(command_for(method, request));
 }

@@ -14,14 +14,18 @@ namespace {
 
 constexpr std::string_view kBaselineFormat = "coracle baseline 1";
 
+// Each part of the stored types: its path by position, with its kind; and its path by name.
+using Layout = std::map<std::string, std::string>;
+
 struct Baseline {
   std::string format{};
   std::string service{};
   std::uint64_t version = 1;
   std::map<std::string, std::uint64_t> commands{};  // of a struct, each with its since()
+  Layout layout{};
   RunLogs runs{};
 };
-CORACLE_FIELDS(Baseline, format, service, version, commands, runs)
+CORACLE_FIELDS(Baseline, format, service, version, commands, layout, runs)
 
 std::map<std::string, std::uint64_t> commands_of(const Definition& service) {
   std::map<std::string, std::uint64_t> commands;
@@ -30,6 +34,42 @@ std::map<std::string, std::uint64_t> commands_of(const Definition& service) {
       commands[method.name] = method.since;
   }
   return commands;
+}
+
+void add_parts(Layout& layout, const Shape& shape, const std::string& path, const std::string& name,
+               std::set<const Shape*> around = {}) {
+  layout[fmt::format("{}:{}", path, static_cast<int>(shape.kind))] = name;
+  if (!around.insert(&shape).second) return;
+  for (std::size_t at = 0; at < std::max(shape.parts.size(), shape.names.size()); ++at) {
+    const std::string own = at < shape.names.size() ? "." + std::string(shape.names[at]) : "";
+    const bool is_by_name = !own.empty() && shape.kind != Shape::Kind::record;
+    add_parts(layout, shape.part(at), path + (is_by_name ? own : "." + std::to_string(at)),
+              name + own, around);
+  }
+}
+
+Layout layout_of(const Definition& service) {
+  Layout layout;
+  if (service.state == nullptr) return layout;
+  const auto add = [&layout](const Type& type, const std::string& name) {
+    add_parts(layout, type.shape(), name, name);
+  };
+  add(*service.state, "state");
+  if (service.event != nullptr) add(*service.event, "event");
+  for (const Method& method : service.methods) {
+    if (method.kind == Method::Kind::query) continue;
+    add(method.request, method.name + ".request");
+    add(method.reply, method.name + ".reply");
+  }
+  return layout;
+}
+
+void check_layout(const Definition& service, const Baseline& baseline) {
+  const Layout own = layout_of(service);
+  for (const auto& [path, name] : baseline.layout) {
+    if (!own.contains(path))
+      throw Mistake("stored data contains `" + name + "`, so it must keep its place and its type");
+  }
 }
 
 void check_commands(const Definition& service, const Baseline& baseline) {
@@ -69,9 +109,9 @@ raft::SharedBytes with_new_fields(const Definition& service, const Replica& repl
   return command.data;
 }
 
-// States are compared as this program writes them, so that they may have got new fields.
+// A struct is compared as this program writes it, because it may have got new fields.
 Task<> check_run(const Definition& service, const Baseline& baseline,
-                 const std::vector<Logged>& log) {
+                 const std::vector<Logged>& log, Author author) {
   Replica replica = co_await Replica::open(service);
   for (std::size_t at = 0; at < log.size(); ++at) {
     Logged command = log[at];
@@ -80,11 +120,15 @@ Task<> check_run(const Definition& service, const Baseline& baseline,
     if (command.done.state) {
       Replica restored = co_await Replica::open(service);
       co_await restored.restore(*command.done.state);
-      command.done.state = co_await restored.save(command.behaviour);
+      if (service.state != nullptr) command.done.state = co_await restored.save(command.behaviour);
     }
     const Done done = co_await replica.apply_one(command);
     const std::string difference = contrast(service, command, command.done, done);
     if (difference.empty()) continue;
+    if (author == Author::same_program) {
+      throw Mistake("apply() is not deterministic: replicas in two processes differ after " +
+                    name_of(command) + difference + std::string(kAdviceOnDeterminism));
+    }
     throw Mistake(fmt::format(
         "the behavior has changed without a new version: {} does something else than in the "
         "baseline{}\n"
@@ -100,9 +144,8 @@ std::string make_baseline(const Definition& service, RunLogs runs) {
   Baseline baseline{.format = std::string(kBaselineFormat),
                     .service = service.name,
                     .commands = commands_of(service),
+                    .layout = layout_of(service),
                     .runs = std::move(runs)};
-  if (std::ranges::all_of(baseline.runs, &std::vector<Logged>::empty))
-    throw Mistake("no command was applied, so there is nothing to save");
   const std::string failure = mistake_found_by([&]() -> Task<> {
     for (std::vector<Logged>& log : baseline.runs) {  // so that each command has its state
       Replica replica = co_await Replica::open(service);
@@ -114,7 +157,7 @@ std::string make_baseline(const Definition& service, RunLogs runs) {
   return std::string(raft::pack(baseline).text());
 }
 
-std::string check_baseline(const Definition& service, std::string_view content) {
+std::string check_baseline(const Definition& service, std::string_view content, Author author) {
   const std::optional<Baseline> baseline =
       raft::unpack<Baseline>(std::as_bytes(std::span(content)));
   if (!baseline || baseline->format != kBaselineFormat)
@@ -126,10 +169,31 @@ std::string check_baseline(const Definition& service, std::string_view content) 
     const Replica own = co_await Replica::open(service);
     if (own.machine().newest_behaviour() < baseline->version)
       throw Mistake("the baseline has a newer version than this program");
+    if (author == Author::release &&
+        std::ranges::all_of(baseline->runs, &std::vector<Logged>::empty))
+      throw Mistake("the baseline has no commands");
     check_commands(service, *baseline);
+    check_layout(service, *baseline);
     for (const std::vector<Logged>& log : baseline->runs)
-      co_await check_run(service, *baseline, log);
+      co_await check_run(service, *baseline, log, author);
   });
+}
+
+std::set<std::string> commands_without_success(const Definition& service,
+                                               std::string_view content) {
+  std::set<std::string> names;
+  for (const Method& method : service.methods) {
+    if (method.kind != Method::Kind::query) names.insert(method.name);
+  }
+  const auto baseline = unpacked<Baseline>(std::as_bytes(std::span(content)));
+  for (const std::vector<Logged>& log : baseline.runs) {
+    for (const Logged& command : log) {
+      if (names.contains(command.method) &&
+          !text_of_result(service, command, command.done.result).starts_with("refused"))
+        names.erase(command.method);
+    }
+  }
+  return names;
 }
 
 }  // namespace coracle::service_detail

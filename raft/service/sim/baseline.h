@@ -3,6 +3,7 @@
 // its own past when it applies its log again.
 #pragma once
 
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -16,7 +17,15 @@ using RunLogs = std::vector<std::vector<Logged>>;
 // Returns    the content of a baseline's file.
 [[nodiscard]] std::string make_baseline(const Definition& service, RunLogs runs);
 
+// Who has made a baseline.
+enum class Author : std::uint8_t { release, same_program };
+
 // Returns    the first difference; an empty text if there is none.
-[[nodiscard]] std::string check_baseline(const Definition& service, std::string_view content);
+[[nodiscard]] std::string check_baseline(const Definition& service, std::string_view content,
+                                         Author author = Author::release);
+
+// Returns    the names of the commands that a baseline lacks, or only has as refusals.
+[[nodiscard]] std::set<std::string> commands_without_success(const Definition& service,
+                                                             std::string_view content);
 
 }  // namespace coracle::service_detail

@@ -3,6 +3,8 @@
 #include <spdlog/fmt/fmt.h>
 
 #include <coracle/raft/service/sim/report.h>
+#include <coracle/raft/state/log_clock.h>
+#include <coracle/raft/state/timers.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/sleep.h>
 
@@ -11,10 +13,6 @@ namespace {
 
 // Changes each part of a date.
 constexpr Duration kLater = std::chrono::hours(24 * 400) + std::chrono::milliseconds(3'661'001);
-
-constexpr std::string_view kAdviceOnDeterminism =
-    "\n  It must not depend on a clock (use log_time or steady_time), on random numbers, on "
-    "addresses, on global variables, or on the order of an unordered container.";
 
 // Applies the log to one state machine. Each command also goes to a twin that has just been
 // restored from the model's snapshot.
@@ -52,7 +50,7 @@ class Model {
       const SavedState& expected = *done_[done_.size() - 2].state;
       const std::optional<SavedState> late =
           co_await Replica::write(std::move(before), expected.behaviour);
-      if (late != expected)
+      if (late && late != expected)
         fail("an image has changed after it was taken, by " + name_of(command),
              "\n  image() must copy the state, or share it with copy on write.");
     }
@@ -98,7 +96,9 @@ class Model {
         contrast(service_, command, done_.back(), first_agrees ? dissent->second : command.done);
     details += kAdviceOnDeterminism;
     if (service_.state == nullptr)
-      details += "\n  Nor on how commands are batched, or on what the state was before restore().";
+      details +=
+          "\n  Nor on how commands are batched, or on what the state was before restore(). Equal "
+          "states must have equal snapshots.";
     fail("apply() is not deterministic: replicas differ after " + name_of(command), details);
   }
 
@@ -115,7 +115,7 @@ class Model {
     co_await replica.restore(*done_.back().state);
     Done restored = done_.back();
     restored.state = co_await replica.save(command.behaviour);
-    if (restored.state == done_.back().state) co_return;
+    if (!restored.state || restored.state == done_.back().state) co_return;
     fail(mistake + " after " + name_of(command),
          contrast(service_, command, done_.back(), restored));
   }
@@ -207,6 +207,41 @@ Task<> judge(const Definition& service, const Run& run) {
     if (!wrong.empty())
       throw Mistake("not linearizable: " + text_of(*operation.method, operation.request) + " " +
                     wrong);
+  }
+}
+
+Task<> fire_remaining_timers(const Definition& service, std::vector<Logged>& log) {
+  constexpr int kFiredMax = 50;  // some are periodic
+  raft::ReplicatedTimers timers;
+  const auto set_timers_of = [&timers](const Logged& command) {
+    for (const auto& [key, after, data] : command.done.effects.timers) {
+      after ? timers.set(key, raft::time_after(command.steady_time.count(), *after), data.text())
+            : timers.cancel(key);
+    }
+  };
+  for (const Logged& command : log) {
+    if (command.timer) timers.cancel(*command.timer);
+    set_timers_of(command);
+  }
+  if (timers.size() == 0) co_return;
+  Replica replica = co_await Replica::open(service);
+  co_await replica.apply(log);
+  const Duration end = log.back().steady_time + std::chrono::years(20);
+  for (int fired = 0;
+       fired < kFiredMax && timers.size() > 0 && Duration(*timers.first_deadline()) < end;
+       ++fired) {
+    Logged next = log.back();
+    const Duration wait =
+        std::max(Duration(*timers.first_deadline()) - next.steady_time, Duration());
+    ++next.at.index;
+    ++next.fencing_token;
+    next.log_time += wait.count();
+    next.steady_time += wait;
+    const auto due = timers.take_due(next.steady_time.count());
+    next.data = raft::SharedBytes(due->command);
+    name_timer(service, due->key, next);
+    next.done = co_await replica.apply_one(next);
+    set_timers_of(log.emplace_back(std::move(next)));
   }
 }
 

@@ -29,6 +29,10 @@ struct Run {
   std::map<std::size_t, Done> dissent;  // by the place in `log`: what another server has done
 };
 
+// Appends the commands of the timers that are still set, as if the cluster stayed idle.
+//   Throws     Mistake.
+[[nodiscard]] Task<> fire_remaining_timers(const Definition& service, std::vector<Logged>& log);
+
 //   Throws     Mistake, for the first command that shows one.
 //   Borrows    both until it returns.
 [[nodiscard]] Task<> judge(const Definition& service, const Run& run);

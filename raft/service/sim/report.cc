@@ -115,4 +115,13 @@ std::string latest_of(const Definition& service, std::span<const Logged> log) {
   return text;
 }
 
+void name_timer(const Definition& service, std::string_view key, Logged& entry) {
+  entry.method.clear();
+  entry.timer = key;
+  entry.text = "timer " + quote(*entry.timer) + ": " + text_of_command(service, entry.data);
+  net::Unpacker in(entry.data);
+  if (const Method* method = service.state == nullptr ? nullptr : take_method(service, in))
+    entry.method = method->name;
+}
+
 }  // namespace coracle::service_detail

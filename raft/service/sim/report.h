@@ -8,6 +8,10 @@
 
 namespace coracle::service_detail {
 
+inline constexpr std::string_view kAdviceOnDeterminism =
+    "\n  It must not depend on a clock (use log_time or steady_time), on random numbers, on "
+    "addresses, on global variables, or on the order of an unordered container.";
+
 // Returns    the value as JSON, as this program reads it: with the defaults of fields that it
 // lacks.
 [[nodiscard]] std::string text_of(std::span<const std::byte> packed, const Type& type);
@@ -19,6 +23,9 @@ namespace coracle::service_detail {
 [[nodiscard]] std::string text_of_result(const Definition& service, const Logged& command,
                                          const raft::SharedBytes& result);
 [[nodiscard]] std::string text_of(const Definition& service, const raft::CommandEffects& effects);
+
+// Makes an entry, which has its data, that of a timer.
+void name_timer(const Definition& service, std::string_view key, Logged& entry);
 
 // Returns    `entry 7 (submit {"id":"a"})`.
 [[nodiscard]] std::string name_of(const Logged& command);

@@ -91,7 +91,12 @@ bool play_scenario(const ScenarioFlags& flags, const std::string& path, const st
     narrator.settle();
     explain_line(scenario, line);
   };
-  const raft::sim::Scenario::Outcome outcome = scenario.run(stage, before_line);
+  raft::sim::Scenario::Outcome outcome = scenario.run(stage, before_line);
+  // A script need not ask for a service's mistakes, and they may be why it has failed.
+  if (!flags.service->make_workload && !clients->verdict().empty())
+    outcome = {.passed = false,
+               .failure = scenario.name() +
+                          ": expected a correct service\n  found: " + clients->verdict()};
   narrator.settle();
   if (flags.records) recorder.end(outcome.failure);
   if (stage.begun()) stage.cluster().world().trace().observe({});

@@ -119,8 +119,12 @@ Task<PlayedScript> play_script(std::string script, std::vector<std::string> argu
 // A check that fails reports it on standard error.
 std::string failure_of(const PlayedScript& played) {
   if (played.status.success()) return {};
-  if (!played.errors.empty()) return played.errors;
   const std::size_t result = played.output.rfind("FAILED script\n");
+  // A service may print there, too.
+  const bool has_reported = result != std::string::npos && played.status.signal == 0;
+  if (!has_reported && !played.errors.empty()) return played.errors;
+  if (played.status.signal != 0)
+    return "the process died of signal " + std::to_string(played.status.signal);
   if (result == std::string::npos) return "the process died";
   const std::string why = played.output.substr(played.output.find('\n', result) + 1);
   return why.empty() ? "the process died" : why;

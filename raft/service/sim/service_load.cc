@@ -7,7 +7,6 @@
 #include <coracle/raft/client_service.h>
 #include <coracle/raft/disk/little_endian.h>
 #include <coracle/raft/service/sim/report.h>
-#include <coracle/raft/service/struct_machine.h>
 
 namespace coracle::service_detail {
 namespace {
@@ -173,11 +172,7 @@ Logged ServiceLoad::logged(const raft::Command& command, std::uint64_t newest) c
                .fencing_token = command.fencing_token,
                .data = SharedBytes(command.data.subspan(command.timer ? 0 : kMarkedBytes))};
   if (command.timer) {
-    entry.timer = command.timer->substr(1);
-    entry.text = "timer " + quote(*entry.timer) + ": " + text_of_command(service_, entry.data);
-    net::Unpacker in(entry.data);
-    if (const Method* method = service_.state == nullptr ? nullptr : take_method(service_, in))
-      entry.method = method->name;
+    name_timer(service_, command.timer->substr(1), entry);
   } else {
     const Operation& operation = run_.operations.at(operation_in(command));
     entry.method = operation.method->name;
@@ -221,7 +216,7 @@ const raft::StateMachine* ServiceLoad::any_machine() const {
 
 std::string ServiceLoad::history_lines() const {
   std::string lines;
-  for (const Logged& each : run_.log) {
+  for (const Logged& each : log()) {
     const auto since_first = std::chrono::floor<std::chrono::milliseconds>(
         each.steady_time - run_.log.front().steady_time);
     lines += net::print_json(HistoryLine{each.at.index, since_first, each.text,
@@ -235,8 +230,12 @@ std::string ServiceLoad::history_lines() const {
 // The model comes first: what has ended the run may follow from an earlier mistake.
 std::string ServiceLoad::verdict() const {
   if (verdict_) return *verdict_;
-  verdict_ = mistake_found_by([this] { return judge(service_, run_); });
-  if (verdict_->empty()) verdict_ = mistake_;
+  judged_ = run_;
+  const std::string thrown = !mistake_.empty() ? mistake_ : mistake_found_by([this] {
+    return fire_remaining_timers(service_, judged_.log);
+  });
+  verdict_ = mistake_found_by([this] { return judge(service_, judged_); });
+  if (verdict_->empty()) verdict_ = thrown;
   if (!verdict_->empty()) verdict_->insert(0, kMistakeMark);
   return *verdict_;
 }

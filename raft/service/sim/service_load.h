@@ -37,7 +37,7 @@ class ServiceLoad final : public raft::sim::Workload {
   // The service applies no further commands afterwards: a script may go on to restore the cluster.
   [[nodiscard]] std::string verdict() const override;
 
-  [[nodiscard]] const std::vector<Logged>& log() const { return run_.log; }
+  [[nodiscard]] const std::vector<Logged>& log() const { return verdict_ ? judged_.log : run_.log; }
 
  private:
   class Server;
@@ -66,6 +66,7 @@ class ServiceLoad final : public raft::sim::Workload {
   std::size_t seen_ = 0;                         // the highest position that a client has seen
   std::string mistake_;                          // the first that has come up during the run
   mutable std::optional<std::string> verdict_;
+  mutable Run judged_;  // with the timers that were left
   bool stopped_ = false;
 };
 

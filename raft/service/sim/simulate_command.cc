@@ -4,9 +4,12 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <iterator>
 #include <memory>
 #include <optional>
 #include <set>
+#include <sstream>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -16,9 +19,8 @@
 #include <coracle/raft/service/commands/whole_file.h>
 #include <coracle/raft/service/program_name.h>
 #include <coracle/raft/service/recorder/recording.h>
-#include <coracle/raft/service/sim/baseline.h>
+#include <coracle/raft/service/sim/baseline_files.h>
 #include <coracle/raft/service/sim/script_process.h>
-#include <coracle/raft/service/sim/service_load.h>
 #include <coracle/raft/service/sim/simulated_program.h>
 #include <coracle/raft/sim/random_script.h>
 #include <coracle/runtime/duration_text.h>
@@ -93,6 +95,11 @@ struct SimulateFlags {
     }
     if (prints && !html.empty()) {
       throw FlagError("--html", "shows a run, but --print runs nothing");
+    }
+    if (!(baseline + new_baseline).empty() &&
+        (prints || shrinks || !(html + history + trace).empty())) {
+      throw FlagError("--baseline, --save-baseline",
+                      "show no run: use the other flags without them");
     }
     if (seeds == 1) return;
     const std::string many = std::to_string(seeds);
@@ -320,35 +327,33 @@ Task<int> run_all(const SimulateFlags& flags) {
   co_return tally.failed() == 0 ? 0 : 1;
 }
 
-// ---- Baselines ----
+// ---- A service ----
 
-int save_baseline(const SimulateFlags& flags) {
-  RunLogs runs;
-  std::size_t commands = 0;
-  for (std::uint64_t seed = flags.seed; seed - flags.seed < flags.seeds; ++seed) {
-    ServiceLoad load(*flags.service);
-    const std::string failure = play_here(flags.drawn(seed).text(), load);
-    if (!failure.empty()) throw Mistake(flags.command_for(seed) + " fails: " + failure);
-    commands += runs.emplace_back(load.log()).size();
+// Returns    the exit code, unless the seeds are to be run now.
+std::optional<int> check_service(const SimulateFlags& flags) {
+  const Definition& service = *flags.service;
+  if (const std::string why = why_not_simulated(service); !why.empty()) throw std::logic_error(why);
+  if (!flags.baseline.empty()) return compare_with_baseline(service, flags.baseline);
+  if (!flags.new_baseline.empty()) {
+    std::vector<std::string> scripts;
+    while (scripts.size() < flags.seeds)
+      scripts.push_back(flags.drawn(flags.seed + scripts.size()).text());
+    return save_baseline(service, scripts, flags.new_baseline);
   }
-  const std::string content = make_baseline(*flags.service, std::move(runs));
-  run_command(write_whole_file(flags.new_baseline, content));
-  fmt::print("{}: {} commands\n", flags.new_baseline, commands);
-  return 0;
-}
-
-int compare_with_baseline(const SimulateFlags& flags) {
+  if (flags.prints || flags.shrinks) return std::nullopt;
+  const std::string command = fmt::format("{} --seeds {}", flags.command_for(flags.seed),
+                                          std::min<std::uint64_t>(flags.seeds, 3));
+  std::istringstream words(command.substr(program_name().size()));
   const std::string mistake =
-      check_baseline(*flags.service, run_command(read_file(flags.baseline, kAnySize)));
-  fmt::print("{}: {}\n", flags.baseline,
-             mistake.empty() ? "all commands do what they did" : mistake);
-  return mistake.empty() ? 0 : 1;
+      compare_with_another_process(service, {std::istream_iterator<std::string>(words), {}});
+  if (mistake.empty()) return std::nullopt;
+  fmt::print("{}   # {}\n0 passed, 1 failed\n", command, mistake);
+  return 1;
 }
 
 int simulate(const SimulateFlags& flags) {
-  if (const std::string why = why_not_simulated(*flags.service); !why.empty()) throw Mistake(why);
-  if (!flags.new_baseline.empty()) return save_baseline(flags);
-  if (!flags.baseline.empty()) return compare_with_baseline(flags);
+  if (const auto exit_code = flags.service->make_workload ? std::nullopt : check_service(flags))
+    return *exit_code;
   if (flags.prints) {
     fmt::print("{}", flags.drawn(flags.seed).text());
     return 0;

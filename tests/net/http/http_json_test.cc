@@ -138,5 +138,24 @@ TEST(HttpJson, ReadsBodiesAndAnswersExceptions) {
       201);
 }
 
+enum class Shade : std::uint8_t { light = 3, dark, unlisted };
+CORACLE_ENUM(Shade, light, dark)
+
+TEST(Json, RefusesWhatAProgramDoesNotExpect) {
+  EXPECT_EQ(parse_json<Shade>(R"("dark")"), Shade::dark);
+  EXPECT_EQ(print_json(std::vector{Shade::light, Shade::unlisted}), R"(["light",5])");
+  EXPECT_EQ(json_fault<Shade>(R"("Dark")"), R"x(unknown value "Dark" (there are: light, dark))x");
+  EXPECT_EQ(json_fault<Shade>("200"), "expected string, got integer");
+  EXPECT_EQ(json_fault<float>("1e300"), "expected a finite number");
+  EXPECT_EQ(json_fault<Twig>(R"({"name":"a","name":"b"})"), R"(field "name" is a duplicate)");
+  EXPECT_EQ(json_fault<AllKinds>(R"({"grid":[[1]]})"),
+            R"(field "grid": element 1: expected [key, value])");
+  const std::vector stored{std::byte{5}};
+  Unpacker in(stored);
+  Shade shade{};
+  EXPECT_TRUE(unpack_value(in, shade));
+  EXPECT_EQ(shade, Shade::unlisted);
+}
+
 }  // namespace
 }  // namespace coracle::net

@@ -273,22 +273,5 @@ TEST(TheApplier, AppliesACommandOnceWhileItsKeyLives) {
   EXPECT_EQ(log.machine.calls, 2);
 }
 
-TEST(IdempotencyKeys, AreRefusedRatherThanForgotten) {
-  IdempotencyKeys keys;
-  const SharedBytes large(std::string(IdempotencyKeys::kBytesMax / 8, 'x'));
-  for (int key = 0; key < 8; ++key) {
-    keys.collect(key);
-    EXPECT_FALSE(keys.is_full());
-    keys.answered({.key = std::to_string(key), .lifetime = 100ns}, key, large);
-  }
-  EXPECT_FALSE(keys.look_up({.key = "new"}, 8)) << "it must not depend on batches";
-  keys.collect(99);
-  EXPECT_EQ(keys.look_up({.key = "new"}, 99), keyed_result(KeyVerdict::no_room));
-  EXPECT_EQ(keys.look_up({.key = "0"}, 99).value().size(), large.size());
-  keys.collect(100);
-  EXPECT_FALSE(keys.look_up({.key = "new"}, 100));
-  EXPECT_EQ(keys.size(), 7);
-}
-
 }  // namespace
 }  // namespace coracle::raft

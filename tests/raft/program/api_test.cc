@@ -34,6 +34,7 @@ struct Notes {
 
   std::size_t apply(const Note& note, Step& step) {
     if (note.key == "no") throw Refused("not_leader", "a code that clients know", 418);
+    if (note.key == "large") throw Refused("large", std::string(std::size_t{32} << 20, 'x'));
     if (note.key == "bug") throw std::out_of_range("a bug");
     step.publish(note.key, note);
     if (note.key == "brief") step.set_timer(note.key, 5s, Forget{note.key});
@@ -221,10 +222,50 @@ TEST_F(ServiceApi, RefusesANewCommandUntilAllServersKnowIt) {
   start(1, second_);
   start(2, second_);
   EXPECT_HAS(ask(1, "POST /clear"), "501 ");
+  EXPECT_HAS(ask(1, "POST /clear", "", "Idempotency-Key: k"), "501 ");
   for (ServerId id = 1; id <= 3; ++id) EXPECT_EQ(ask(id, "GET /tasks?key=a"), "200 1");
   start(3, second_);
-  EXPECT_EQ(ask(1, "POST /clear"), "200 null");
+  EXPECT_EQ(ask(1, "POST /clear", "", "Idempotency-Key: k"), "200 null");
   EXPECT_EQ(ask(3, "POST /note", note_), "200 1");
+}
+
+TEST_F(ServiceApi, StopsRatherThanSkipACommandThatOthersApply) {
+  Service<Notes> careless = notes_service(1);
+  careless.command<Clear>("clear");
+  start(1, careless);
+  ask(1, "POST /clear");
+  world_.run_for(5s);
+  hosts_[1]->crash();
+  ASSERT_NE(hosts_[2]->failure(), nullptr);
+  EXPECT_HAS(describe_exception(hosts_[2]->failure()), "added without since()");
+}
+
+TEST_F(ServiceApi, RefusesNewKeysRatherThanForgetOldOnes) {
+  Service<Notes> alone = notes_service(1);
+  alone.configure([](Options& options) { options.snapshot_log_bytes = 1 << 20; });
+  std::string outcomes;
+  alone.on_start([&](ServiceServer& server) {
+    server.tasks().spawn("fill", [&]() -> Task<> {
+      const Note note{"large"};
+      for (const char key : std::string("0123456780....................9")) {
+        co_await sleep_for(key == '.' ? 4s : 1s);
+        try {
+          if (key == '.') co_await server.node().propose(SharedBytes());
+          if (key != '.') co_await server.call(note, IdempotencyKey(std::string(1, key), 1min));
+        } catch (const Refused&) {
+          outcomes += key;
+        } catch (const Error&) {
+          outcomes += '-';
+        }
+      }
+    });
+  });
+  const ServerSetup setup{.id = 1,
+                          .members = {{1, net::sim::Network::address_of(client_, 7000)}},
+                          .data = "/data",
+                          .insecure = true};
+  run_client([&]() -> Task<> { co_await try_for(100s, alone.serve(setup)); });
+  EXPECT_EQ(outcomes, "01234567-09");
 }
 
 TEST_F(ServiceApi, DescribesItself) {
@@ -246,7 +287,7 @@ TEST(ServiceData, KeepsItsFormat) {
   Step step(notes, {.effects = &effects});
   Notes state;
   state.apply(Note{"brief", "x"}, step);
-  EXPECT_EQ(effects.timers.at(0).command, pack(std::tuple("forget", std::tuple("brief"))));
+  EXPECT_EQ(effects.timers.at(0).command, pack(std::tuple("forget", 1, std::tuple("brief"))));
   EXPECT_EQ(effects.events.at(0).data, pack(std::tuple("brief", "x")));
   EXPECT_THROW(step.publish("key", Count()), std::logic_error);
   EXPECT_THROW(step.set_timer("key", 1s, Count()), std::logic_error);

@@ -31,7 +31,8 @@ enum class Bug {
   new_field,
   live_image,
   merging_restore,
-  no_images
+  no_images,
+  throws_next_day
 };
 Bug planted = Bug::none;
 
@@ -68,6 +69,7 @@ struct Leases {
     if (planted == Bug::throws) return holders.at(acquire.lease);
     if (holders.contains(acquire.lease) && planted != Bug::shared_lease) throw Refused("held");
     holders[acquire.lease] = acquire.worker;
+    if (planted == Bug::throws_next_day) step.set_timer("day", 24h, Lapse{99});
     const bool is_shorter =
         planted == Bug::shorter_lease || (planted == Bug::shorter_in_2 && step.behaviour >= 2);
     step.set_timer(std::to_string(acquire.lease), is_shorter ? 1s : 2s, Lapse{acquire.lease});
@@ -78,6 +80,7 @@ struct Leases {
     return apply(Acquire{acquire.lease, acquire.worker}, step);
   }
   void apply(const Lapse& lapse, Step& step) {
+    if (lapse.lease == 99) throw std::runtime_error("next day");
     stamp = step.log_time;
     if (planted == Bug::wall_clock) stamp = wall_time_now().time_since_epoch() / 24h;
     if (planted == Bug::real_clock)
@@ -206,6 +209,7 @@ TEST(SimulatedService, MustKeepItsInvariants) {
 }
 
 TEST(SimulatedService, MustNotThrow) {
+  EXPECT_TRUE(finds(leases_with(Bug::throws_next_day), "has thrown \"next day\""));
   EXPECT_TRUE(finds(leases_with(Bug::throws), "acquire.* has thrown \"map::at\""));
   EXPECT_TRUE(finds(toggles_with(Bug::throws), "toggle.* has thrown \"full\""));
 }
@@ -241,6 +245,14 @@ TEST(SimulatedService, MustNotChangeWithoutANewVersion) {
   added.since(2);
   EXPECT_EQ(check(next), "");
   EXPECT_TRUE(says(check_baseline(next.definition(), baseline.substr(1)), "not the binary file"));
+  EXPECT_EQ(commands_without_success(next.definition(), baseline), std::set<std::string>{"force"});
+  next.version(1);
+  EXPECT_TRUE(says(check(next), "the service needs version"));
+
+  const auto wider = leases_with<AcquireFor>(Bug::none);
+  EXPECT_TRUE(says(
+      check_baseline(released.definition(), make_baseline(wider.definition(), {log_of(wider)})),
+      "`acquire.request.is_forced`, so it must keep"));
 }
 
 // Only a bug of Coracle could cause these histories.

@@ -423,5 +423,21 @@ TEST_F(WatchOfAClient, DoesNotReturnToTheClusterFromBeforeARestore) {
   EXPECT_EQ(said, "a expired");
 }
 
+TEST(ReadState, ManySlowReadersDoNotHoldUpCommands) {
+  ServiceWorld cluster;
+  int done = 0;
+  for (int reader = 0; reader < 100; ++reader) {
+    cluster.spawn(1, [&](Node& node) -> Task<> {
+      co_await node.read_state([]() -> Task<> { co_await sleep_for(20ms); });
+      ++done;
+    });
+  }
+  cluster.world.run_for(100ms);
+  cluster.propose("x");
+  EXPECT_LT(done, 10);
+  cluster.world.run_for(2s);
+  EXPECT_EQ(done, 100);
+}
+
 }  // namespace
 }  // namespace coracle::raft

@@ -1,0 +1,42 @@
+// A service with the mistake that the variable MISTAKE names, for services_test.py.
+#include <cstdlib>
+#include <ctime>
+#include <iostream>
+#include <random>
+#include <unordered_set>
+
+#include <coracle/raft/service.h>
+
+using namespace coracle;
+
+const std::string kMistake = std::getenv("MISTAKE");
+const std::uint64_t kHashSeed = std::random_device()();
+
+struct Pick {
+  std::uint64_t from = 0;
+};
+CORACLE_FIELDS(Pick, from)
+
+struct Picker {
+  std::uint64_t picks = 0;
+
+  std::uint64_t apply(Pick pick, raft::Step& /*step*/) {
+    std::cerr << "some output for debugging\n";
+    if (kMistake == "refusal") throw raft::Refused("never");
+    if (kMistake == "seconds") return static_cast<std::uint64_t>(std::time(nullptr));
+    if (kMistake != "order") return ++picks;
+    const auto hash = [](std::uint64_t value) { return Random(kHashSeed ^ value).next(); };
+    std::unordered_set<std::uint64_t, decltype(hash)> all;
+    for (std::uint64_t value = 0; value < 100; ++value) all.insert(pick.from + value);
+    return *all.begin();
+  }
+};
+CORACLE_FIELDS(Picker, picks)
+
+int main(int argc, char** argv) {
+  raft::Service<Picker> picker("picker");
+  picker.command<Pick>("pick");
+  picker.random_request([](const Picker&, Random& random) { return Pick{random.below(10'000)}; });
+  picker.invariant("few picks", [](const Picker& state) { return state.picks < 3; });
+  return picker.main(argc, argv);
+}
