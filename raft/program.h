@@ -59,11 +59,11 @@ class ServiceMethod {
 
 // The flags of `simulate`, for Program::simulate().
 struct SimulationOptions {
-  std::uint64_t seed = 1;
-  std::uint64_t seeds = 1;
-  Duration time = std::chrono::seconds(60);
-  std::string_view faults = "all";
-  double operations = 20;
+  std::uint64_t seed = 1;                    // The first seed.
+  std::uint64_t seeds = 1;                   // How many seeds to run.
+  Duration time = std::chrono::seconds(60);  // How long to inject faults.
+  std::string_view faults = "all";           // `all`, `none`, or a list as for `--faults`.
+  double operations = 20;  // The most requests per second, of all clients together.
 };
 
 // Describe it completely before you run it. It must outlive its servers and clients.

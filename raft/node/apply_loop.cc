@@ -54,10 +54,13 @@ Task<> ApplyLoop::run() {
 Task<WatchPosition> ApplyLoop::pause_for(const std::function<Task<>()>& read) {
   constexpr Duration kReadersTurn = std::chrono::milliseconds(10);
   std::optional<Mutex::Guard> turn;
-  do {
+  turn.emplace(co_await changing_.lock());
+  for (bool others_wait = true;
+       others_wait && now() > deadline_after(waits_since_, kReadersTurn);) {
     turn.reset();
+    others_wait = changing_.locked();
     turn.emplace(co_await changing_.lock());
-  } while (!has_ended_ && now() > deadline_after(waits_since_, kReadersTurn));
+  }
   if (has_ended_) throw NotLeader("read", kNobody);
   co_await read();
   co_return watches_.position();

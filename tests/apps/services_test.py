@@ -83,10 +83,6 @@ class WithService(unittest.TestCase):
 class Jobs(WithService):
     name = "jobs"
 
-    def leader(self):
-        status = self.cluster.await_answer(1, "coracle.await_leader", 0)
-        return status[2]
-
     def follow(self, position, events, stop):
         server = 1
         while not stop.is_set():
@@ -147,14 +143,14 @@ class Jobs(WithService):
             self.addCleanup(workers[-1].kill)
             urls.append(urls.pop(0))
         self.until(done)
-        killed = self.until(self.leader)
+        killed = self.cluster.leader()
         self.cluster.kill(killed)
         workers[0].kill()
         submit(killed % 3 + 1)
         self.start(killed)
         self.assertEqual(self.ask("/finish", late, killed)[0], 409)
 
-        hung = self.until(self.leader)
+        hung = self.cluster.leader()
         for process in (self.cluster.processes[hung], workers[1]):
             process.send_signal(signal.SIGSTOP)
         submit(hung % 3 + 1)

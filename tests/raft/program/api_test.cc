@@ -277,7 +277,7 @@ TEST_F(ServiceApi, DescribesItself) {
   EXPECT_EQ(paths, "/events/note/tasks");
   EXPECT_EQ(net::print_json(document.at("servers")), R"([{"url":"."}])");
   EXPECT_HAS(net::print_json(document.at("components")),
-             R"("Count":{"properties":{"key":{"type":"string"},"twice":{"type":"boolean"}},)");
+             R"("Count":{"type":"object","properties":{"key":{"type":"string"},"twice":)");
 }
 
 // Logs and snapshots outlive every binary.
