@@ -103,10 +103,11 @@ Task<std::vector<SharedBytes>> StructMachine::apply(std::span<const raft::Comman
     for (; results.size() < commands.size() && busy_for_ < kTurn; busy_for_ = now() - began)
       apply_next();
   }
-  if (const std::uint64_t count = unreported_.empty() ? 0 : failures_.count()) {
-    log_error("event=command_threw {} count={}", unreported_, count);
+  const std::optional<Failure> failure = std::exchange(unreported_, {});
+  if (const std::uint64_t count = failure ? failures_.count() : 0) {
+    log_error("event=command_threw command={} index={} error={} count={}", failure->command,
+              failure->index, quote(failure->why), count);
   }
-  unreported_.clear();
   co_return results;
 }
 
@@ -130,8 +131,7 @@ SharedBytes StructMachine::apply_one(const raft::Command& command) {
     throw;
   } catch (...) {
     const std::string why = describe_exception(std::current_exception());
-    unreported_ =
-        fmt::format("command={} index={} error={}", method->name, command.index, quote(why));
+    unreported_ = Failure{method->name, command.index, why};
     return as_result(Refused(kThrew, why, 500));
   }
 }

@@ -29,6 +29,12 @@ class StructMachine final : public raft::StateMachine {
   [[nodiscard]] const void* state() const { return state_.get(); }
 
  private:
+  struct Failure {
+    std::string_view command;
+    raft::LogIndex index;
+    std::string why;
+  };
+
   [[nodiscard]] raft::SharedBytes apply_one(const raft::Command& command);
   [[nodiscard]] raft::SharedBytes run(const Method& method, net::Unpacker& request,
                                       raft::Step* step);
@@ -36,8 +42,8 @@ class StructMachine final : public raft::StateMachine {
   const Definition& service_;
   Object state_;
   std::vector<std::byte> reply_;
-  Duration busy_for_{};     // since other tasks had a turn, at most
-  std::string unreported_;  // the latest exception that was not a Refused
+  Duration busy_for_{};                // since other tasks had a turn, at most
+  std::optional<Failure> unreported_;  // the latest exception that was not a Refused
   LogThrottle failures_;
 };
 

@@ -83,6 +83,11 @@ class WithService(unittest.TestCase):
 class Jobs(WithService):
     name = "jobs"
 
+    def leader(self):
+        said = self.command("status", "--timeout", "1m", "--servers", self.servers)
+        found = re.search(r"node=(\d) role=leader", said)
+        return found and int(found[1])
+
     def follow(self, position, events, stop):
         server = 1
         while not stop.is_set():
@@ -143,14 +148,14 @@ class Jobs(WithService):
             self.addCleanup(workers[-1].kill)
             urls.append(urls.pop(0))
         self.until(done)
-        killed = self.cluster.leader()
+        killed = self.until(self.leader)
         self.cluster.kill(killed)
         workers[0].kill()
         submit(killed % 3 + 1)
         self.start(killed)
         self.assertEqual(self.ask("/finish", late, killed)[0], 409)
 
-        hung = self.cluster.leader()
+        hung = self.until(self.leader)
         for process in (self.cluster.processes[hung], workers[1]):
             process.send_signal(signal.SIGSTOP)
         submit(hung % 3 + 1)

@@ -17,7 +17,7 @@ struct Finding {
 
 struct Include {
   std::size_t line = 0;
-  std::string target;  // "apps/flags.h" with its quotes, or <vector> with its brackets
+  std::string target;  // "tests/sanitized.h" with its quotes, or <vector> with its brackets
 
   // Returns    the path from the root for one of our headers: net/tcp.h for <coracle/net/tcp.h>.
   //            Otherwise nothing.

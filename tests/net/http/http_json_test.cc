@@ -60,7 +60,7 @@ TEST(Json, ErrorsNameTheField) {
   EXPECT_EQ(json_fault<Twig>(R"({"twigs":[{"age":256}]})"),
             R"(field "twigs": element 1: field "age": expected integer from 0 to 255, got 256)");
   EXPECT_EQ(json_fault<AllKinds>(R"({"bytes":"?"})"), R"(field "bytes": expected bytes in base64)");
-  EXPECT_EQ(json_fault<Twig>(std::string(100'000, '[')),
+  EXPECT_EQ(json_fault<Packed>(std::string(100'000, '[')),
             "the JSON is nested deeper than 100 levels");
   EXPECT_TRUE(json_fault<Twig>("{").starts_with("not JSON: parse error at line 1"));
   EXPECT_EQ(parse_json<Twig>(R"({"name":"a","new":[1]})", UnknownFields::skip).age, 7);
