@@ -28,8 +28,8 @@
 
 namespace coracle::raft {
 
-// The answer "no" to a command or query, which throws it. Nothing is rolled back, so check first,
-// and change the state afterwards.
+// The answer "no" to a command or query, which throws it. Nothing is rolled back, so a command
+// must check first, and change the state afterwards. A timer's command has nobody to say no to.
 class Refused : public std::runtime_error {
  public:
   // `code` is for programs, such as "lease_lost", and `message` for people. `status` is for HTTP;
@@ -158,7 +158,7 @@ class Service : public Program {
   // ---- For both ----
 
   // Names the type of the events that commands publish, and adds `GET /events`. For several kinds
-  // of events, use a std::variant.
+  // of events, name a std::variant (codec.h), and publish its alternatives.
   template <class Published>
   void events() {
     set_events(service_detail::TypeOf<Published>::kType);

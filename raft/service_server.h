@@ -74,6 +74,15 @@ class ServiceServer {
     return finish<Reply>(method, begin(method, &request, std::move(key)));
   }
 
+  // The same for a command that a task of Node::while_leading() has decided on: it is appended in
+  // that term, or never.
+  //   Throws     Refused; what Leadership::propose() throws.
+  template <class Reply = void, class Request>
+  [[nodiscard]] Task<Reply> call(Request&& request, Leadership leadership) {
+    const service_detail::Method& method = service_detail::method_for<Reply, Request>(service_);
+    return finish<Reply>(method, begin_in_term(method, &request, leadership));
+  }
+
   // ---- Mechanism ----
 
   ServiceServer(const service_detail::Definition& service, Node& node, StateMachine& machine,
@@ -92,6 +101,8 @@ class ServiceServer {
     SharedBytes result = co_await std::move(begun);
     co_return service_detail::unpacked<Reply>(reply_in(method, std::move(result)));
   }
+  static Task<SharedBytes> begin_in_term(const service_detail::Method& method, const void* request,
+                                         Leadership leadership);
   Task<SharedBytes> read(const service_detail::Method& method, SharedBytes request);
 
   const service_detail::Definition& service_;

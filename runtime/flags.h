@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+// NOLINTNEXTLINE(readability-identifier-naming)
 namespace CLI {  // the library that does the parsing; only flags.cc includes it
 class App;
 class Option;

@@ -1,7 +1,6 @@
 #include <coracle/net/http_json.h>
 
-#include <cctype>
-
+#include <coracle/net/http/http_grammar.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/run_blocking.h>
 
@@ -20,8 +19,7 @@ CORACLE_FIELDS(JsonErrorBody, error, message)
 std::string as_code(std::string_view words) {
   std::string code;
   for (const char letter : words) {
-    code +=
-        letter == ' ' ? '_' : static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
+    code += letter == ' ' ? '_' : to_lower(letter);
   }
   return code;
 }

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include <coracle/net/http/http_grammar.h>
+#include <coracle/net/json/base64.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/quote.h>
 
@@ -29,24 +30,6 @@ std::string without_secrets(std::string_view url) {
   std::string shown(url.substr(0, query));
   if (at != url.npos && begin <= std::min(at, query)) shown.replace(begin, at - begin, "...");
   return query < url.size() ? shown + "?..." : shown;
-}
-
-// RFC 4648, section 4. OpenSSL has it, but programs without TLS do not link that.
-std::string to_base64(std::string_view text) {
-  constexpr std::string_view kDigits =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  std::string encoded;
-  for (std::size_t at = 0; at < text.size(); at += 3) {
-    const std::string_view group = text.substr(at, 3);
-    std::size_t bits = 0;
-    for (std::size_t i = 0; i < 3; ++i) {
-      bits = bits << 8U | (i < group.size() ? static_cast<unsigned char>(group[i]) : 0U);
-    }
-    for (std::size_t i = 0; i < 4; ++i) {
-      encoded += i <= group.size() ? kDigits[bits >> (18 - 6 * i) & 63U] : '=';
-    }
-  }
-  return encoded;
 }
 
 }  // namespace
@@ -82,7 +65,7 @@ HttpUrl parse_http_url(std::string_view url) {
     std::optional<std::string> user = decode_percent(authority.substr(0, at));
     if (!user) throw refuse("a % in the user or the password must be written as %25");
     if (user->find(':') == user->npos) *user += ':';
-    parsed.authorization = "Basic " + to_base64(*user);
+    parsed.authorization = "Basic " + encode_base64(*user);
     authority.remove_prefix(at + 1);
   }
   parsed.target = rest.substr(end);

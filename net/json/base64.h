@@ -1,4 +1,4 @@
-// Bytes as text (RFC 4648).
+// Bytes as text (RFC 4648). OpenSSL has it, but programs without TLS do not link that.
 #pragma once
 
 #include <optional>

@@ -95,12 +95,16 @@ Task<SharedBytes> Definition::answer(const Method& method, raft::StateMachine& m
 
 SharedBytes command_for(const Method& method, const void* request) try {
   if (method.encode) return method.encode(request);
-  return bytes_written_by([&](net::Packer& out) {
+  SharedBytes command = bytes_written_by([&](net::Packer& out) {
     out.array(3);
     out.string(method.name);
     out.integer(method.since);
     method.request.pack(out, request);
   });
+  // Every server would stop at a command that it cannot read.
+  if (method.has_own_codec)
+    static_cast<void>(object_in(Value(method.request, request).packed(), method.request));
+  return command;
 } catch (const std::exception& thrown) {
   refuse_for(thrown);
 }

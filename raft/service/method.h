@@ -79,6 +79,7 @@ struct Method {
   const Type& reply;
   std::string about{};
   std::uint64_t since = 1;
+  bool has_own_codec = false;  // a part of the request, which may refuse what it has written
 
   // Of a state that is a struct: calls apply() or query(). False if the request is malformed.
   bool (*run)(void* state, net::Unpacker& request, raft::Step* step, net::Packer& reply) = nullptr;

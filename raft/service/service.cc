@@ -4,7 +4,9 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
+#include <set>
 
+#include <coracle/raft/client_codec.h>
 #include <coracle/raft/service/definition.h>
 #include <coracle/raft/service/struct_machine.h>
 #include <coracle/runtime/check.h>
@@ -25,6 +27,12 @@ bool is_plain_name(std::string_view name) {
   return !name.empty() && std::ranges::all_of(name, [](unsigned char c) {
     return std::isalnum(c) != 0 || c == '_' || c == '-';
   });
+}
+
+bool has_own_codec(const service_detail::Shape& shape, std::set<const void*>& seen) {
+  if (!seen.insert(&shape).second) return false;
+  return shape.kind == service_detail::Shape::Kind::any ||
+         std::ranges::any_of(shape.parts, [&](auto part) { return has_own_codec(part(), seen); });
 }
 
 }  // namespace
@@ -48,11 +56,19 @@ void Step::set_timer_to(std::string_view key, TimeSpan after, service_detail::Va
 }
 
 void Step::publish_value(std::string_view key, service_detail::Value event) const {
-  if (service_.event == nullptr || service_.event->id != event.type.id) {
-    throw std::logic_error(
-        "an event must have exactly the type that the service names with events<T>()");
+  const Type& named =
+      service_.event != nullptr ? *service_.event : service_detail::TypeOf<void>::kType;
+  if (named.id == event.type.id) return Command::publish(key, event.packed());
+  const service_detail::Shape& shape = named.shape();
+  for (std::size_t at = 0;
+       shape.kind == service_detail::Shape::Kind::variant && at < shape.parts.size(); ++at) {
+    if (&shape.part(at) != &event.type.shape()) continue;
+    return Command::publish(
+        key, pack(std::pair(shape.names[at], service_detail::Encoded{event.packed()})));
   }
-  Command::publish(key, event.packed());
+  const std::string title(event.type.shape().title);
+  throw std::logic_error("the service must name the type of this event, with events<" +
+                         (title.empty() ? "T" : title) + ">() or in a variant");
 }
 
 ServiceRequest::ServiceRequest(service_detail::Value value)
@@ -98,8 +114,13 @@ Method& Program::add_method(std::string_view name, Method::Kind kind, const Type
   CORACLE_CHECK(definition_->find(name) == nullptr, quote(name) + " must be added only once");
   CORACLE_CHECK(definition_->find(request) == nullptr,
                 quote(name) + " must have a struct of its own");
+  std::set<const void*> seen;
   return definition_->methods.emplace_back(
-      Method{.name = std::string(name), .kind = kind, .request = request, .reply = reply});
+      Method{.name = std::string(name),
+             .kind = kind,
+             .request = request,
+             .reply = reply,
+             .has_own_codec = has_own_codec(request.shape(), seen)});
 }
 
 void Program::set_events(const Type& type) { definition_->event = &type; }

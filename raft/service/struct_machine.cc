@@ -26,6 +26,11 @@ SharedBytes as_result(const Refused& refused) {
   return bytes;
 }
 
+// Other servers apply this command, so to go on would lose data.
+class WrongBinary final : public std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
+
 struct CommandHead {
   std::string_view name;
   std::uint64_t since = 0;
@@ -116,17 +121,24 @@ Task<std::vector<SharedBytes>> StructMachine::apply(std::span<const raft::Comman
 SharedBytes StructMachine::apply_one(const raft::Command& command) {
   net::Unpacker in(command.data);
   const auto [name, since, method] = take_head(service_, in);
-  if (in.failed()) return as_result(Refused("bad_request", "not a command of this service", 400));
+  if (in.failed()) {
+    unreported_ = Failure{"none", command.index,
+                          "not a command of this service: propose with ServiceServer::call()"};
+    return as_result(Refused(kThrew, unreported_->why, 500));
+  }
   if (since > command.behaviour) return as_result(refusal_before_upgrade());
-  if (method == nullptr) {  // other servers apply it, so to go on would lose data
-    throw std::runtime_error("this binary lacks the command " + quote(name) +
-                             ": it was removed, or added without since()");
+  if (method == nullptr) {
+    throw WrongBinary("this binary lacks the command " + quote(name) +
+                      ": it was removed, or added without since()");
   }
   try {
     raft::Step step(service_, command);
     return run(*method, in, &step);
   } catch (const Refused& refused) {
+    if (command.timer) unreported_ = Failure{method->name, command.index, refused.what()};
     return as_result(refused);
+  } catch (const WrongBinary&) {
+    throw;
   } catch (const std::bad_alloc&) {
     throw;
   } catch (...) {
@@ -140,7 +152,8 @@ SharedBytes StructMachine::run(const Method& method, net::Unpacker& request, raf
   reply_.clear();
   net::Packer out(reply_);
   if (!method.run(state_.get(), request, step, out)) {
-    throw std::runtime_error("the request does not fit this program: " + request.error());
+    throw WrongBinary("this binary cannot read a request for " + quote(method.name) +
+                      ", so its struct has changed: " + request.error());
   }
   return reply_;
 }

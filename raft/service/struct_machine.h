@@ -43,7 +43,7 @@ class StructMachine final : public raft::StateMachine {
   Object state_;
   std::vector<std::byte> reply_;
   Duration busy_for_{};                // since other tasks had a turn, at most
-  std::optional<Failure> unreported_;  // the latest exception that was not a Refused
+  std::optional<Failure> unreported_;  // the latest
   LogThrottle failures_;
 };
 

@@ -33,7 +33,7 @@ def run_node(*arguments, text=None):
 class PageTest(unittest.TestCase):
     def evaluate(self, module, expression, value=None):
         """The value of a JavaScript expression, which can use the exports of a module, and `value`."""
-        path = os.path.join(ROOT, "apps", "page", module)
+        path = os.path.join(ROOT, "raft", "service", "page", module)
         ended = run_node("--input-type=module", text=(
             f"import * as page from {json.dumps('file://' + os.path.realpath(path))};\n"
             f"const value = {json.dumps(value)};\n"

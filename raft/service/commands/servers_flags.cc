@@ -13,6 +13,7 @@ Flag add_servers_flag(Flags& command, std::vector<std::string>& servers, const s
 
 std::vector<net::HostPort> addresses_of(const std::vector<std::string>& servers) {
   std::vector<net::HostPort> addresses;
+  addresses.reserve(servers.size());
   for (const std::string& server : servers) {
     addresses.push_back(service_detail::host_port_of("--servers", server));
   }

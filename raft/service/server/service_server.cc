@@ -52,6 +52,13 @@ Task<SharedBytes> ServiceServer::begin(const service_detail::Method& method, con
   return node_.propose(command_for(method, request));
 }
 
+Task<SharedBytes> ServiceServer::begin_in_term(const service_detail::Method& method,
+                                               const void* request, Leadership leadership) {
+  CORACLE_CHECK(method.kind == service_detail::Method::Kind::command,
+                "a query must be called without a leadership");
+  return leadership.propose(command_for(method, request));
+}
+
 SharedBytes ServiceServer::reply_in(const service_detail::Method& method, SharedBytes result) {
   if (method.kind == service_detail::Method::Kind::query) return result;
   return reply_for(method, std::move(result));

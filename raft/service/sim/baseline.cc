@@ -43,7 +43,7 @@ void add_parts(Layout& layout, const Shape& shape, const std::string& path, cons
   for (std::size_t at = 0; at < std::max(shape.parts.size(), shape.names.size()); ++at) {
     const std::string own = at < shape.names.size() ? "." + std::string(shape.names[at]) : "";
     const bool is_by_name = !own.empty() && shape.kind != Shape::Kind::record;
-    add_parts(layout, shape.part(at), path + (is_by_name ? own : "." + std::to_string(at)),
+    add_parts(layout, shape.part(at), path + (is_by_name ? "/" + own : "." + std::to_string(at)),
               name + own, around);
   }
 }
@@ -69,6 +69,23 @@ void check_layout(const Definition& service, const Baseline& baseline) {
   for (const auto& [path, name] : baseline.layout) {
     if (!own.contains(path))
       throw Mistake("stored data contains `" + name + "`, so it must keep its place and its type");
+  }
+  // An old server can skip a new field, but not a new enumerator or alternative.
+  for (const auto& [path, name] : own) {
+    const Method* const method = service.find(path.substr(0, path.find(".request")));
+    const std::size_t choice = path.rfind("/.");
+    if (method == nullptr || method->kind != Method::Kind::command || choice == std::string::npos ||
+        baseline.layout.contains(path))
+      continue;
+    const auto has_prefix = [&](const std::string& prefix) {
+      const auto found = baseline.layout.lower_bound(prefix);
+      return found != baseline.layout.end() && found->first.starts_with(prefix);
+    };
+    if (has_prefix(path.substr(0, choice + 1)) &&
+        !has_prefix(path.substr(0, path.find_first_of(".:", choice + 2)) + ":")) {
+      throw Mistake("old servers cannot read `" + name +
+                    "`: keep the old type for this command, and add a new command");
+    }
   }
 }
 
@@ -123,7 +140,9 @@ Task<> check_run(const Definition& service, const Baseline& baseline,
       if (service.state != nullptr) command.done.state = co_await restored.save(command.behaviour);
     }
     const Done done = co_await replica.apply_one(command);
-    const std::string difference = contrast(service, command, command.done, done);
+    const std::string difference =
+        contrast(service, command, command.done, done,
+                 author == Author::release ? "then, and now" : "in two processes");
     if (difference.empty()) continue;
     if (author == Author::same_program) {
       throw Mistake("apply() is not deterministic: replicas in two processes differ after " +

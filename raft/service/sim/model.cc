@@ -29,6 +29,7 @@ class Model {
     co_await sleep_for(kLater);  // than any server
     model_.emplace(co_await Replica::open(service_));
     twin_.emplace(co_await Replica::open(service_));
+    initial_ = co_await model_->save(1);
     co_await check_reads();
     for (const Logged& command : run_.log) {
       co_await apply(command);
@@ -59,9 +60,21 @@ class Model {
         static_cast<void>(reply_for(*method, done_.back().result));
     } catch (const raft::Refused& refused) {
       if (refused.code() == kThrew)
-        fail(name_of(command) + " has thrown " + quote(refused.message()),
-             "\n  To say no, throw raft::Refused.");
+        fail(name_of(command) + " has thrown " + quote(refused.message()));
+      if (service_.state != nullptr) check_refusal(command, refused);
     }
+  }
+
+  void check_refusal(const Logged& command, const raft::Refused& refused) const {
+    if (command.timer)
+      fail(name_of(command) + " was " + text_of(refused),
+           "\n  Nobody hears that. If a timer has nothing to do, return.");
+    const std::string changes = changes_by(command);
+    if (changes.empty()) return;
+    fail(name_of(command) + " was refused, but has changed something",
+         changes +
+             "\n  Check first. A command that must record its failure returns a reply that says "
+             "so.");
   }
 
   // The twin is still in the state before the command, which invariants need. If it differs from
@@ -70,10 +83,21 @@ class Model {
     const std::string broken = broken_invariant();
     const Done other = co_await twin_->apply_one(command);
     if (!done_.back().agrees_with(other)) {
-      co_await blame_snapshot(name_of(command) + " does something else after a restore",
-                              contrast(service_, command, done_.back(), other));
+      co_await blame_snapshot(
+          name_of(command) + " does something else after a restore",
+          contrast(service_, command, done_.back(), other, "without a restore, and with one"));
     }
-    if (!broken.empty()) fail("the invariant " + broken + " is broken by " + name_of(command));
+    if (!broken.empty())
+      fail("the invariant " + broken + " is broken by " + name_of(command), changes_by(command));
+  }
+
+  [[nodiscard]] const std::optional<SavedState>& state_before() const {
+    return done_.size() > 1 ? done_[done_.size() - 2].state : initial_;
+  }
+
+  [[nodiscard]] std::string changes_by(const Logged& command) const {
+    return contrast(service_, command, {.result = done_.back().result, .state = state_before()},
+                    done_.back(), "before, and after");
   }
 
   [[nodiscard]] std::string broken_invariant() const {
@@ -117,7 +141,7 @@ class Model {
     restored.state = co_await replica.save(command.behaviour);
     if (!restored.state || restored.state == done_.back().state) co_return;
     fail(mistake + " after " + name_of(command),
-         contrast(service_, command, done_.back(), restored));
+         contrast(service_, command, done_.back(), restored, "saved, and restored"));
   }
 
   Task<> check_reads() {
@@ -132,8 +156,10 @@ class Model {
           (done_.empty() ? "" : " after " + name_of(run_.log[done_.size() - 1]));
       const std::string again = co_await model_->answer(*read.method, read.request);
       if (own != restored && own == again)
-        co_await blame_snapshot(query + " has another reply after a restore",
-                                contrast("the reply", own, restored));
+        co_await blame_snapshot(
+            query + " has another reply after a restore",
+            contrast("the reply (without a restore, and with one)", own, restored) +
+                "\n  Or it iterates over an unordered container.");
       fail(query + " is not deterministic",
            contrast("the reply", own, own == read.reply ? again : *read.reply)
                .append(kAdviceOnDeterminism));
@@ -175,7 +201,8 @@ class Model {
   std::optional<Replica> model_;
   std::optional<Replica> twin_;
   std::optional<Replica> used_;  // is restored again and again
-  std::vector<Done> done_;       // by the model
+  std::optional<SavedState> initial_;
+  std::vector<Done> done_;  // by the model
 };
 
 // Returns    what is wrong with the place of an operation in the log; empty if nothing is.

@@ -47,7 +47,7 @@ Task<Replica> Replica::open(const Definition& service) {
     if (auto* const durable = replica.machine_->as_durable()) co_await durable->load_progress();
     co_return std::move(replica);
   } catch (const std::exception& thrown) {
-    blame("making a state machine without a directory", thrown);
+    blame("making the state machine", thrown);
   }
 }
 

@@ -94,20 +94,21 @@ std::string contrast(std::string_view what, std::string_view one, std::string_vi
 }
 
 std::string contrast(const Definition& service, const Logged& command, const Done& one,
-                     const Done& other) {
-  std::string text = contrast("the reply", text_of_result(service, command, one.result),
+                     const Done& other, std::string_view sides) {
+  const std::string both = " (" + std::string(sides) + ")";
+  std::string text = contrast("the reply" + both, text_of_result(service, command, one.result),
                               text_of_result(service, command, other.result));
-  text +=
-      contrast("timers and events", text_of(service, one.effects), text_of(service, other.effects));
+  text += contrast("timers and events" + both, text_of(service, one.effects),
+                   text_of(service, other.effects));
   if (!one.state || !other.state || one.state == other.state) return text;
-  const std::string states = contrast("the state", text_of_state(service, *one.state),
+  const std::string states = contrast("the state" + both, text_of_state(service, *one.state),
                                       text_of_state(service, *other.state));
   return text + (states.empty() ? "\n  the bytes of the state differ" : states);
 }
 
 std::string latest_of(const Definition& service, std::span<const Logged> log) {
   constexpr std::size_t kCommandsShown = 12;
-  std::string text = "\n  the latest commands (--history FILE writes all):";
+  std::string text = "\n  the latest commands (`simulate --history FILE` writes all):";
   for (const Logged& command : log.last(std::min(log.size(), kCommandsShown))) {
     text += fmt::format("\n    {} -> {}", name_of(command),
                         shortened(text_of_result(service, command, command.done.result)));

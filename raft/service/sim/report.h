@@ -34,7 +34,8 @@ void name_timer(const Definition& service, std::string_view key, Logged& entry);
 [[nodiscard]] std::string contrast(std::string_view what, std::string_view one,
                                    std::string_view other);
 [[nodiscard]] std::string contrast(const Definition& service, const Logged& command,
-                                   const Done& one, const Done& other);
+                                   const Done& one, const Done& other,
+                                   std::string_view sides = "on two replicas");
 
 // Returns    lines with the last of these commands, and their replies.
 [[nodiscard]] std::string latest_of(const Definition& service, std::span<const Logged> log);

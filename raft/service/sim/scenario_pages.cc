@@ -63,9 +63,10 @@ Task<bool> write_scenario_page(std::string path, std::string text, std::string p
   const std::string failure = failure_of(played);
   const std::string html = recording.page();
   co_await write_whole_file(page, html);
-  fmt::print("{} {}: {}\n{}", failure.empty() ? "passed" : "FAILED", path, page, failure);
+  const bool has_passed = failure.empty();
+  fmt::print("{} {}: {}\n{}", has_passed ? "passed" : "FAILED", path, page, failure);
   std::fflush(stdout);
-  co_return failure.empty();
+  co_return has_passed;
 }
 
 // Reads the claim of a script, and checks that the script is valid.

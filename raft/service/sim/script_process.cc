@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include <coracle/raft/service/program_name.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/event.h>
 #include <coracle/runtime/process.h>
@@ -124,7 +125,10 @@ std::string failure_of(const PlayedScript& played) {
   const bool has_reported = result != std::string::npos && played.status.signal == 0;
   if (!has_reported && !played.errors.empty()) return played.errors;
   if (played.status.signal != 0)
-    return "the process died of signal " + std::to_string(played.status.signal);
+    return "the process died of signal " + std::to_string(played.status.signal) +
+           named(
+               "\n  To debug it, save the script with --print, and run `coracle scenario FILE` in "
+               "a debugger.\n");
   if (result == std::string::npos) return "the process died";
   const std::string why = played.output.substr(played.output.find('\n', result) + 1);
   return why.empty() ? "the process died" : why;

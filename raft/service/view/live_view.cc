@@ -352,6 +352,7 @@ Task<> LiveView::show(net::HttpResponseStream& browser) {
   std::string start;
   Json fields{{"title", "Coracle"}, {"live", true}, {"controls", options_.has_controls}};
   std::vector<Json> links;
+  links.reserve(options_.links.size());
   for (const PageLink& link : options_.links) {
     links.push_back({{"path", link.path}, {"content", link.content}});
   }

@@ -97,6 +97,7 @@ std::string describe_log(const ServerStatus& status) {
 std::string to_json(const ServerStatus& status) {
   const auto known = [](std::uint64_t id) { return id == 0 ? Json(nullptr) : Json(id); };
   std::vector<Json> members;
+  members.reserve(status.members.size());
   for (const raft::MemberStatus& member : status.members) {
     members.push_back({{"id", member.id},
                        {"matched_index", member.matched_index},

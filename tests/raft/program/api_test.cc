@@ -268,6 +268,22 @@ TEST_F(ServiceApi, RefusesNewKeysRatherThanForgetOldOnes) {
   EXPECT_EQ(outcomes, "01234567-09");
 }
 
+TEST_F(ServiceApi, LetsTheLeaderCallInItsTerm) {
+  Service<Notes> busy = notes_service(1);
+  busy.on_start([](ServiceServer& server) {
+    server.tasks().spawn("lead", [&server] {
+      return server.node().while_leading([&server](Leadership leadership) -> Task<> {
+        const Note note{"led", "x"};
+        co_await server.call(note, leadership);
+      });
+    });
+  });
+  for (ServerId id = 1; id <= 3; ++id) hosts_[id]->crash();
+  for (ServerId id = 1; id <= 3; ++id) start(id, busy);
+  EXPECT_EQ(ask(1, "GET /tasks?key=led"), "200 1");
+  for (ServerId id = 1; id <= 3; ++id) hosts_[id]->crash();
+}
+
 TEST_F(ServiceApi, DescribesItself) {
   using Object = std::map<std::string, net::Packed>;
   const auto document = net::parse_json<Object>(ask(1, "GET /openapi.json").substr(4));

@@ -32,7 +32,9 @@ enum class Bug {
   live_image,
   merging_restore,
   no_images,
-  throws_next_day
+  throws_next_day,
+  late_refusal,
+  refused_timer
 };
 Bug planted = Bug::none;
 
@@ -67,6 +69,7 @@ struct Leases {
 
   std::uint64_t apply(const Acquire& acquire, Step& step) {
     if (planted == Bug::throws) return holders.at(acquire.lease);
+    if (planted == Bug::late_refusal) ++stamp;
     if (holders.contains(acquire.lease) && planted != Bug::shared_lease) throw Refused("held");
     holders[acquire.lease] = acquire.worker;
     if (planted == Bug::throws_next_day) step.set_timer("day", 24h, Lapse{99});
@@ -81,6 +84,7 @@ struct Leases {
   }
   void apply(const Lapse& lapse, Step& step) {
     if (lapse.lease == 99) throw std::runtime_error("next day");
+    if (planted == Bug::refused_timer) throw Refused("no");
     stamp = step.log_time;
     if (planted == Bug::wall_clock) stamp = wall_time_now().time_since_epoch() / 24h;
     if (planted == Bug::real_clock)
@@ -214,6 +218,11 @@ TEST(SimulatedService, MustNotThrow) {
   EXPECT_TRUE(finds(toggles_with(Bug::throws), "toggle.* has thrown \"full\""));
 }
 
+TEST(SimulatedService, MustRefuseFirstAndOnlyClients) {
+  EXPECT_TRUE(finds(leases_with(Bug::late_refusal), "acquire.* was refused, but has changed"));
+  EXPECT_TRUE(finds(leases_with(Bug::refused_timer), "lapse.* was refused"));
+}
+
 TEST(SimulatedService, NeedsRandomRequests) {
   EXPECT_TRUE(finds(Service<Leases>("leases"), "call random_request"));
 }
@@ -253,6 +262,43 @@ TEST(SimulatedService, MustNotChangeWithoutANewVersion) {
   EXPECT_TRUE(says(
       check_baseline(released.definition(), make_baseline(wider.definition(), {log_of(wider)})),
       "`acquire.request.is_forced`, so it must keep"));
+}
+
+enum class Few : std::uint8_t { one };
+CORACLE_ENUM(Few, one)
+enum class More : std::uint8_t { one, two };
+CORACLE_ENUM(More, one, two)
+template <class Choice>
+struct Choose {
+  Choice choice{};
+};
+CORACLE_FIELDS(Choose<Few>, choice)
+CORACLE_FIELDS(Choose<More>, choice)
+struct Chooser {
+  void apply(auto choose, Step& step) { step.publish("", static_cast<int>(choose.choice)); }
+};
+CORACLE_FIELDS(Chooser)
+
+template <class Choice>
+Service<Chooser> chooser_of(Choice choice) {
+  Service<Chooser> chooser("chooser");
+  chooser.command<Choose<Choice>>("choose");
+  chooser.events<std::variant<std::string, int>>();
+  chooser.random_request([choice](const Chooser&, Random&) { return Choose<Choice>{choice}; });
+  return chooser;
+}
+
+TEST(SimulatedService, MustNotGiveAnOldCommandANewEnumerator) {
+  const auto old = chooser_of(Few::one);
+  const auto next = chooser_of(More::two);
+  EXPECT_TRUE(
+      says(check_baseline(next.definition(), make_baseline(old.definition(), {log_of(old)})),
+           "cannot read `choose.request.choice.two`"));
+  service_detail::Run run;
+  run.log = log_of(next);
+  EXPECT_EQ(run.log.at(0).done.effects.events.at(0).data, pack(std::variant<std::string, int>(1)));
+  EXPECT_TRUE(says(service_detail::mistake_found_by([&] { return judge(old.definition(), run); }),
+                   "this binary cannot read"));
 }
 
 // Only a bug of Coracle could cause these histories.
