@@ -21,10 +21,11 @@ class Flags;  // runtime/flags.h
 
 namespace coracle::raft {
 
-class LocalCluster;   // local_cluster.h
-struct Options;       // options.h
-struct ServerSetup;   // service_server.h
-class ServiceServer;  // service_server.h
+struct DiskLogOptions;  // disk_options.h
+class LocalCluster;     // local_cluster.h
+struct Options;         // options.h
+struct ServerSetup;     // service_server.h
+class ServiceServer;    // service_server.h
 namespace sim {
 class Workload;  // sim/workload.h
 }
@@ -106,6 +107,8 @@ class Program {
 
   // Lets `change` adjust each server's options after the flags, such as the size of commands.
   void configure(std::function<void(Options& options)> change);
+  // The same for its log on disk, such as `quick_start`. The simulator does not call it.
+  void configure_log(std::function<void(DiskLogOptions& options)> change);
 
   // Decides who may call what, on a server with TLS. `client` is the subject of a certificate, such
   // as `CN=worker`. `method` is the name of a command or query, `events`, the name of any other RPC

@@ -70,6 +70,7 @@ struct Definition {
 
   std::vector<std::function<void(raft::ServiceServer&)>> on_start;
   std::vector<std::function<void(raft::Options&)>> configure;
+  std::vector<std::function<void(raft::DiskLogOptions&)>> configure_log;
   std::function<bool(std::string_view client, std::string_view method)> allows;
   Duration key_lifetime = std::chrono::hours(1);
 

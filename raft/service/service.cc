@@ -145,6 +145,10 @@ void Program::on_start(std::function<void(ServiceServer&)> extend) {
   definition_->on_start.push_back(std::move(extend));
 }
 
+void Program::configure_log(std::function<void(DiskLogOptions&)> change) {
+  definition_->configure_log.push_back(std::move(change));
+}
+
 void Program::configure(std::function<void(Options&)> change) {
   definition_->configure.push_back(std::move(change));
 }

@@ -169,7 +169,8 @@ class OpenApi {
     std::vector<Json> parts;
     for (const auto part : shape.parts) parts.push_back(schema(part()));
     open_tuples_.erase(&shape);
-    return {{"type", "array"}, {"prefixItems", parts}};
+    // Some validators require `items`.
+    return {{"type", "array"}, {"prefixItems", parts}, {"items", object_with("anyOf", parts)}};
   }
 
   Json variant(const Shape& shape) {

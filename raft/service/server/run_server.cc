@@ -18,8 +18,11 @@
 #include <coracle/raft/service/view/server_observer.h>
 #include <coracle/raft/service/view/server_status.h>
 #include <coracle/raft/transport/breakable_transport.h>
+#include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/event.h>
 #include <coracle/runtime/log.h>
+#include <coracle/runtime/shielded.h>
 #include <coracle/runtime/task_group.h>
 
 namespace coracle::service_detail {
@@ -61,8 +64,21 @@ void check_is_safe(const raft::ServerSetup& setup, const net::Address& address) 
            address.to_string());
 }
 
-Task<> serve_api(net::HttpServer& api, net::TcpListener listener, net::ServeOptions options) {
+Task<> serve_api(net::HttpServer& api, net::TcpListener listener, net::ServeOptions options,
+                 Event& drained) {
+  const ScopeGuard at_end([&drained] { drained.set(); });
   co_await api.serve(listener, options);
+}
+
+// Requests in progress need the node, so it stops after the API.
+Task<> run_until(Event& drained, raft::Node& node) {
+  co_await task_group([&](TaskGroup& group) -> Task<> {
+    group.spawn("await_api", [&]() -> Task<> {
+      co_await drained.wait();
+      group.cancel();
+    });
+    co_await node.run();
+  });
 }
 
 // Runs the node, the two ports for HTTP, and the tasks of the service.
@@ -70,6 +86,7 @@ Task<> serve_all(const raft::ServerSetup& setup, raft::ServiceServer& server,
                  std::size_t connections_max) {
   std::optional<net::TcpListener> http;
   std::optional<StatusPages> pages;
+  Event drained;
   net::ServeOptions options{.drain = std::chrono::seconds(1),
                             .encryption = setup.http_encryption,
                             .connections_max = connections_max};
@@ -88,12 +105,17 @@ Task<> serve_all(const raft::ServerSetup& setup, raft::ServiceServer& server,
       net::TcpListener api = net::TcpListener::listen(*setup.api);
       log_info("node={} event=serves_api address={}", setup.id, api.local_address().to_string());
       options.encryption = setup.encryption;
-      options.drain = std::chrono::seconds(3);  // the node answers its requests within two
-      group.spawn("api", serve_api, std::ref(server.api()), std::move(api), options);
+      options.drain = std::chrono::seconds(3);
+      group.spawn("api", serve_api, std::ref(server.api()), std::move(api), options,
+                  std::ref(drained));
     }
     // It does not wait for a leader: the other servers may be started only after this one.
     net::notify_service_manager("READY=1");
-    co_await server.node().run();
+    if (setup.api) {
+      co_await shielded(Duration::max(), run_until(drained, server.node()));
+    } else {
+      co_await server.node().run();
+    }
   });
 }
 
@@ -109,7 +131,9 @@ Task<> run_server(const Definition& service, raft::ServerSetup setup) {
   check_is_safe(setup, *setup.listen);
   if (setup.http) check_is_safe(setup, *setup.http);
   if (setup.api) check_is_safe(setup, *setup.api);
-  raft::DiskStorage storage = co_await raft::DiskStorage::open(setup.data, setup.id);
+  raft::DiskLogOptions log;
+  for (const auto& change : service.configure_log) change(log);
+  raft::DiskStorage storage = co_await raft::DiskStorage::open(setup.data, setup.id, log);
   raft::RpcTransportOptions wire;
   wire.encryption = setup.encryption;
   if (setup.connections_max > 0) wire.connections_max = setup.connections_max;

@@ -44,6 +44,10 @@ Task<HttpResponse> readiness_of(raft::Node& node) {
   try {
     co_await with_timeout(kReadyTimeout, node.read_barrier());
     co_return HttpResponse("ready\n");
+  } catch (const TimedOut&) {
+    co_return HttpResponse(503,
+                           "not ready: a read takes over a second: there is no leader with a "
+                           "majority, or this server has much to apply\n");
   } catch (const Error& error) {
     co_return HttpResponse(503, std::string("not ready: ") + error.what() + "\n");
   }

@@ -2,6 +2,8 @@
 
 #include <spdlog/fmt/fmt.h>
 
+#include <algorithm>
+
 #include <coracle/raft/service/sim/report.h>
 #include <coracle/raft/state/log_clock.h>
 #include <coracle/raft/state/timers.h>
@@ -38,9 +40,17 @@ class Model {
       co_await renew_twin(command);
       co_await check_reads();
     }
+    check_has_images();
   }
 
  private:
+  // Without images, no states have been compared.
+  void check_has_images() const {
+    if (done_.empty() || model_->image_failure().empty()) return;
+    if (std::ranges::none_of(done_, [](const Done& done) { return done.state.has_value(); }))
+      throw Mistake("image() always throws " + model_->image_failure());
+  }
+
   Task<> apply(const Logged& command) {
     const bool has_image = !done_.empty() && done_.back().state;
     std::unique_ptr<raft::StateImage> before;

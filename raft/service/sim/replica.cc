@@ -106,7 +106,8 @@ Task<std::string> Replica::answer(const Method& method, raft::SharedBytes reques
 Task<std::unique_ptr<raft::StateImage>> Replica::image() {
   try {
     co_return co_await machine_->image();
-  } catch (const std::exception&) {
+  } catch (const std::exception& thrown) {
+    image_failure_ = quote(thrown.what());
     co_return nullptr;  // it may have none for now
   }
 }

@@ -72,6 +72,8 @@ class Replica {
   [[nodiscard]] Task<> restore(const SavedState& state);
 
   [[nodiscard]] const raft::StateMachine& machine() const { return *machine_; }
+  // Returns    what image() has thrown last; empty if it never has.
+  [[nodiscard]] const std::string& image_failure() const { return image_failure_; }
 
  private:
   explicit Replica(const Definition& service)
@@ -80,6 +82,7 @@ class Replica {
 
   const Definition* service_;
   std::unique_ptr<raft::StateMachine> machine_;
+  std::string image_failure_;
 };
 
 // Runs `check` on a simulated host of its own.

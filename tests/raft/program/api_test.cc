@@ -1,8 +1,12 @@
 // The servers of a service, and their clients, on virtual time.
 #include <gtest/gtest.h>
 
+#include <csignal>
+
 #include <coracle/net/http_client.h>
+#include <coracle/net/http_files.h>
 #include <coracle/net/sim/network.h>
+#include <coracle/raft/disk_options.h>
 #include <coracle/raft/service_server.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/timeout.h>
@@ -282,6 +286,41 @@ TEST_F(ServiceApi, LetsTheLeaderCallInItsTerm) {
   for (ServerId id = 1; id <= 3; ++id) start(id, busy);
   EXPECT_EQ(ask(1, "GET /tasks?key=led"), "200 1");
   for (ServerId id = 1; id <= 3; ++id) hosts_[id]->crash();
+}
+
+TEST_F(ServiceApi, AnswersRequestsInProgressWhenItStops) {
+  for (ServerId id = 1; id <= 3; ++id) {
+    run_client([&]() -> Task<> {
+      net::TcpStream stream = co_await net::TcpStream::connect(api(id));
+      co_await stream.write(
+          fmt::format("POST /note HTTP/1.0\r\nContent-Length: {}\r\n\r\n", note_.size()));
+      co_await sleep_for(100ms);
+      hosts_[id]->signal(SIGTERM);
+      co_await sleep_for(1s);
+      co_await stream.write(note_);
+      raw_.resize(12);
+      co_await stream.read(std::as_writable_bytes(std::span(raw_)));
+    });
+    EXPECT_EQ(raw_, "HTTP/1.1 200");
+    world_.run_for(1s);
+    EXPECT_FALSE(hosts_[id]->running());
+    start(id, first_);
+  }
+}
+
+TEST_F(ServiceApi, TakesOptionsForItsLog) {
+  Service<Notes> quick = notes_service(1);
+  quick.configure_log(
+      [](DiskLogOptions& log) { log = {.segment_bytes = 1 << 16, .quick_start = true}; });
+  quick.configure([](Options& options) { options = Options(); });
+  quick.on_start([](ServiceServer& server) {
+    server.api().get("/log/{path...}", net::HttpFiles("/data/log"));
+  });
+  start(1, quick);
+  const Note large{"a", std::string(1'000'000, 'x')};
+  for (int each = 0; each < 20; ++each) ask(1, "POST /note", net::print_json(large));
+  EXPECT_HAS(ask(1, "GET /log/summary"), "200 ");
+  hosts_[1]->crash();
 }
 
 TEST_F(ServiceApi, DescribesItself) {

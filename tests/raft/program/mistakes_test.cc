@@ -32,6 +32,7 @@ enum class Bug {
   live_image,
   merging_restore,
   no_images,
+  broken_images,
   throws_next_day,
   late_refusal,
   refused_timer
@@ -142,6 +143,7 @@ struct Toggles final : StateMachine {
   }
   Task<std::unique_ptr<StateImage>> image() override {
     if (planted == Bug::no_images) co_return nullptr;
+    if (planted == Bug::broken_images) throw std::runtime_error("no such table");
     if (planted == Bug::live_image) co_return std::make_unique<LiveImage>(*this);
     co_return image_of(on);
   }
@@ -201,6 +203,7 @@ TEST(SimulatedService, MustNotIterateInARandomOrder) {
 }
 
 TEST(SimulatedService, MustHaveSoundSnapshots) {
+  EXPECT_TRUE(finds(toggles_with(Bug::broken_images), "always throws .no such table"));
   EXPECT_TRUE(
       finds(leases_with(Bug::lost_member), "snapshots lack a part of the state: entry .*acquire"));
   EXPECT_TRUE(finds(toggles_with(Bug::live_image), "an image has changed .* entry .*toggle"));
