@@ -19,7 +19,9 @@ target_compile_options(coracle_load PRIVATE $<$<CONFIG:Release>:-O0>)
 coracle_use(coracle_load store service)
 
 coracle_app(echo_server SOURCES examples/echo_server.cc USES net flags)
-coracle_app(chat_server SOURCES examples/chat_server.cc examples/chat_room.cc USES net flags)
+coracle_app(chat_server SOURCES examples/chat_server.cc examples/chat_room.cc examples/chat_page.cc
+  USES http flags)
+coracle_app(websocket_echo SOURCES examples/websocket_echo.cc USES http flags)
 coracle_app(jobs SOURCES examples/jobs/jobs.cc USES service)
 coracle_app(bank SOURCES examples/bank.cc USES service)
 coracle_app(proxy SOURCES examples/proxy.cc examples/relay.cc USES net flags)

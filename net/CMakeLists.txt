@@ -151,19 +151,30 @@ coracle_library(net_sim
   USES net runtime_sim)
 
 # HTTP/1.1. If possible, llhttp is compiled into this library, so that users need no copy of it.
-if(DEFINED CORACLE_DEPENDENCY_llhttp)
+if(DEFINED CORACLE_DEPENDENCY_llhttp AND DEFINED CORACLE_DEPENDENCY_zlib)
   coracle_library(http
     SOURCES
+      http/deflate.cc
+      http/form_parser.cc
+      http/gzip_body.cc
       http/http_client_connection.cc
+      http/http_client_upgrade.cc
+      http/http_compression.cc
       http/http_connection.cc
       http/http_connection_end.cc
       http/http_connection_sending.cc
+      http/http_connection_upgrade.cc
+      http/http_cookies.cc
       http/http_date.cc
+      http/http_fields.cc
+      http/http_form.cc
       http/http_grammar.cc
       http/http_parser.cc
       http/http_preconditions.cc
+      http/http_proxies.cc
       http/http_range.cc
       http/http_reader.cc
+      http/http_redirects.cc
       http/http_repair.cc
       http/http_routes.cc
       http/http_upload.cc
@@ -178,18 +189,27 @@ if(DEFINED CORACLE_DEPENDENCY_llhttp)
       json/json_reader.cc
       json/json_writer.cc
       json/shape.cc
+      websocket/frames.cc
+      websocket/handshake.cc
+      websocket/payload.cc
+      websocket/websocket.cc
+      websocket/websocket_core.cc
+      websocket/websocket_receiving.cc
+      websocket/websocket_sending.cc
       ${coracle_llhttp_objects}
     HEADERS
       http.h
       http_client.h
       http_files.h
+      http_form.h
       http_json.h
       http_message.h
       http_request.h
       http_server.h
       json.h
       json/shape.h
-    USES net llhttp spdlog json)
+      websocket.h
+    USES net llhttp zlib spdlog json)
 endif()
 
 # The same numbers as text for Prometheus, and those of services.

@@ -12,3 +12,5 @@
 #include <coracle/net/http_message.h>
 #include <coracle/net/http_request.h>
 #include <coracle/net/http_server.h>
+#include <coracle/net/http_form.h>
+#include <coracle/net/websocket.h>

@@ -21,11 +21,14 @@
 #include <coracle/net/http_message.h>
 #include <coracle/runtime/task.h>
 #include <coracle/runtime/time.h>
+#include <coracle/net/websocket.h>
 
 namespace coracle::net {
 
+class GzipBody;
 class HttpClient;
 class HttpClientConnection;
+class HttpProxies;
 struct HttpUrl;
 
 struct HttpClientOptions {
@@ -55,6 +58,31 @@ struct HttpClientOptions {
   // Whether `http+unix://` URLs are allowed. Turn it off if URLs come from users, as those of
   // webhooks do: they would reach every Unix socket that this process may use.
   bool allows_unix_sockets = true;
+  // Whether send() asks for gzip, and decompresses it up to `body_bytes_max`. Not for a request with an Accept-Encoding or a Range of its own.
+  bool decodes_gzip = true;
+  // The same for open(). Such a download has no Content-Length, and is as long as you read.
+  bool decodes_gzip_downloads = false;
+  // How many redirects to follow; one more is an Error. 0: a redirect is a response like any other.
+  int redirects_max = 0;
+  // A proxy for all requests, such as `http://user:password@proxy:3128`. It is copied.
+  std::string_view proxy{};
+  // The hosts that are reached without a proxy, such as `"example.org, 10.0.0.0/8"`. It is copied.
+  std::string_view no_proxy{};
+  // Without `proxy`: whether to obey `http_proxy`, `https_proxy`, `all_proxy` and `no_proxy` of the environment, in lower or upper case. They do not apply to loopback addresses.
+  bool uses_proxy_variables = false;
+};
+
+// The server has answered the handshake of a WebSocket with another status than 101.
+class WebSocketRefused : public Error {
+ public:
+  WebSocketRefused(int status, HttpHeaders headers, std::string_view subject);
+
+  [[nodiscard]] int status() const { return status_; }
+  [[nodiscard]] HttpHeaders headers() const { return headers_.view(); }
+
+ private:
+  int status_;
+  HttpHeaderList headers_;
 };
 
 // Provides the body of a request while it is sent: puts the next bytes into the buffer, and returns
@@ -118,6 +146,8 @@ class HttpDownload {
   [[nodiscard]] std::optional<std::string_view> header(std::string_view name) const {
     return headers().find(name);
   }
+  // As in HttpResponse.
+[[nodiscard]] const std::string& redirected_to() const { return redirected_to_; }
 
   // Reads the next part of the body, as soon as it arrives.
   //   Returns    how many bytes were put into `into`; 0 at the end of the body.
@@ -133,16 +163,18 @@ class HttpDownload {
 
   HttpDownload(HttpClient& client, std::unique_ptr<HttpClientConnection> connection);
   [[nodiscard]] Task<HttpResponse> read_all(std::size_t bytes_max);
+[[nodiscard]] Task<std::size_t> read_decoded(std::span<std::byte> into);
 
   HttpClient* client_;
   std::unique_ptr<HttpClientConnection> connection_;
+std::unique_ptr<GzipBody> gzip_;
+std::string redirected_to_;
 };
 
 // Any number of tasks may share a client; each request has a connection of its own while it lasts.
 // Connections are used again for later requests to the same server. Belongs to one loop.
 //
-// It does not follow redirects, and keeps no cookies: a response with status 301 is a response like
-// any other, and `header("Location")` says where to go next.
+// It keeps no cookies.
 //
 // URLs: `http://host:port/path?query`, `https://...`, and `http+unix://%2Frun%2Fa.sock/path` for a
 // Unix socket, whose path is percent-encoded. `http://user:password@host/` is sent as an
@@ -175,16 +207,34 @@ class HttpClient {
   //   Throws, Canceled, Borrows   as send().
   [[nodiscard]] Task<HttpDownload> open(HttpClientRequest request);
 
+  // Opens a WebSocket (websocket.h) to `ws://...` or `wss://...`, and runs `handler(socket)`. `timeout` applies to the handshake. It follows no redirects.
+  //   Returns    when the handler has ended, and the WebSocket is closed.
+  //   Throws     WebSocketRefused; as send(); what the handler throws.
+  //   Canceled   closes with 1001, and throws.
+  //   Borrows    this client and the texts of the options until it returns.
+  template <WebSocketFunction Handler>
+  [[nodiscard]] Task<> websocket(std::string url, Handler&& handler, const WebSocketOptions& options = {}) {
+    return websocket(HttpClientRequest("GET", std::move(url)), std::forward<Handler>(handler), options);
+  }
+  // The same for a GET with headers of your own.
+  template <WebSocketFunction Handler>
+  [[nodiscard]] Task<> websocket(HttpClientRequest request, Handler&& handler, const WebSocketOptions& options = {}) {
+    return run_websocket(std::move(request), keep_handler(std::forward<Handler>(handler)), options);
+  }
+
  private:
   friend class HttpDownload;
 
-  [[nodiscard]] Task<HttpDownload> begin(HttpClientRequest given);
+  [[nodiscard]] Task<> run_websocket(HttpClientRequest given, WebSocketHandler handler, WebSocketOptions options);
+[[nodiscard]] Task<HttpDownload> follow(HttpClientRequest given, bool decodes_gzip);
+[[nodiscard]] Task<HttpDownload> begin(std::shared_ptr<const HttpClientRequest> request);
   [[nodiscard]] Task<HttpResponse> send_and_receive(HttpClientRequest request);
-  [[nodiscard]] Task<std::unique_ptr<HttpClientConnection>> connect(const HttpUrl& url);
+  [[nodiscard]] Task<std::unique_ptr<HttpClientConnection>> connect(const HttpUrl& url, bool needs_tunnel);
   [[nodiscard]] Task<std::unique_ptr<HttpClientConnection>> take_idle(const HttpUrl& url);
   void keep(std::unique_ptr<HttpClientConnection> connection);
 
   HttpClientOptions options_;
+std::unique_ptr<const HttpProxies> proxies_;
   std::vector<std::unique_ptr<HttpClientConnection>> idle_;  // the last one was used last
 };
 

@@ -21,6 +21,8 @@ struct HttpFilesOptions {
   // several servers have the same ETag. Only if no deployment keeps or sets the times of changed
   // files, as reproducible builds do.
   bool trusts_modification_times = false;
+  // Sends `app.js.gz` for `app.js` to clients that accept gzip, unless it is older than `app.js`.
+bool serves_precompressed = false;
 };
 
 // The last parameter of the route is the path of the file in the directory. A path that is empty or

@@ -17,8 +17,9 @@ namespace coracle::net {
 
 // Reads the body as a T. An empty body counts as `{}`. Browsers let the pages of any site send
 // forms and plain text, so a request with an Origin must say `Content-Type: application/json`.
-//   Throws     HttpError(400), which names the field; HttpError(415); what HttpRequest::body()
-//   throws. Canceled   throws. Borrows    `request` until it returns.
+//   Throws     HttpError(400), which names the field; HttpError(415); as HttpRequest::body().
+//   Canceled   throws.
+//   Borrows    `request` until it returns.
 template <class T>
 [[nodiscard]] Task<T> read_json(HttpRequest& request);
 

@@ -5,6 +5,8 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <chrono>
+#include <cstdint>
 
 #include <coracle/runtime/error.h>
 
@@ -29,6 +31,9 @@ class HttpHeaders {
   // Looks for a header. Upper and lower case are the same in names.
   //   Returns    the value of the first header of that name; nullopt if there is none.
   [[nodiscard]] std::optional<std::string_view> find(std::string_view name) const;
+
+  // Returns    the first cookie of that name in the Cookie headers, percent-decoded; or nullopt.
+  [[nodiscard]] std::optional<std::string> find_cookie(std::string_view name) const;
 
   [[nodiscard]] Iterator begin() const;
   [[nodiscard]] Iterator end() const;
@@ -80,6 +85,28 @@ class HttpHeaderList {
 inline HttpHeaders::Iterator HttpHeaders::begin() const { return Iterator(lines_); }
 inline HttpHeaders::Iterator HttpHeaders::end() const { return {}; }
 
+// With which requests that come from other sites a browser sends a cookie.
+enum class SameSite : std::uint8_t {
+  strict,  // with none
+  lax,  // when the user follows a link
+  none,  // with all; the cookie must be secure
+};
+
+struct CookieOptions {
+  // Browsers send it for this path, and for those below.
+  std::string_view path = "/";
+  // They also send it to the subdomains of this domain. Empty: only to this host.
+  std::string_view domain{};
+  // How long they keep it; 0 deletes it. By default, until the browser is closed.
+  std::optional<std::chrono::seconds> max_age{};
+  // Whether they send it only with HTTPS.
+  bool is_secure = false;
+  // Whether they hide it from scripts.
+  bool is_http_only = true;
+  // Whether they send it with requests from other sites.
+  SameSite same_site = SameSite::lax;
+};
+
 // A complete response: what a handler returns, and what a client receives.
 //
 //   return net::HttpResponse(201, "created\n").set_header("Location", "/things/7");
@@ -116,6 +143,11 @@ class HttpResponse {
     return *this;
   }
 
+  // Adds a Set-Cookie header. The value may have any bytes: it is percent-encoded where needed.
+  //   Returns    this response.
+  //   Throws     Error if browsers would drop the cookie, for example beyond 4,096 bytes.
+  HttpResponse& set_cookie(std::string_view name, std::string_view value, const CookieOptions& options = {});
+
   [[nodiscard]] int status() const { return status_; }
   [[nodiscard]] const std::string& body() const { return body_; }
   [[nodiscard]] std::string& body() { return body_; }
@@ -125,12 +157,17 @@ class HttpResponse {
     return headers().find(name);
   }
 
+  // Returns    the URL that a client has followed redirects to; empty if there were none.
+  [[nodiscard]] const std::string& redirected_to() const { return redirected_to_; }
+
  private:
+  friend class HttpConnection;
   friend class HttpDownload;
 
   int status_ = 200;
   HttpHeaderList headers_;
   std::string body_;
+  std::string redirected_to_;
 };
 
 // The request is answered with an error status. A handler throws it instead of returning a

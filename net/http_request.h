@@ -17,6 +17,7 @@
 #include <coracle/runtime/task.h>
 #include <coracle/runtime/time.h>
 #include <coracle/runtime/wall_time.h>
+#include <coracle/net/websocket.h>
 
 namespace coracle::net {
 
@@ -59,6 +60,11 @@ class HttpRequest {
     return headers_.find(name);
   }
 
+  // Returns    the value of that cookie, percent-decoded; nullopt if there is none.
+  [[nodiscard]] std::optional<std::string> cookie(std::string_view name) const { return headers_.find_cookie(name); }
+  // Returns    whether it asks to become a WebSocket.
+  [[nodiscard]] bool asks_for_websocket() const;
+
   // Returns    the client's address, for logs: `10.0.0.7:51234`. Behind a proxy, the proxy's.
   [[nodiscard]] const std::string& peer_name() const;
   // What the client's certificate says: as in Stream.
@@ -66,7 +72,7 @@ class HttpRequest {
   [[nodiscard]] std::string peer_subject() const;
 
   // Returns    what is set when the server begins to stop, so that a long poll can answer at once.
-  //            The server does not end an event stream whose handler has asked for this.
+  //            The server does not end an event stream or a WebSocket whose handler has asked for this.
   [[nodiscard]] Event& stopping();
 
   // Compares If-Match, If-Unmodified-Since, If-None-Match and If-Modified-Since with the present
@@ -133,6 +139,7 @@ class HttpResponseStream {
   void set_status(int status);
   void set_header(std::string_view name, std::string_view value);
   void add_header(std::string_view name, std::string_view value);
+  void set_cookie(std::string_view name, std::string_view value, const CookieOptions& options = {});
 
   // Sends a part of the body. Waits while the client does not read, so that memory stays bounded.
   //   Returns    once the stream has accepted all of it.
@@ -158,10 +165,22 @@ class HttpResponseStream {
   [[nodiscard]] Task<> send_event(std::string_view data, std::string_view event = {},
                                   std::string_view id = {});
 
+  // Answers with 101 and the headers set so far, and runs `handler(socket)`. For a route that first
+  // looks at the request; otherwise see HttpServer::websocket(). What the handler throws is logged.
+  //   Returns    when the WebSocket is closed. Nothing can be written then.
+  //   Throws     HttpError if the request is no valid handshake (400, 426), or comes from a page that is not allowed (403).
+  //   Canceled   closes with 1001, and throws.
+  //   Requires   that nothing was written yet.
+  template <WebSocketFunction Handler>
+  [[nodiscard]] Task<> accept_websocket(Handler&& handler, const WebSocketOptions& options = {}) {
+    return upgrade(keep_handler(std::forward<Handler>(handler)), options);
+  }
+
  private:
   friend class HttpConnection;
 
   explicit HttpResponseStream(HttpConnection& connection) : connection_(connection) {}
+[[nodiscard]] Task<> upgrade(WebSocketHandler handler, const WebSocketOptions& options);
 
   HttpConnection& connection_;
   HttpResponse head_;

@@ -29,6 +29,7 @@
 #include <coracle/runtime/log_throttle.h>
 #include <coracle/runtime/task.h>
 #include <coracle/runtime/time.h>
+#include <coracle/net/http_json.h>
 
 namespace coracle::net {
 
@@ -59,13 +60,25 @@ struct HttpServerOptions {
   // When the server stops: how long an idle connection stays open, for a request that is on its
   // way, and how long an event stream continues.
   TimeSpan after_stopping_max = std::chrono::seconds(1);
+  // Whether to compress text, JSON and XML of at least 1 KiB with gzip, for clients that accept it. The size of a compressed response can betray a secret that stands beside an attacker's text.
+  bool compresses = false;
 };
 
-// A handler with a complete response: takes an HttpRequest&, and returns an HttpResponse (or a
-// text), or a Task<HttpResponse>.
+// What a handler may return: an HttpResponse; a text; or, as JSON, a struct with CORACLE_FIELDS, a list or a map.
+template <class T>
+concept HttpResult = std::is_convertible_v<T, HttpResponse> || std::is_convertible_v<T, std::string_view> || fields_detail::Named<std::remove_cvref_t<T>> ||
+  (Packable<std::remove_cvref_t<T>> && requires(T list) { requires sizeof(*list.begin()) > 1 || std::is_class_v<std::remove_cvref_t<decltype(*list.begin())>>; });
+
+// Mechanism: T for a T, and for a Task<T>.
+template <class T>
+struct WithoutTask : std::type_identity<T> {};
+template <class T>
+struct WithoutTask<Task<T>> : std::type_identity<T> {};
+
+// A handler with a complete response: takes an HttpRequest&, and returns such a result, or a Task of one.
 template <class Handler>
 concept HttpResponder = std::is_invocable_r_v<Task<HttpResponse>, Handler&, HttpRequest&> ||
-                        std::is_invocable_r_v<HttpResponse, Handler&, HttpRequest&>;
+  HttpResult<typename WithoutTask<std::invoke_result_t<Handler&, HttpRequest&>>::type>;
 
 // A handler that sends its response in parts: takes an HttpRequest& and an HttpResponseStream&, and
 // returns a Task<>.
@@ -118,7 +131,7 @@ class HttpServer : public ConnectionServer {
     } else if constexpr (std::is_invocable_r_v<Task<HttpResponse>, Handler&, HttpRequest&>) {
       add(method, path, {.respond = std::move(handler), .stream = {}});
     } else {
-      add(method, path, {.respond = Plain<Handler>{std::move(handler)}, .stream = {}});
+      add(method, path, {.respond = Converting<Handler>{std::move(handler)}, .stream = {}});
     }
   }
   template <HttpHandler Handler>
@@ -138,12 +151,15 @@ class HttpServer : public ConnectionServer {
     handle("DELETE", path, std::move(handler));
   }
 
+  // Registers a route for GET that accepts WebSockets (websocket.h), after the filters. The texts of the options are copied.
+  void websocket(std::string_view path, std::function<Task<>(HttpRequest&, WebSocket&)> handler, const WebSocketOptions& options = {});
+
   // Adds a function that sees each request before its handler, also one without a route. If it
   // returns a response or throws, that is the answer, and later ones are not called.
   template <HttpFilter Filter>
   void on_request(Filter filter) {
     if constexpr (std::is_invocable_r_v<std::optional<HttpResponse>, Filter&, HttpRequest&>) {
-      filters_.emplace_back(Plain<Filter, std::optional<HttpResponse>>{std::move(filter)});
+      filters_.emplace_back(PlainFilter<Filter>{std::move(filter)});
     } else {
       filters_.emplace_back(std::move(filter));
     }
@@ -192,14 +208,39 @@ class HttpServer : public ConnectionServer {
     mutable HeldBytes::Estimate response_size{};
   };
 
-  // Makes a coroutine of a handler that is a plain function.
-  template <class Handler, class Result = HttpResponse>
-  struct Plain {
-    Handler handler;
-    Task<Result> operator()(HttpRequest& request) { co_return handler(request); }
+  // Makes a coroutine of a filter that is a plain function.
+  template <class Filter>
+  struct PlainFilter {
+    Filter filter;
+    Task<std::optional<HttpResponse>> operator()(HttpRequest& request) { co_return filter(request); }
   };
 
-  void add(std::string_view method, std::string_view path, Action action);
+  // Makes a Task<HttpResponse> of whatever else a handler returns.
+  template <class Handler>
+  struct Converting {
+    Handler handler;
+    Task<HttpResponse> operator()(HttpRequest& request) {
+      if constexpr (HttpResult<std::invoke_result_t<Handler&, HttpRequest&>>) {
+        co_return response_of(handler(request));
+      } else {
+        auto result = co_await handler(request);
+        co_return response_of(std::move(result));
+      }
+    }
+  };
+
+  template <class Result>
+  static HttpResponse response_of(Result&& result) {
+    if constexpr (std::is_convertible_v<Result, HttpResponse>) {
+      return std::forward<Result>(result);
+    } else if constexpr (std::is_convertible_v<Result, std::string_view>) {
+      return std::string(result);
+    } else {
+      return json_response(result);
+    }
+  }
+
+void add(std::string_view method, std::string_view path, Action action);
   // Returns    the current time as a Date header has it; made once per second.
   [[nodiscard]] std::string_view date();
 

@@ -5,6 +5,7 @@
 #include <coracle/net/uv/uv_net.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/random.h>
 
 namespace coracle::net {
 namespace {
@@ -23,6 +24,10 @@ std::unique_ptr<ListenerCore> BackEnd::adopt_unix_listener(int descriptor) {
 }
 StreamCore& BackEnd::adopt_tcp(int descriptor) { refuse_descriptor(descriptor); }
 StreamCore& BackEnd::adopt_unix(int descriptor) { refuse_descriptor(descriptor); }
+
+void BackEnd::fill_unpredictably(std::span<std::byte> bytes) {
+for (std::byte& each : bytes) each = static_cast<std::byte>(rng().next());
+}
 
 BackEnd& BackEnd::current() {
   Loop& loop = Loop::current();

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 #include <vector>
+#include <span>
 
 #include <coracle/net/address.h>
 #include <coracle/net/core/handshake_turns.h>
@@ -60,6 +61,9 @@ class BackEnd : public LoopExtension {
   [[nodiscard]] virtual std::unique_ptr<ListenerCore> adopt_unix_listener(int descriptor);
   [[nodiscard]] virtual StreamCore& adopt_tcp(int descriptor);
   [[nodiscard]] virtual StreamCore& adopt_unix(int descriptor);
+
+  // Random bytes that no peer can predict. In a simulation they follow from the seed.
+  virtual void fill_unpredictably(std::span<std::byte> bytes);
 
   // As in service_manager.h.
   [[nodiscard]] virtual std::vector<PassedSocket> passed_sockets() const { return {}; }

@@ -13,6 +13,10 @@
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/timeout.h>
+#include <coracle/net/http/gzip_body.h>
+#include <coracle/net/http/http_proxies.h>
+#include <coracle/net/http/http_redirects.h>
+#include <coracle/net/http/http_fields.h>
 
 namespace coracle::net {
 namespace {
@@ -21,6 +25,11 @@ namespace {
 bool is_idempotent(std::string_view method) {
   return method == "GET" || method == "HEAD" || method == "PUT" || method == "DELETE" ||
          method == "OPTIONS" || method == "TRACE";
+}
+
+bool has_gzip(HttpHeaders response) {
+const std::vector<std::string_view> codings = elements_of(response, "Content-Encoding");
+return codings.size() == 1 && (equals_ignoring_case(codings[0], "gzip") || equals_ignoring_case(codings[0], "x-gzip"));
 }
 
 }  // namespace
@@ -37,36 +46,42 @@ HttpDownload::~HttpDownload() {
 }
 
 int HttpDownload::status() const { return connection_->head().status; }
-HttpHeaders HttpDownload::headers() const { return connection_->head().headers; }
+HttpHeaders HttpDownload::headers() const { return gzip_ != nullptr ? gzip_->headers() : connection_->head().headers; }
+
+Task<std::size_t> HttpDownload::read_decoded(std::span<std::byte> into) {
+return gzip_ != nullptr ? gzip_->read(*connection_, into) : connection_->read(into);
+}
 
 Task<std::size_t> HttpDownload::read(std::span<std::byte> into) {
   CORACLE_CHECK(!into.empty(), "the buffer of a read must not be empty");
-  return with_timeout(client_->options_.timeout, connection_->read(into));
+  return with_timeout(client_->options_.timeout, read_decoded(into));
 }
 
 Task<HttpResponse> HttpDownload::read_all(std::size_t bytes_max) {
   HttpResponse response;
   response.status_ = status();
+response.redirected_to_ = redirected_to_;
   for (const HttpHeader& header : headers()) response.headers_.add(header.name, header.value);
   std::string& body = response.body_;
   for (std::size_t size = 0;;) {
     constexpr std::size_t kFirstBytes = 4096;
     if (size == body.size()) body.resize(std::max(kFirstBytes, 2 * size));
     const std::size_t bytes =
-        co_await connection_->read(std::as_writable_bytes(std::span(body).subspan(size)));
+        co_await read_decoded(std::as_writable_bytes(std::span(body).subspan(size)));
     size += bytes;
     if (size > bytes_max) {
       throw Error(FramingError::too_long, "read the response of", connection_->url().authority);
     }
     if (bytes > 0) continue;
     body.resize(size);
+if (gzip_ != nullptr && !header("Transfer-Encoding")) response.set_header("Content-Length", std::to_string(size));
     co_return response;
   }
 }
 
 // --- HttpClient ----------------------------------------------------------------------------------
 
-HttpClient::HttpClient(const HttpClientOptions& options) : options_(options) {}
+HttpClient::HttpClient(const HttpClientOptions& options) : options_(options), proxies_(std::make_unique<HttpProxies>(options)) {}
 HttpClient::~HttpClient() = default;
 
 Task<HttpResponse> HttpClient::send(HttpClientRequest request) {
@@ -84,21 +99,39 @@ Task<HttpResponse> HttpClient::post(std::string url, std::string body, std::stri
 }
 
 Task<HttpDownload> HttpClient::open(HttpClientRequest request) {
-  co_return co_await with_timeout(options_.timeout, begin(std::move(request)));
+  co_return co_await with_timeout(options_.timeout, follow(std::move(request), options_.decodes_gzip_downloads));
 }
 
 Task<HttpResponse> HttpClient::send_and_receive(HttpClientRequest request) {
-  HttpDownload download = co_await begin(std::move(request));
+  HttpDownload download = co_await follow(std::move(request), options_.decodes_gzip);
   co_return co_await download.read_all(options_.body_bytes_max);
+}
+
+Task<HttpDownload> HttpClient::follow(HttpClientRequest given, bool decodes_gzip) {
+  decodes_gzip = decodes_gzip && given.method() != "HEAD" && !given.headers().find("Accept-Encoding") && !given.headers().find("Range");
+  if (decodes_gzip) given.set_header("Accept-Encoding", "gzip");
+  auto request = std::make_shared<const HttpClientRequest>(std::move(given));
+  for (int redirects = 0;; ++redirects) {
+    HttpDownload download = co_await begin(request);
+    std::optional<HttpClientRequest> next;
+    if (options_.redirects_max > 0) next = redirected(*request, download.status(), download.headers());
+    if (!next) {
+      if (redirects > 0) download.redirected_to_ = request->url();
+      if (decodes_gzip && has_gzip(download.headers())) download.gzip_ = std::make_unique<GzipBody>(download.headers());
+      co_return download;
+    }
+    if (redirects == options_.redirects_max) throw Error(EPROTO, "follow a redirect", "of " + download.connection_->url().authority + " (there are more than redirects_max)");
+    request = std::make_shared<const HttpClientRequest>(*std::move(next));
+  }
 }
 
 // The server may close a connection at the moment when it is used again, with a 408 or without a
 // word. The second attempt takes a new one: the request itself may be what ends connections.
-Task<HttpDownload> HttpClient::begin(HttpClientRequest given) {
+Task<HttpDownload> HttpClient::begin(std::shared_ptr<const HttpClientRequest> request) {
+const HttpClientRequest& given = *request;
   if (!is_token(given.method())) throw Error(EINVAL, "request", quote(given.method()));
   const HttpUrl url = parse_http_url(given.url());
   const bool may_repeat = is_idempotent(given.method()) && !given.body_source();
-  const auto request = std::make_shared<const HttpClientRequest>(std::move(given));
   std::unique_ptr<HttpClientConnection> connection = co_await take_idle(url);
   if (connection != nullptr) {
     try {
@@ -111,7 +144,7 @@ Task<HttpDownload> HttpClient::begin(HttpClientRequest given) {
   }
   for (connection.reset(); connection == nullptr;) {
     try {
-      connection = co_await connect(url);
+      connection = co_await connect(url, /*needs_tunnel=*/url.is_secure);
     } catch (const Error& error) {
       if (error.code() != std::errc::too_many_files_open || idle_.empty()) throw;
       idle_.clear();
@@ -121,11 +154,12 @@ Task<HttpDownload> HttpClient::begin(HttpClientRequest given) {
   co_return HttpDownload(*this, std::move(connection));
 }
 
-Task<std::unique_ptr<HttpClientConnection>> HttpClient::connect(const HttpUrl& url) {
+Task<std::unique_ptr<HttpClientConnection>> HttpClient::connect(const HttpUrl& url, bool needs_tunnel) {
   if (url.is_secure && options_.encryption == nullptr) {
     throw Error(EPROTONOSUPPORT, "connect",
                 "https://" + url.authority + " without HttpClientOptions::encryption");
   }
+const std::optional<HttpUrl> proxy = proxies_->proxy_for(url);
   Stream stream;
   if (!url.socket.empty()) {
     if (!options_.allows_unix_sockets) {
@@ -134,14 +168,18 @@ Task<std::unique_ptr<HttpClientConnection>> HttpClient::connect(const HttpUrl& u
     }
     stream = co_await UnixStream::connect(url.socket);
   } else {
-    stream = co_await TcpStream::connect(url.server.host(), url.server.port());
+    const HostPort& first = proxy ? proxy->server : url.server;
+stream = co_await TcpStream::connect(first.host(), first.port());
   }
   stream.leave_to_parent_after_fork();
+if (proxy && needs_tunnel) stream = co_await open_tunnel(std::move(stream), *proxy, url.server, options_);
   if (url.is_secure) {
     stream = co_await options_.encryption->connect(std::move(stream), url.server.host());
     if (!options_.needs_end_mark) stream.accept_end_without_mark();
   }
-  co_return std::make_unique<HttpClientConnection>(url, std::move(stream), options_);
+  auto connection = std::make_unique<HttpClientConnection>(url, std::move(stream), options_);
+if (proxy && !needs_tunnel) connection->talk_to_proxy(*proxy);
+co_return connection;
 }
 
 // Returns nullptr if there is no connection to this server that can be used again.

@@ -27,6 +27,13 @@ class HttpClientConnection {
   HttpClientConnection(HttpUrl url, Stream stream, const HttpClientOptions& options);
   ~HttpClientConnection();
 
+  // Before the first request: the peer is this proxy; 101 is a response; the response has no body.
+  void talk_to_proxy(const HttpUrl& proxy);
+  void expect_upgrade();
+  void expect_tunnel() { expects_tunnel_ = true; }
+  // For another protocol, of which `early` has arrived.
+  [[nodiscard]] Stream give_up_stream(std::string& early);
+
   // Sends a request, and reads the headers of its response.
   //   Throws     Error when the connection broke, or the response is malformed.
   [[nodiscard]] Task<> exchange(std::shared_ptr<const HttpClientRequest> request,
@@ -77,6 +84,10 @@ class HttpClientConnection {
   const unsigned forks_ = forks();
   TimePoint received_at_{};  // the last bytes
   TimePoint usable_until_{};
+HttpHeaderList hop_headers_;  // for the peer itself
+bool talks_to_proxy_ = false;
+bool expects_upgrade_ = false;
+bool expects_tunnel_ = false;
 
   // Of the current request:
   std::optional<HttpUpload> upload_;

@@ -14,6 +14,8 @@
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/timeout.h>
+#include <coracle/net/http/http_compression.h>
+#include <coracle/runtime/run_blocking.h>
 
 namespace coracle::net {
 namespace {
@@ -31,7 +33,18 @@ void append_number(std::string& out, std::uint64_t number, int base = 10) {
   out.append(digits.data(), static_cast<std::size_t>(end - digits.data()));
 }
 
-bool has_no_body(int status) { return status == 204 || status == 304; }
+bool has_no_body(int status) { return status == 101 || status == 204 || status == 304; }
+
+Task<> compress_body(std::string& body) {
+ std::string compressed;
+ const auto compress = [&] { Deflater::shared(DeflateFormat::gzip).append(compressed, body, /*is_last=*/true); };
+ if (body.size() > kDeflatedOnLoopBytesMax) {
+   co_await run_blocking(compress);
+ } else {
+   compress();
+ }
+ body.swap(compressed);
+}
 
 }  // namespace
 
@@ -107,10 +120,14 @@ Task<> HttpConnection::send(HttpResponse& response) {
   if (!reader_.skip_body()) expect(Next::drop);
   const std::string& body = response.body();
   out_.clear();
-  std::uint64_t length = body.size();
+  std::optional<std::uint64_t> length = body.size();
   if (body.empty() && head_.method == "HEAD") {
     length = parse_decimal(response.header("Content-Length").value_or("")).value_or(0);
   }
+if (options_.compresses && choose_gzip(head_.headers, response, length)) {
+ if (!body.empty()) co_await compress_body(response.body());
+ length = body.empty() ? std::nullopt : std::optional(body.size());
+}
   append_head(response, length);
   if (head_.method == "HEAD" || has_no_body(response.status())) {
     co_await write(out_);
@@ -142,7 +159,18 @@ void HttpConnection::append_head(const HttpResponse& response,
     append_number(out_, *length);
     out_.append("\r\n");
   }
-  if (stopping_.is_set()) expect(Next::close);
+  append_connection(status);
+if (progress_ == Sending::chunks) out_.append("Transfer-Encoding: chunked\r\n");
+  out_.append("\r\n");
+}
+
+void HttpConnection::append_connection(int status) {
+if (status == 101 || (status == 426 && offers_upgrade_)) {
+out_.append("Connection: Upgrade\r\n");
+if (status == 101) return;
+out_.append("Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\n");
+}
+if (stopping_.is_set()) expect(Next::close);
   if (next_ != Next::request) {
     out_.append("Connection: close\r\n");
   } else if (head_.is_http_1_0) {
@@ -153,9 +181,7 @@ void HttpConnection::append_head(const HttpResponse& response,
         .append(std::to_string(idle / std::chrono::seconds(1)))
         .append("\r\n");
   }
-  if (progress_ == Sending::chunks) out_.append("Transfer-Encoding: chunked\r\n");
-  out_.append("\r\n");
-}
+  }
 
 // In parts, because a canceled write copies its rest.
 Task<> HttpConnection::write(std::string_view text) {
@@ -188,13 +214,20 @@ void HttpConnection::begin_stream(HttpResponse& head) {
   }
   for (const HttpResponseHook& hook : server_.response_hooks_) hook(request_, head);
   const std::optional<std::string_view> text = head.header("Content-Length");
-  const std::optional<std::uint64_t> length = parse_decimal(text.value_or(""));
+  std::optional<std::uint64_t> length = parse_decimal(text.value_or(""));
   if (text && !length) throw Error(EINVAL, "set header", "Content-Length: " + std::string(*text));
-  left_ = length.value_or(0);
+  left_ = length;
   is_event_stream_ = has_events && !length;
+// Without memory to spare, it answers as if the client did not accept gzip.
+if (options_.compresses && choose_gzip(held_.is_room_scarce() ? HttpHeaders() : head_.headers, head, length)) {
+ deflater_ = std::make_unique<Deflater>(DeflateFormat::gzip);
+ held_.hold(held_.bytes() + Deflater::kMemoryBytes);
+ length.reset();
+}
   if (std::exchange(must_continue_, false)) expect(Next::close);  // it may not send the body now
   if (has_no_body(head.status()) || head_.method == "HEAD") {
     progress_ = Sending::head_only;
+left_.reset();
   } else if (length) {
     progress_ = Sending::sized;
   } else if (head_.is_http_1_0) {
@@ -206,27 +239,36 @@ void HttpConnection::begin_stream(HttpResponse& head) {
   append_head(head, length);
 }
 
+void HttpConnection::append_part(std::string_view part) {
+    if (progress_ == Sending::chunks && !part.empty()) {
+      append_number(out_, part.size(), 16);
+      out_.append("\r\n").append(part).append("\r\n");
+    } else if (progress_ != Sending::head_only) {
+      out_.append(part);
+    }
+}
+
 Task<> HttpConnection::write_part(HttpResponse& head, std::string_view part) {
+if (progress_ == Sending::upgraded) throw Error(EPIPE, "write", "a body after a WebSocket");
   out_.clear();
   const bool is_first = progress_ == Sending::nothing;
   if (is_first) begin_stream(head);
-  if (progress_ == Sending::sized && part.size() > left_) {
+  if (left_ && part.size() > *left_) {
+if (is_first) deflater_.reset();
     if (is_first) progress_ = Sending::nothing;  // there can still be another response
     throw Error(EMSGSIZE, "write", "a body that is longer than the Content-Length");
   }
   do {
     const std::string_view now = part.substr(0, kPartBytes);
-    left_ -= now.size();
-    if (progress_ == Sending::chunks && !now.empty()) {
-      append_number(out_, now.size(), 16);
-      out_.append("\r\n").append(now).append("\r\n");
-    } else if (progress_ != Sending::head_only) {
-      out_.append(now);
-    }
-    co_await write(out_);
+    if (left_) *left_ -= now.size();
+std::string compressed;
+if (deflater_ != nullptr && !now.empty()) deflater_->append(compressed, now);
+append_part(deflater_ != nullptr ? compressed : now);
+co_await write(out_);
     if (progress_ == Sending::head_only) throw Error(EPIPE, "write", "the client wants no body");
     out_.clear();
     part.remove_prefix(now.size());
+if (deflater_ != nullptr && !part.empty()) co_await yield();
   } while (!part.empty());
 }
 
@@ -243,7 +285,7 @@ Task<> HttpConnection::write_file(HttpResponse& head, File& file, std::uint64_t 
         if (error.code() == std::errc::io_error) throw;  // of the disk: the handler has failed
         fail_writing(reader);
       }
-      left_ -= sent;
+      *left_ -= sent;
     } else {
       std::string part(std::min<std::uint64_t>(bytes, kPartBytes), ' ');
       sent = co_await file.read_at(std::as_writable_bytes(std::span(part)), offset);
@@ -254,11 +296,19 @@ Task<> HttpConnection::write_file(HttpResponse& head, File& file, std::uint64_t 
 }
 
 Task<> HttpConnection::finish_stream() {
-  if (progress_ == Sending::sized && left_ > 0 && next_ != Next::reset) {
+  if (progress_ == Sending::upgraded) co_return;
+if (left_ > 0 && next_ != Next::reset) {
     report_failure("the body is shorter than the Content-Length");
   }
   if (next_ == Next::reset) co_return;
-  if (progress_ == Sending::chunks) co_await write("0\r\n\r\n");
+out_.clear();
+if (deflater_ != nullptr) {
+std::string end;
+std::exchange(deflater_, nullptr)->append(end, {}, /*is_last=*/true);
+append_part(end);
+}
+if (progress_ == Sending::chunks) out_.append("0\r\n\r\n");
+co_await write(out_);
   if (!reader_.skip_body()) expect(Next::drop);
 }
 

@@ -15,6 +15,7 @@
 #include <coracle/net/http/http_range.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
+#include <coracle/net/http/http_compression.h>
 
 namespace coracle::net {
 namespace {
@@ -127,6 +128,19 @@ Task<std::optional<File>> open_file(const std::string& directory, std::string pa
   co_return std::nullopt;
 }
 
+// Parts are always those of the plain file.
+Task<bool> replace_by_compressed(File& file, const HttpRequest& request, const std::string& directory, std::string path, const HttpFilesOptions& options) {
+  constexpr std::chrono::seconds kCopyTime(2);  // a deployment writes them in any order
+  if (!accepts_gzip(request.headers()) || request.header("Range")) co_return false;
+  std::optional<File> compressed = co_await open_file(directory, path + ".gz", options);
+  if (!compressed) co_return false;
+  const WallTime original = co_await file.modified();
+  const WallTime made = co_await compressed->modified();
+  if (made + kCopyTime < original) co_return false;
+  file = *std::move(compressed);
+  co_return true;
+}
+
 // The address is relative, so it is right behind any proxy, and cannot lead to another host.
 void redirect_to_directory(std::string_view target, HttpResponseStream& response) {
   const std::size_t query = std::min(target.find('?'), target.size());
@@ -160,22 +174,11 @@ bool may_get_a_part(const HttpRequest& request, std::string_view tag,
   return parse_http_date(*version) == time && time + std::chrono::seconds(1) <= wall_time_now();
 }
 
-}  // namespace
-
-Task<> HttpFiles::operator()(HttpRequest& request, HttpResponseStream& response) const {
-  if (request.values_.empty()) throw Error(EINVAL, "send a file on a route without {path...}");
-  const std::string path = decode_path(request.values_.back());
-  std::optional<File> found = co_await open_file(directory_, path, options_);
-  if (!found) {
-    found = co_await open_file(directory_, fmt::format("{}/{}", path, kIndex), options_);
-    const bool has_slash = request.values_.back().empty() || request.values_.back().ends_with('/');
-    if (!found || has_slash) throw_not_found();
-    co_return redirect_to_directory(request.target(), response);
-  }
-  File& file = *found;
+Task<> send_file(File& file, const std::string& path, bool is_compressed, const HttpFilesOptions& options, HttpRequest& request, HttpResponseStream& response) {
   const std::uint64_t size = co_await file.size();
-  const Version version = co_await version_of(file, size, options_);
-  const auto& [tag, modified] = version;
+  const Version version = co_await version_of(file, size, options);
+  const std::string tag = is_compressed ? tag_with_gzip(version.tag) : version.tag;
+const WallTime modified = version.modified;
   const auto time = std::chrono::floor<std::chrono::seconds>(modified);
   response.set_header("ETag", tag);
   // A date in the future would hide all changes until then. (RFC 9110, section 8.8.2.1)
@@ -197,12 +200,33 @@ Task<> HttpFiles::operator()(HttpRequest& request, HttpResponseStream& response)
                                    : fmt::format("bytes {}-{}/{}", part.begin, part.end - 1, size));
     }
   }
-  response.set_header("Accept-Ranges", "bytes");
+  if (is_compressed) response.set_header("Content-Encoding", "gzip");
+response.set_header("Accept-Ranges", is_compressed ? "none" : "bytes");
   response.set_header("Content-Type", type_of(path));
   response.set_header("X-Content-Type-Options", "nosniff");
   response.set_header("Content-Length", std::to_string(part.end - part.begin));
   if (request.method() != "HEAD")
     co_await response.write_file(file, part.begin, part.end - part.begin);
+}
+
+}  // namespace
+
+Task<> HttpFiles::operator()(HttpRequest& request, HttpResponseStream& response) const {
+  if (request.values_.empty()) throw Error(EINVAL, "send a file on a route without {path...}");
+  const std::string path = decode_path(request.values_.back());
+  std::optional<File> found = co_await open_file(directory_, path, options_);
+  if (!found) {
+    found = co_await open_file(directory_, fmt::format("{}/{}", path, kIndex), options_);
+    const bool has_slash = request.values_.back().empty() || request.values_.back().ends_with('/');
+    if (!found || has_slash) throw_not_found();
+    co_return redirect_to_directory(request.target(), response);
+  }
+  bool is_compressed = false;
+if (options_.serves_precompressed) {
+response.add_header("Vary", "Accept-Encoding");
+is_compressed = co_await replace_by_compressed(*found, request, directory_, path, options_);
+}
+co_await send_file(*found, path, is_compressed, options_, request, response);
 }
 
 }  // namespace coracle::net

@@ -163,6 +163,7 @@ const char* HttpParser::reason() const {
   return llhttp_get_error_reason(&state_->parser);
 }
 
+bool HttpParser::asks_for_upgrade() const { return state_->parser.upgrade != 0; }
 bool HttpParser::keeps_alive() const { return state_->keeps_alive; }
 
 int HttpParser::status() const { return state_->parser.status_code; }

@@ -47,6 +47,15 @@ std::span<std::byte> HttpReader::room() {
   return std::as_writable_bytes(std::span(buffer_.get() + end_, capacity_ - end_));
 }
 
+std::string HttpReader::take_rest() {
+std::string rest(buffer_.get() + begin_ + head_bytes_, buffer_.get() + end_);
+if (head_bytes_ == 0) {
+buffer_.reset();
+capacity_ = begin_ = end_ = body_begin_ = body_end_ = 0;
+}
+return rest;
+}
+
 bool HttpReader::finish() {
   return status_ == 0 && !has_begun() && body_begin_ == body_end_ && parser_.finish();
 }
@@ -129,7 +138,7 @@ HttpReader::Progress HttpReader::parse_head(HttpHead& head, bool has_no_body) {
     static_cast<void>(refuse(400, parser_.reason()));
     return Progress::refused;
   }
-  if (!parser_.is_complete()) {  // the body needs the buffer
+  if (!parser_.is_complete() || parser_.asks_for_upgrade()) {  // the buffer may change, or go
     parser_.limit_framing(head_bytes_max_);
     begin_ += std::exchange(head_bytes_, 0);
     body_begin_ = body_end_ = begin_;

@@ -64,6 +64,10 @@ class HttpReader {
   //   Returns    false if that was in the middle of a message.
   [[nodiscard]] bool finish();
 
+  // Another protocol follows this head, which stays valid.
+  //   Returns    what has arrived of it.
+[[nodiscard]] std::string take_rest();
+
   // Returns    whether a part of the next head has arrived.
   [[nodiscard]] bool has_begun() const { return begin_ + head_bytes_ < end_; }
 

@@ -7,6 +7,7 @@
 #include <coracle/net/http/http_grammar.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/error.h>
+#include <coracle/net/http/http_fields.h>
 
 namespace coracle::net {
 namespace {
@@ -57,6 +58,8 @@ std::vector<std::pair<std::string, std::string>> HttpRequest::query_parameters()
   return all;
 }
 
+bool HttpRequest::asks_for_websocket() const { return lists_token(headers_, "Upgrade", "websocket"); }
+
 const std::string& HttpRequest::peer_name() const { return connection_.peer_name(); }
 
 bool HttpRequest::proves_name(std::string_view name) const {
@@ -87,6 +90,15 @@ void HttpResponseStream::set_header(std::string_view name, std::string_view valu
 void HttpResponseStream::add_header(std::string_view name, std::string_view value) {
   CORACLE_CHECK(!connection_.has_begun_response(), "a header must be set before the first write");
   head_.add_header(name, value);
+}
+
+void HttpResponseStream::set_cookie(std::string_view name, std::string_view value, const CookieOptions& options) {
+  CORACLE_CHECK(!connection_.has_begun_response(), "a cookie must be set before the first write");
+  head_.set_cookie(name, value, options);
+}
+
+Task<> HttpResponseStream::upgrade(WebSocketHandler handler, const WebSocketOptions& options) {
+  return connection_.upgrade(head_, std::move(handler), options);
 }
 
 Task<> HttpResponseStream::write_file(File& file, std::uint64_t offset, std::uint64_t bytes) {

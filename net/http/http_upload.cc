@@ -27,11 +27,11 @@ std::optional<std::uint64_t> length_of(const HttpClientRequest& request) {
   return length;
 }
 
-std::string print_head(const HttpClientRequest& request, const HttpUrl& url,
+std::string print_head(const HttpClientRequest& request, const HttpUrl& url, HttpUpload::Hop hop,
                        std::optional<std::uint64_t> length) {
   const std::string& method = request.method();
   std::string text = method;
-  text.append(" ").append(url.target).append(" HTTP/1.1\r\n");
+  text.append(hop.is_to_proxy ? " http://" + url.authority : " ").append(url.target).append(" HTTP/1.1\r\n");
   const auto add = [&](std::string_view name, std::string_view value) {
     text.append(name).append(": ").append(value).append("\r\n");
   };
@@ -44,6 +44,7 @@ std::string print_head(const HttpClientRequest& request, const HttpUrl& url,
   for (const HttpHeader& header : request.headers()) {
     if (!is_framing_header(header.name)) add(header.name, header.value);
   }
+for (const HttpHeader& header : hop.headers) add(header.name, header.value);
   if (!length) {
     add("Transfer-Encoding", "chunked");
   } else if (*length > 0 || method == "POST" || method == "PUT" || method == "PATCH") {
@@ -54,10 +55,10 @@ std::string print_head(const HttpClientRequest& request, const HttpUrl& url,
 
 }  // namespace
 
-HttpUpload::HttpUpload(std::shared_ptr<const HttpClientRequest> request, const HttpUrl& url)
+HttpUpload::HttpUpload(std::shared_ptr<const HttpClientRequest> request, const HttpUrl& url, Hop hop)
     : request_(std::move(request)),
       left_(length_of(*request_)),
-      buffer_(print_head(*request_, url, left_)) {
+      buffer_(print_head(*request_, url, hop, left_)) {
   if (!request_->body_source() && request_->body().size() <= kSmallBytes) {
     buffer_ += request_->body();
     left_ = 0;

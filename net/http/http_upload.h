@@ -15,9 +15,15 @@ namespace coracle::net {
 
 class HttpUpload {
  public:
+  // What depends on the connection.
+struct Hop {
+bool is_to_proxy = false;
+HttpHeaders headers;
+};
+
   // The first piece is the head, and with it a small body.
   //   Throws     Error if the request has a source, and a Content-Length that is not a number.
-  HttpUpload(std::shared_ptr<const HttpClientRequest> request, const HttpUrl& url);
+  HttpUpload(std::shared_ptr<const HttpClientRequest> request, const HttpUrl& url, Hop hop);
 
   // Makes the next piece ready, unless one is.
   //   Throws     what the source throws; Error if it does not have the promised length.

@@ -1,6 +1,7 @@
 #include <coracle/net/uv/uv_net.h>
 
 #include <netinet/in.h>
+#include <uv.h>
 
 #include <algorithm>
 #include <array>
@@ -10,6 +11,7 @@
 #include <coracle/net/uv/lookup_threads.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/uv/uv_back_end.h>
+#include <coracle/runtime/error.h>
 
 namespace coracle::net::uv {
 
@@ -28,6 +30,11 @@ UvNet::~UvNet() { CORACLE_CHECK(sockets_ == 0, "a socket must be destroyed befor
 std::string UvNet::busy_with() const { return std::to_string(busy_) + " closing connections"; }
 
 void UvNet::forked() { LookupThreads::of_process().forked(); }
+
+void UvNet::fill_unpredictably(std::span<std::byte> bytes) {
+const int result = uv_random(nullptr, nullptr, bytes.data(), bytes.size(), 0, nullptr);
+if (result != 0) throw Error(-result, "get", "random bytes");
+}
 
 SocketAddress to_system(const Address& address) {
   SocketAddress result;

@@ -3,10 +3,12 @@
 
 #include <optional>
 #include <utility>
+#include <functional>
 
 #include <coracle/raft/service/server/interfaces.h>
 #include <coracle/raft/service/server/status_pages.h>
 #include <coracle/runtime/quote.h>
+#include <coracle/runtime/combinators.h>
 
 namespace coracle::service_detail {
 namespace {
@@ -90,31 +92,65 @@ raft::WatchPosition position_asked_in(const HttpRequest& request) {
   return *position;
 }
 
-Task<> stream_events(const Shape& shape, raft::Node& node, HttpRequest& request,
-                     net::HttpResponseStream& stream) {
-  raft::WatchPosition position = position_asked_in(request);
+// Calls `send(id, fields)` for each event, and without fields when only the position has moved.
+//   Throws     WatchExpired; NotLeader.
+Task<> follow_events(const Shape& shape, raft::Node& node, raft::WatchPosition position, const std::string& prefix,
+    const std::function<Task<>(std::string id, std::string fields)>& send) {
+  for (bool has_begun = false;; has_begun = true) {
+    const Duration wait = std::chrono::seconds(has_begun ? 1 : 0);
+    const raft::WatchBatch batch = co_await node.watch(position, prefix, wait);
+    for (const raft::WatchEvent& event : batch.events) {
+      const std::string value = co_await to_text_aside(or_nil(event.data), shape);
+      co_await send(event.position.to_string(), R"("key":)" + net::print_json(event.key) + R"(,"value":)" + value);
+    }
+    const bool has_moved = std::exchange(position, batch.position) != batch.position;
+    if (batch.events.empty() && (has_moved || !has_begun)) co_await send(position.to_string(), "");
+  }
+}
+
+Task<> stream_events(const Shape& shape, raft::Node& node, HttpRequest& request, net::HttpResponseStream& stream) {
   const std::string prefix = request.query("prefix").value_or("");
   bool has_begun = false;
+  const std::function send = [&](std::string id, std::string fields) -> Task<> {
+    has_begun = true;
+    const std::string_view name = fields.empty() ? "position" : "";
+    fields = "{" + fields + "}";
+    co_await stream.send_event(fields, name, id);
+  };
   try {
-    for (;; has_begun = true) {
-      const Duration wait = std::chrono::seconds(has_begun ? 1 : 0);
-      const raft::WatchBatch batch = co_await node.watch(position, prefix, wait);
-      for (const raft::WatchEvent& event : batch.events) {
-        const std::string value = co_await to_text_aside(or_nil(event.data), shape);
-        const std::string data =
-            R"({"key":)" + net::print_json(event.key) + R"(,"value":)" + value + "}";
-        co_await stream.send_event(data, {}, event.position.to_string());
-      }
-      const bool has_moved = std::exchange(position, batch.position) != batch.position;
-      if (batch.events.empty() && (has_moved || !has_begun))
-        co_await stream.send_event("{}", "position", position.to_string());
-    }
+    co_await follow_events(shape, node, position_asked_in(request), prefix, send);
   } catch (const raft::WatchExpired&) {
     if (!has_begun) throw;            // else the client connects again, and hears why
   } catch (const raft::NotLeader&) {  // NOLINT(bugprone-empty-catch): below
   }
   // After any status but 200, a browser would not try again.
   if (!has_begun) co_await stream.send_event("{}", "unavailable");
+}
+
+Task<> ignore_messages(net::WebSocket& socket) {
+  while (co_await socket.receive()) continue;
+}
+
+// A page cannot see the status of a handshake, but the code of a close frame.
+Task<> send_events_as_messages(const Shape& shape, raft::ServiceServer& server, HttpRequest& request, net::HttpResponseStream& stream) {
+  constexpr int kTryAgainLater = 1013;
+  constexpr int kGone = 4410;
+  const raft::WatchPosition position = position_asked_in(request);
+  const std::string prefix = request.query("prefix").value_or("");
+  const auto handler = [&](net::WebSocket& socket) -> Task<> {
+    const std::function send = [&](std::string id, std::string fields) -> Task<> {
+      fields = R"({"id":)" + net::print_json(id) + (fields.empty() ? "" : ",") + fields + "}";
+      co_await socket.send(fields);
+    };
+    try {
+      co_await when_any(follow_events(shape, server.node(), position, prefix, send), ignore_messages(socket));
+    } catch (const raft::WatchExpired&) {
+      socket.close(kGone, raft::kWatchExpired);
+    } catch (const raft::NotLeader&) {
+      socket.close(kTryAgainLater, "no_leader");
+    }
+  };
+  co_await stream.accept_websocket(handler, server.websocket_options());
 }
 
 std::optional<HttpResponse> response_for(const HttpRequest& /*request*/, const Error& error) {
@@ -165,7 +201,8 @@ void add_http_routes(const Definition& service, Duration key_lifetime,
   }
   if (service.event != nullptr) {
     api.get("/events", [&](HttpRequest& request, net::HttpResponseStream& stream) {
-      return stream_events(service.event->shape(), server.node(), request, stream);
+      if (request.asks_for_websocket()) return send_events_as_messages(service.event->shape(), server, request, stream);
+return stream_events(service.event->shape(), server.node(), request, stream);
     });
   }
   api.get("/openapi.json",

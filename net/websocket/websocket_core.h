@@ -1,0 +1,123 @@
+// One WebSocket after its handshake, on either side. The handler runs beside one task that reads;
+// another task exists only while posted messages wait.
+#pragma once
+
+#include <exception>
+#include <list>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <coracle/net/core/held_bytes.h>
+#include <coracle/net/stream.h>
+#include <coracle/net/websocket.h>
+#include <coracle/net/websocket/frames.h>
+#include <coracle/net/websocket/handshake.h>
+#include <coracle/runtime/condition.h>
+#include <coracle/runtime/task_group.h>
+
+namespace coracle::net {
+
+class WebSocketCore final : private TimerNode {
+ public:
+  // `early`: what has arrived after the handshake. `held`: for a server.
+  //   Borrows    `stream` and `held` for its lifetime.
+  WebSocketCore(Stream& stream, std::string early, WebSocketTerms terms, const WebSocketOptions& options, HeldBytes::Share* held = nullptr);
+  ~WebSocketCore();
+
+  // Runs the handler, and closes the WebSocket.
+  //   Throws     what the handler throws.
+  //   Canceled   sends 1001 without waiting, and throws.
+  [[nodiscard]] Task<> run(const WebSocketHandler& handler);
+
+  // Returns    whether this exception is what an operation has thrown because of the peer.
+  [[nodiscard]] bool has_caused(const std::exception_ptr& thrown) const { return thrown == failure_ || thrown == refusal_; }
+  // Returns    whether the peer was given up, so that nothing is worth sending.
+  [[nodiscard]] bool has_timed_out() const { return has_timed_out_; }
+
+  // See WebSocket.
+  [[nodiscard]] Task<std::optional<WebSocketMessage>> receive();
+  [[nodiscard]] Task<> send(Opcode opcode, std::string_view payload);
+  bool post(const WebSocketBroadcast& message);
+  void close(int code, std::string_view reason);
+
+ private:
+  friend class WebSocket;
+  using Frame = std::shared_ptr<const std::string>;
+
+  // websocket_core.cc: the life of the connection
+  [[nodiscard]] Task<> read_until_end();
+  [[nodiscard]] Task<> answer_end(int code, std::string reason);
+  [[nodiscard]] Task<> await_end_of_stream();
+  void expired() override;
+  void look_again();
+  void count_held();
+
+  // websocket_receiving.cc
+  [[nodiscard]] Task<bool> read_frames();
+  [[nodiscard]] Task<std::span<char>> read_more(bool was_full);
+  [[nodiscard]] Task<> await_room();
+  [[nodiscard]] bool needs_room() const;
+
+  // websocket_sending.cc
+  [[nodiscard]] std::optional<MaskKey> next_mask();
+  [[nodiscard]] Task<> write_backlog();
+  [[nodiscard]] Task<> send_pong(std::string_view payload);
+  void enqueue(Frame frame);
+  void write_now(std::string_view frame);
+  [[noreturn]] void refuse_to_send();
+
+  Stream& stream_;
+  HeldBytes::Share* const held_;
+  const WebSocketTerms terms_;
+  const WebSocketOptions options_;  // without its texts
+  TimerHeap& timers_ = Loop::current().timers();
+  TaskGroup* group_ = nullptr;
+
+  FrameReader reader_;
+  std::string buffer_;
+  std::list<WebSocketMessage> inbox_;
+  std::size_t inbox_bytes_ = 0;
+  int receivers_ = 0;
+  std::uint64_t received_ = 0;  // calls of receive()
+  Condition arrived_;           // for receivers
+  Condition changed_;           // for the reading task
+
+  std::list<Frame> backlog_;
+  std::size_t backlog_bytes_ = 0;
+  std::size_t sending_bytes_ = 0;
+  std::size_t unsent_pongs_ = 0;
+  std::vector<MaskKey> masks_;
+  bool writes_backlog_ = false;
+  std::uint64_t enqueued_ = 0;  // frames of the backlog
+  std::uint64_t dequeued_ = 0;
+  Condition advanced_;
+
+  // Since the timer has last looked:
+  std::uint64_t written_ = 0;
+  std::size_t unacknowledged_ = 0;
+  bool has_heard_ = true;
+  bool is_paused_ = false;
+  int silent_looks_ = 0;
+  int stuck_looks_ = 0;
+
+  bool is_closing_ = false;  // nothing more is sent
+  bool has_timed_out_ = false;
+  bool has_handler_ended_ = false;
+  int close_code_ = 0;  // of the peer; then nothing more arrives
+  std::string close_reason_;
+  std::exception_ptr failure_;
+  std::exception_ptr refusal_;
+};
+
+struct WebSocketBroadcast::Frames {
+  Frames(Opcode kind, std::string_view data) : opcode(kind), plain(make_frame(kind, data)), payload(std::string_view(plain).substr(plain.size() - data.size())) {}
+
+  const Opcode opcode;
+  const std::string plain;
+  const std::string_view payload;
+  std::string compressed;  // once somebody needs it
+};
+
+}  // namespace coracle::net
