@@ -7,6 +7,12 @@ coracle_bench(echo_cores SOURCES echo/echo_cores.cc USES net)
 
 coracle_bench(http_coracle SOURCES http/http_coracle.cc USES http)
 
+coracle_bench(websocket_load SOURCES websocket/load.cc)
+coracle_bench(websocket_coracle SOURCES websocket/websocket_coracle.cc USES http)
+# Its benchmark builds it, and leaves it out if there is no Boost.
+add_executable(websocket_peer_beast EXCLUDE_FROM_ALL websocket/peer_beast.cc)
+target_compile_features(websocket_peer_beast PRIVATE cxx_std_20)
+
 coracle_bench(rpc_load SOURCES rpc/load.cc USES net)
 coracle_bench(rpc_server SOURCES rpc/server.cc USES net)
 

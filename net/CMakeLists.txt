@@ -194,6 +194,7 @@ if(DEFINED CORACLE_DEPENDENCY_llhttp AND DEFINED CORACLE_DEPENDENCY_zlib)
       websocket/payload.cc
       websocket/websocket.cc
       websocket/websocket_core.cc
+      websocket/websocket_group.cc
       websocket/websocket_receiving.cc
       websocket/websocket_sending.cc
       ${coracle_llhttp_objects}

@@ -9,8 +9,8 @@
 
 #include <coracle/net/http_client.h>
 #include <coracle/net/http_files.h>
+#include <coracle/net/http_form.h>
 #include <coracle/net/http_message.h>
 #include <coracle/net/http_request.h>
 #include <coracle/net/http_server.h>
-#include <coracle/net/http_form.h>
 #include <coracle/net/websocket.h>

@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -19,9 +20,10 @@
 
 #include <coracle/net/encryption.h>
 #include <coracle/net/http_message.h>
+#include <coracle/net/websocket.h>
+#include <coracle/runtime/mutex.h>
 #include <coracle/runtime/task.h>
 #include <coracle/runtime/time.h>
-#include <coracle/net/websocket.h>
 
 namespace coracle::net {
 
@@ -58,7 +60,8 @@ struct HttpClientOptions {
   // Whether `http+unix://` URLs are allowed. Turn it off if URLs come from users, as those of
   // webhooks do: they would reach every Unix socket that this process may use.
   bool allows_unix_sockets = true;
-  // Whether send() asks for gzip, and decompresses it up to `body_bytes_max`. Not for a request with an Accept-Encoding or a Range of its own.
+  // Whether send() asks for gzip, and decompresses it up to `body_bytes_max`. Not for a request
+  // with an Accept-Encoding or a Range of its own.
   bool decodes_gzip = true;
   // The same for open(). Such a download has no Content-Length, and is as long as you read.
   bool decodes_gzip_downloads = false;
@@ -68,7 +71,8 @@ struct HttpClientOptions {
   std::string_view proxy{};
   // The hosts that are reached without a proxy, such as `"example.org, 10.0.0.0/8"`. It is copied.
   std::string_view no_proxy{};
-  // Without `proxy`: whether to obey `http_proxy`, `https_proxy`, `all_proxy` and `no_proxy` of the environment, in lower or upper case. They do not apply to loopback addresses.
+  // Without `proxy`: whether to obey `http_proxy`, `https_proxy`, `all_proxy` and `no_proxy` of the
+  // environment, in lower or upper case. They do not apply to loopback addresses.
   bool uses_proxy_variables = false;
 };
 
@@ -147,7 +151,7 @@ class HttpDownload {
     return headers().find(name);
   }
   // As in HttpResponse.
-[[nodiscard]] const std::string& redirected_to() const { return redirected_to_; }
+  [[nodiscard]] const std::string& redirected_to() const { return redirected_to_; }
 
   // Reads the next part of the body, as soon as it arrives.
   //   Returns    how many bytes were put into `into`; 0 at the end of the body.
@@ -163,12 +167,12 @@ class HttpDownload {
 
   HttpDownload(HttpClient& client, std::unique_ptr<HttpClientConnection> connection);
   [[nodiscard]] Task<HttpResponse> read_all(std::size_t bytes_max);
-[[nodiscard]] Task<std::size_t> read_decoded(std::span<std::byte> into);
+  [[nodiscard]] Task<std::size_t> read_decoded(std::span<std::byte> into);
 
   HttpClient* client_;
   std::unique_ptr<HttpClientConnection> connection_;
-std::unique_ptr<GzipBody> gzip_;
-std::string redirected_to_;
+  std::unique_ptr<GzipBody> gzip_;
+  std::string redirected_to_;
 };
 
 // Any number of tasks may share a client; each request has a connection of its own while it lasts.
@@ -207,34 +211,43 @@ class HttpClient {
   //   Throws, Canceled, Borrows   as send().
   [[nodiscard]] Task<HttpDownload> open(HttpClientRequest request);
 
-  // Opens a WebSocket (websocket.h) to `ws://...` or `wss://...`, and runs `handler(socket)`. `timeout` applies to the handshake. It follows no redirects.
+  // Opens a WebSocket (websocket.h) to `ws://...` or `wss://...`, and runs `handler(socket)`.
+  // `timeout` applies to the handshake. It follows no redirects. Handshakes with the same server
+  // take turns (RFC 6455, section 4.1).
   //   Returns    when the handler has ended, and the WebSocket is closed.
   //   Throws     WebSocketRefused; as send(); what the handler throws.
   //   Canceled   closes with 1001, and throws.
   //   Borrows    this client and the texts of the options until it returns.
   template <WebSocketFunction Handler>
-  [[nodiscard]] Task<> websocket(std::string url, Handler&& handler, const WebSocketOptions& options = {}) {
-    return websocket(HttpClientRequest("GET", std::move(url)), std::forward<Handler>(handler), options);
+  [[nodiscard]] Task<> websocket(std::string url, Handler&& handler,
+                                 const WebSocketOptions& options = {}) {
+    return websocket(HttpClientRequest("GET", std::move(url)), std::forward<Handler>(handler),
+                     options);
   }
   // The same for a GET with headers of your own.
   template <WebSocketFunction Handler>
-  [[nodiscard]] Task<> websocket(HttpClientRequest request, Handler&& handler, const WebSocketOptions& options = {}) {
+  [[nodiscard]] Task<> websocket(HttpClientRequest request, Handler&& handler,
+                                 const WebSocketOptions& options = {}) {
     return run_websocket(std::move(request), keep_handler(std::forward<Handler>(handler)), options);
   }
 
  private:
   friend class HttpDownload;
 
-  [[nodiscard]] Task<> run_websocket(HttpClientRequest given, WebSocketHandler handler, WebSocketOptions options);
-[[nodiscard]] Task<HttpDownload> follow(HttpClientRequest given, bool decodes_gzip);
-[[nodiscard]] Task<HttpDownload> begin(std::shared_ptr<const HttpClientRequest> request);
+  [[nodiscard]] Task<> run_websocket(HttpClientRequest given, WebSocketHandler handler,
+                                     WebSocketOptions options);
+  [[nodiscard]] std::shared_ptr<Mutex> turns_for(const HttpUrl& url);
+  [[nodiscard]] Task<HttpDownload> follow(HttpClientRequest given, bool decodes_gzip);
+  [[nodiscard]] Task<HttpDownload> begin(std::shared_ptr<const HttpClientRequest> request);
   [[nodiscard]] Task<HttpResponse> send_and_receive(HttpClientRequest request);
-  [[nodiscard]] Task<std::unique_ptr<HttpClientConnection>> connect(const HttpUrl& url, bool needs_tunnel);
+  [[nodiscard]] Task<std::unique_ptr<HttpClientConnection>> connect(const HttpUrl& url,
+                                                                    bool needs_tunnel);
   [[nodiscard]] Task<std::unique_ptr<HttpClientConnection>> take_idle(const HttpUrl& url);
   void keep(std::unique_ptr<HttpClientConnection> connection);
 
   HttpClientOptions options_;
-std::unique_ptr<const HttpProxies> proxies_;
+  std::unique_ptr<const HttpProxies> proxies_;
+  std::map<std::string, std::weak_ptr<Mutex>> handshakes_;   // of WebSockets, by server
   std::vector<std::unique_ptr<HttpClientConnection>> idle_;  // the last one was used last
 };
 

@@ -22,7 +22,7 @@ struct HttpFilesOptions {
   // files, as reproducible builds do.
   bool trusts_modification_times = false;
   // Sends `app.js.gz` for `app.js` to clients that accept gzip, unless it is older than `app.js`.
-bool serves_precompressed = false;
+  bool serves_precompressed = false;
 };
 
 // The last parameter of the route is the path of the file in the directory. A path that is empty or

@@ -1,12 +1,12 @@
 // What servers and clients of HTTP have in common: headers, responses, errors.
 #pragma once
 
+#include <chrono>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
-#include <chrono>
-#include <cstdint>
 
 #include <coracle/runtime/error.h>
 
@@ -88,8 +88,8 @@ inline HttpHeaders::Iterator HttpHeaders::end() const { return {}; }
 // With which requests that come from other sites a browser sends a cookie.
 enum class SameSite : std::uint8_t {
   strict,  // with none
-  lax,  // when the user follows a link
-  none,  // with all; the cookie must be secure
+  lax,     // when the user follows a link
+  none,    // with all; the cookie must be secure
 };
 
 struct CookieOptions {
@@ -146,7 +146,8 @@ class HttpResponse {
   // Adds a Set-Cookie header. The value may have any bytes: it is percent-encoded where needed.
   //   Returns    this response.
   //   Throws     Error if browsers would drop the cookie, for example beyond 4,096 bytes.
-  HttpResponse& set_cookie(std::string_view name, std::string_view value, const CookieOptions& options = {});
+  HttpResponse& set_cookie(std::string_view name, std::string_view value,
+                           const CookieOptions& options = {});
 
   [[nodiscard]] int status() const { return status_; }
   [[nodiscard]] const std::string& body() const { return body_; }

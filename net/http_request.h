@@ -12,12 +12,12 @@
 #include <vector>
 
 #include <coracle/net/http_message.h>
+#include <coracle/net/websocket.h>
 #include <coracle/runtime/event.h>
 #include <coracle/runtime/file.h>
 #include <coracle/runtime/task.h>
 #include <coracle/runtime/time.h>
 #include <coracle/runtime/wall_time.h>
-#include <coracle/net/websocket.h>
 
 namespace coracle::net {
 
@@ -61,7 +61,9 @@ class HttpRequest {
   }
 
   // Returns    the value of that cookie, percent-decoded; nullopt if there is none.
-  [[nodiscard]] std::optional<std::string> cookie(std::string_view name) const { return headers_.find_cookie(name); }
+  [[nodiscard]] std::optional<std::string> cookie(std::string_view name) const {
+    return headers_.find_cookie(name);
+  }
   // Returns    whether it asks to become a WebSocket.
   [[nodiscard]] bool asks_for_websocket() const;
 
@@ -72,7 +74,8 @@ class HttpRequest {
   [[nodiscard]] std::string peer_subject() const;
 
   // Returns    what is set when the server begins to stop, so that a long poll can answer at once.
-  //            The server does not end an event stream or a WebSocket whose handler has asked for this.
+  //            The server does not end an event stream or a WebSocket whose handler has asked for
+  //            this.
   [[nodiscard]] Event& stopping();
 
   // Compares If-Match, If-Unmodified-Since, If-None-Match and If-Modified-Since with the present
@@ -168,9 +171,9 @@ class HttpResponseStream {
   // Answers with 101 and the headers set so far, and runs `handler(socket)`. For a route that first
   // looks at the request; otherwise see HttpServer::websocket(). What the handler throws is logged.
   //   Returns    when the WebSocket is closed. Nothing can be written then.
-  //   Throws     HttpError if the request is no valid handshake (400, 426), or comes from a page that is not allowed (403).
-  //   Canceled   closes with 1001, and throws.
-  //   Requires   that nothing was written yet.
+  //   Throws     HttpError if the request is no valid handshake (400, 426), or comes from a page
+  //   that is not allowed (403). Canceled   closes with 1001, and throws. Requires   that nothing
+  //   was written yet.
   template <WebSocketFunction Handler>
   [[nodiscard]] Task<> accept_websocket(Handler&& handler, const WebSocketOptions& options = {}) {
     return upgrade(keep_handler(std::forward<Handler>(handler)), options);
@@ -180,7 +183,7 @@ class HttpResponseStream {
   friend class HttpConnection;
 
   explicit HttpResponseStream(HttpConnection& connection) : connection_(connection) {}
-[[nodiscard]] Task<> upgrade(WebSocketHandler handler, const WebSocketOptions& options);
+  [[nodiscard]] Task<> upgrade(WebSocketHandler handler, const WebSocketOptions& options);
 
   HttpConnection& connection_;
   HttpResponse head_;

@@ -21,6 +21,7 @@
 #include <utility>
 
 #include <coracle/net/core/held_bytes.h>
+#include <coracle/net/http_json.h>
 #include <coracle/net/http_message.h>
 #include <coracle/net/http_request.h>
 #include <coracle/net/serve.h>
@@ -29,7 +30,6 @@
 #include <coracle/runtime/log_throttle.h>
 #include <coracle/runtime/task.h>
 #include <coracle/runtime/time.h>
-#include <coracle/net/http_json.h>
 
 namespace coracle::net {
 
@@ -60,14 +60,21 @@ struct HttpServerOptions {
   // When the server stops: how long an idle connection stays open, for a request that is on its
   // way, and how long an event stream continues.
   TimeSpan after_stopping_max = std::chrono::seconds(1);
-  // Whether to compress text, JSON and XML of at least 1 KiB with gzip, for clients that accept it. The size of a compressed response can betray a secret that stands beside an attacker's text.
+  // Whether to compress text, JSON and XML of at least 1 KiB with gzip, for clients that accept it.
+  // The size of a compressed response can betray a secret that stands beside an attacker's text.
   bool compresses = false;
 };
 
-// What a handler may return: an HttpResponse; a text; or, as JSON, a struct with CORACLE_FIELDS, a list or a map.
+// What a handler may return: an HttpResponse; a text; or, as JSON, a struct with CORACLE_FIELDS, a
+// list or a map.
 template <class T>
-concept HttpResult = std::is_convertible_v<T, HttpResponse> || std::is_convertible_v<T, std::string_view> || fields_detail::Named<std::remove_cvref_t<T>> ||
-  (Packable<std::remove_cvref_t<T>> && requires(T list) { requires sizeof(*list.begin()) > 1 || std::is_class_v<std::remove_cvref_t<decltype(*list.begin())>>; });
+concept HttpResult =
+    std::is_convertible_v<T, HttpResponse> || std::is_convertible_v<T, std::string_view> ||
+    fields_detail::Named<std::remove_cvref_t<T>> ||
+    (Packable<std::remove_cvref_t<T>> && requires(T list) {
+      requires sizeof(*list.begin()) > 1 ||
+                       std::is_class_v<std::remove_cvref_t<decltype(*list.begin())>>;
+    });
 
 // Mechanism: T for a T, and for a Task<T>.
 template <class T>
@@ -75,10 +82,12 @@ struct WithoutTask : std::type_identity<T> {};
 template <class T>
 struct WithoutTask<Task<T>> : std::type_identity<T> {};
 
-// A handler with a complete response: takes an HttpRequest&, and returns such a result, or a Task of one.
+// A handler with a complete response: takes an HttpRequest&, and returns such a result, or a Task
+// of one.
 template <class Handler>
-concept HttpResponder = std::is_invocable_r_v<Task<HttpResponse>, Handler&, HttpRequest&> ||
-  HttpResult<typename WithoutTask<std::invoke_result_t<Handler&, HttpRequest&>>::type>;
+concept HttpResponder =
+    std::is_invocable_r_v<Task<HttpResponse>, Handler&, HttpRequest&> ||
+    HttpResult<typename WithoutTask<std::invoke_result_t<Handler&, HttpRequest&>>::type>;
 
 // A handler that sends its response in parts: takes an HttpRequest& and an HttpResponseStream&, and
 // returns a Task<>.
@@ -151,8 +160,10 @@ class HttpServer : public ConnectionServer {
     handle("DELETE", path, std::move(handler));
   }
 
-  // Registers a route for GET that accepts WebSockets (websocket.h), after the filters. The texts of the options are copied.
-  void websocket(std::string_view path, std::function<Task<>(HttpRequest&, WebSocket&)> handler, const WebSocketOptions& options = {});
+  // Registers a route for GET that accepts WebSockets (websocket.h), after the filters. The texts
+  // of the options are copied.
+  void websocket(std::string_view path, std::function<Task<>(HttpRequest&, WebSocket&)> handler,
+                 const WebSocketOptions& options = {});
 
   // Adds a function that sees each request before its handler, also one without a route. If it
   // returns a response or throws, that is the answer, and later ones are not called.
@@ -212,7 +223,9 @@ class HttpServer : public ConnectionServer {
   template <class Filter>
   struct PlainFilter {
     Filter filter;
-    Task<std::optional<HttpResponse>> operator()(HttpRequest& request) { co_return filter(request); }
+    Task<std::optional<HttpResponse>> operator()(HttpRequest& request) {
+      co_return filter(request);
+    }
   };
 
   // Makes a Task<HttpResponse> of whatever else a handler returns.
@@ -240,7 +253,7 @@ class HttpServer : public ConnectionServer {
     }
   }
 
-void add(std::string_view method, std::string_view path, Action action);
+  void add(std::string_view method, std::string_view path, Action action);
   // Returns    the current time as a Date header has it; made once per second.
   [[nodiscard]] std::string_view date();
 

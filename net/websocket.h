@@ -12,6 +12,8 @@
 #include <chrono>
 #include <cstddef>
 #include <functional>
+#include <list>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -24,6 +26,7 @@
 namespace coracle::net {
 
 class WebSocketCore;
+class WebSocketGroup;
 
 struct WebSocketOptions {
   // The longest message that it receives, after decompression: it closes with 1009 beyond that.
@@ -79,12 +82,13 @@ class WebSocketBroadcast {
 };
 
 // One connection, which exists until its handler has ended. Pings, pongs and the closing handshake
-// need no code. It closes with 1000 when the handler returns, with 1011 when it throws, and with 1001
-// when it is canceled or the server stops. Any number of tasks may send and receive.
+// need no code. It closes with 1000 when the handler returns, with 1011 when it throws, and with
+// 1001 when it is canceled or the server stops. Any number of tasks may send and receive.
 class WebSocket {
  public:
   WebSocket(const WebSocket&) = delete;
   WebSocket& operator=(const WebSocket&) = delete;
+  ~WebSocket();
 
   // Waits for the next message. While 64 KiB wait to be received, the peer is not read.
   //   Returns    nullopt once the peer has closed the connection, after all of its messages.
@@ -94,9 +98,9 @@ class WebSocket {
 
   // Sends text, or a binary message. Waits while the peer does not read.
   //   Returns    once the stream has accepted it, which does not mean that the peer has it.
-  //   Throws     Error if the connection is closing or broken, or the text is not UTF-8. Let it pass.
-  //   Canceled   throws; the message is sent whole, or not at all.
-  //   Borrows    its argument until it returns.
+  //   Throws     Error if the connection is closing or broken, or the text is not UTF-8. Let it
+  //   pass. Canceled   throws; the message is sent whole, or not at all. Borrows    its argument
+  //   until it returns.
   [[nodiscard]] Task<> send(std::string_view text);
   [[nodiscard]] Task<> send(std::span<const std::byte> binary);
   [[nodiscard]] Task<> send(const WebSocketMessage& message);
@@ -121,9 +125,33 @@ class WebSocket {
 
  private:
   friend class WebSocketCore;
+  friend class WebSocketGroup;
   explicit WebSocket(WebSocketCore& core) : core_(core) {}
 
   WebSocketCore& core_;
+  std::map<WebSocketGroup*, std::list<WebSocket*>::iterator> groups_;
+};
+
+// WebSockets that get the same messages: a room, or the subscribers of a topic. A member leaves by
+// itself when its handler ends. Belongs to one loop.
+class WebSocketGroup {
+ public:
+  WebSocketGroup() = default;
+  WebSocketGroup(const WebSocketGroup&) = delete;
+  WebSocketGroup& operator=(const WebSocketGroup&) = delete;
+  ~WebSocketGroup();
+
+  // Each does nothing the second time.
+  void add(WebSocket& socket);
+  void remove(WebSocket& socket);
+
+  // Calls WebSocket::post() of each member, in the order in which they were added.
+  void post(const WebSocketBroadcast& message, const WebSocket* except = nullptr);
+
+  [[nodiscard]] std::size_t size() const { return members_.size(); }
+
+ private:
+  std::list<WebSocket*> members_;
 };
 
 // Takes a WebSocket&, and returns a Task<>.

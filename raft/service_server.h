@@ -59,7 +59,7 @@ class ServiceServer {
   // Returns    the routes of `--api`. Refused and the errors of Node become responses there.
   [[nodiscard]] net::HttpServer& api() { return api_; }
   // Returns    the options of WebSockets at `/events`. Their texts must outlive the server.
-[[nodiscard]] net::WebSocketOptions& websocket_options() { return websocket_options_; }
+  [[nodiscard]] net::WebSocketOptions& websocket_options() { return websocket_options_; }
   [[nodiscard]] net::Metrics& metrics() { return metrics_; }
   // Returns    a group whose tasks are canceled when the server stops. One that fails ends the
   //            server.
@@ -113,7 +113,7 @@ class ServiceServer {
   net::RpcServer& rpc_;
   ClientService clients_;
   net::HttpServer api_;
-net::WebSocketOptions websocket_options_;
+  net::WebSocketOptions websocket_options_;
   net::Metrics metrics_;
   TaskGroup* tasks_ = nullptr;
 };

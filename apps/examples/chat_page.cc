@@ -57,7 +57,9 @@ Task<> pass_to_browser(net::TcpStream& room, net::WebSocket& browser) {
 
 Task<> serve_chat_page(net::TcpListener listener, net::Address room) {
   net::HttpServer server;
-  server.get("/", [](net::HttpRequest&) { return net::HttpResponse(kChatPage).set_header("Content-Type", "text/html; charset=utf-8"); });
+  server.get("/", [](net::HttpRequest&) {
+    return net::HttpResponse(kChatPage).set_header("Content-Type", "text/html; charset=utf-8");
+  });
   server.websocket("/chat", [room](net::HttpRequest&, net::WebSocket& browser) -> Task<> {
     net::TcpStream stream = co_await net::TcpStream::connect(room);
     co_await when_any(pass_to_room(browser, stream), pass_to_browser(stream, browser));

@@ -18,7 +18,8 @@ Task<> echo(net::HttpRequest& /*request*/, net::WebSocket& socket) {
 Task<> serve_echo(std::string where) {
   net::HttpServer server;
   // It has nothing to protect, so any page may connect.
-  server.websocket("/{path...}", echo, {.message_bytes_max = 16 << 20, .compresses = true, .origins = "*"});
+  server.websocket("/{path...}", echo,
+                   {.message_bytes_max = 16 << 20, .compresses = true, .origins = "*"});
   const auto addresses = co_await net::resolve(where);
   auto listener = net::TcpListener::listen(addresses.front());
   log_info("listening address={}", listener.local_address().to_string());

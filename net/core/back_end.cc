@@ -26,7 +26,7 @@ StreamCore& BackEnd::adopt_tcp(int descriptor) { refuse_descriptor(descriptor); 
 StreamCore& BackEnd::adopt_unix(int descriptor) { refuse_descriptor(descriptor); }
 
 void BackEnd::fill_unpredictably(std::span<std::byte> bytes) {
-for (std::byte& each : bytes) each = static_cast<std::byte>(rng().next());
+  for (std::byte& each : bytes) each = static_cast<std::byte>(rng().next());
 }
 
 BackEnd& BackEnd::current() {

@@ -3,10 +3,10 @@
 #pragma once
 
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
-#include <span>
 
 #include <coracle/net/address.h>
 #include <coracle/net/core/handshake_turns.h>

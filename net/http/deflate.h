@@ -41,8 +41,8 @@ class Inflater {
   explicit Inflater(DeflateFormat format);
   ~Inflater();
 
-  // Takes bytes from `input`, until there are no more, `bytes_max` have been appended, or the stream
-  // has ended.
+  // Takes bytes from `input`, until there are no more, `bytes_max` have been appended, or the
+  // stream has ended.
   //   Returns    false if they are malformed.
   [[nodiscard]] bool append(std::string& out, std::string_view& input, std::size_t bytes_max);
 

@@ -24,15 +24,18 @@ std::string decode_form_text(std::string_view text) {
 
 // Browsers escape nothing else that a name may contain.
 std::string with_quotation_marks(std::string name) {
-  for (auto at = name.find("%22"); at != name.npos; at = name.find("%22", at)) name.replace(at, 3, "\"");
+  for (auto at = name.find("%22"); at != name.npos; at = name.find("%22", at))
+    name.replace(at, 3, "\"");
   return name;
 }
 
 std::optional<std::string> filename_in(const HttpField& disposition) {
   std::optional<std::string> name = disposition.find("filename");
   if (name) name = with_quotation_marks(*name);
-  const std::string extended = disposition.find("filename*").value_or("");  // RFC 8187, as .NET sends it
-  if (equals_ignoring_case(extended.substr(0, 6), "utf-8'")) name = decode_percent(extended.substr(extended.find('\'', 6) + 1)).value_or(name.value_or(""));
+  const std::string extended =
+      disposition.find("filename*").value_or("");  // RFC 8187, as .NET sends it
+  if (equals_ignoring_case(extended.substr(0, 6), "utf-8'"))
+    name = decode_percent(extended.substr(extended.find('\'', 6) + 1)).value_or(name.value_or(""));
   if (!name) return name;
   name->erase(0, name->find_last_of("/\\") + 1);
   std::erase_if(*name, [](unsigned char c) { return c < ' '; });
@@ -40,7 +43,8 @@ std::optional<std::string> filename_in(const HttpField& disposition) {
 }
 
 void check_head_size(std::size_t bytes) {
-  if (bytes > kFormHeadBytesMax) throw HttpError(413, "the name or the headers of a field are too long");
+  if (bytes > kFormHeadBytesMax)
+    throw HttpError(413, "the name or the headers of a field are too long");
 }
 
 [[noreturn]] void throw_cut_off() {
@@ -50,12 +54,19 @@ void check_head_size(std::size_t bytes) {
 }  // namespace
 
 FormParser::FormParser(HttpHeaders request) {
-  if (!equals_ignoring_case(request.find("Content-Encoding").value_or("identity"), "identity")) throw HttpError(415, "send the form without a Content-Encoding");
+  if (!equals_ignoring_case(request.find("Content-Encoding").value_or("identity"), "identity"))
+    throw HttpError(415, "send the form without a Content-Encoding");
   const std::string type = media_type_of(request);
   if (type == "application/x-www-form-urlencoded") return;
-  if (type != "multipart/form-data") throw HttpError(415, "a form must be application/x-www-form-urlencoded or multipart/form-data");
-  const std::string boundary = parse_field(*request.find("Content-Type")).value_or(HttpField()).find("boundary").value_or("");
-  if (boundary.empty() || boundary.size() > 200) throw HttpError(400, "the Content-Type must name a boundary: let your HTTP library set this header");
+  if (type != "multipart/form-data")
+    throw HttpError(415, "a form must be application/x-www-form-urlencoded or multipart/form-data");
+  const std::string boundary = parse_field(*request.find("Content-Type"))
+                                   .value_or(HttpField())
+                                   .find("boundary")
+                                   .value_or("");
+  if (boundary.empty() || boundary.size() > 200)
+    throw HttpError(400,
+                    "the Content-Type must name a boundary: let your HTTP library set this header");
   delimiter_ = "\r\n--" + boundary;
   buffer_ = "\r\n";
   is_in_value_ = true;
@@ -70,7 +81,8 @@ std::optional<FormField> FormParser::take_field() {
   static_cast<void>(take_value());
   if (is_in_value_ || has_ended_) return std::nullopt;
   std::optional<FormField> field = delimiter_.empty() ? take_name() : take_headers();
-  if (field && ++fields_ > kFormFieldsMax) throw HttpError(413, "the form has more than 10,000 fields");
+  if (field && ++fields_ > kFormFieldsMax)
+    throw HttpError(413, "the form has more than 10,000 fields");
   is_in_value_ = field.has_value();
   return field;
 }
@@ -96,7 +108,8 @@ std::optional<FormField> FormParser::take_name() {
 std::string FormParser::take_encoded() {
   std::string_view piece = rest().substr(0, rest().find('&'));
   is_in_value_ = piece.size() == rest().size() && !has_all_;
-  if (is_in_value_) piece = piece.substr(0, piece.find('%', std::max<std::size_t>(piece.size(), 2) - 2));
+  if (is_in_value_)
+    piece = piece.substr(0, piece.find('%', std::max<std::size_t>(piece.size(), 2) - 2));
   taken_ += piece.size();
   return decode_form_text(piece);
 }
@@ -113,11 +126,14 @@ std::optional<FormField> FormParser::take_headers() {
     return std::nullopt;
   }
   const HttpHeaders headers(rest().substr(0, end + 2).substr(rest().find("\r\n") + 2));
-  const HttpField disposition = parse_field(headers.find("Content-Disposition").value_or("")).value_or(HttpField());
+  const HttpField disposition =
+      parse_field(headers.find("Content-Disposition").value_or("")).value_or(HttpField());
   const std::optional<std::string> name = disposition.find("name");
   if (!name) throw HttpError(400, "each part of a form needs a Content-Disposition with a name");
   taken_ += end + 4;
-  return FormField{.name = with_quotation_marks(*name), .filename = filename_in(disposition), .content_type = std::string(headers.find("Content-Type").value_or(""))};
+  return FormField{.name = with_quotation_marks(*name),
+                   .filename = filename_in(disposition),
+                   .content_type = std::string(headers.find("Content-Type").value_or(""))};
 }
 
 // A line that only begins like the boundary belongs to the value.
@@ -125,7 +141,8 @@ std::string FormParser::take_part() {
   const std::string_view text = rest();
   for (auto at = text.find(delimiter_); at != text.npos; at = text.find(delimiter_, at + 1)) {
     const std::string_view next = text.substr(at + delimiter_.size(), 2);
-    if (next.size() < 2 || (next != "--" && next != "\r\n" && next[0] != ' ' && next[0] != '\t')) continue;
+    if (next.size() < 2 || (next != "--" && next != "\r\n" && next[0] != ' ' && next[0] != '\t'))
+      continue;
     is_in_value_ = false;
     taken_ += at + delimiter_.size();
     return std::string(text.substr(0, at));

@@ -8,7 +8,8 @@ namespace coracle::net {
 
 GzipBody::GzipBody(HttpHeaders received) {
   for (const auto& [name, value] : received) {
-    if (!equals_ignoring_case(name, "Content-Encoding") && !equals_ignoring_case(name, "Content-Length")) headers_.add(name, value);
+    if (!equals_ignoring_case(name, "Content-Encoding") && !is_framing_header(name))
+      headers_.add(name, value);
   }
 }
 

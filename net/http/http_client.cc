@@ -4,8 +4,12 @@
 #include <cerrno>
 
 #include <coracle/net/buffered_reader.h>
+#include <coracle/net/http/gzip_body.h>
 #include <coracle/net/http/http_client_connection.h>
+#include <coracle/net/http/http_fields.h>
 #include <coracle/net/http/http_grammar.h>
+#include <coracle/net/http/http_proxies.h>
+#include <coracle/net/http/http_redirects.h>
 #include <coracle/net/http/http_url.h>
 #include <coracle/net/tcp.h>
 #include <coracle/net/unix.h>
@@ -13,10 +17,6 @@
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/timeout.h>
-#include <coracle/net/http/gzip_body.h>
-#include <coracle/net/http/http_proxies.h>
-#include <coracle/net/http/http_redirects.h>
-#include <coracle/net/http/http_fields.h>
 
 namespace coracle::net {
 namespace {
@@ -28,8 +28,9 @@ bool is_idempotent(std::string_view method) {
 }
 
 bool has_gzip(HttpHeaders response) {
-const std::vector<std::string_view> codings = elements_of(response, "Content-Encoding");
-return codings.size() == 1 && (equals_ignoring_case(codings[0], "gzip") || equals_ignoring_case(codings[0], "x-gzip"));
+  const std::vector<std::string_view> codings = elements_of(response, "Content-Encoding");
+  return codings.size() == 1 &&
+         (equals_ignoring_case(codings[0], "gzip") || equals_ignoring_case(codings[0], "x-gzip"));
 }
 
 }  // namespace
@@ -46,10 +47,12 @@ HttpDownload::~HttpDownload() {
 }
 
 int HttpDownload::status() const { return connection_->head().status; }
-HttpHeaders HttpDownload::headers() const { return gzip_ != nullptr ? gzip_->headers() : connection_->head().headers; }
+HttpHeaders HttpDownload::headers() const {
+  return gzip_ != nullptr ? gzip_->headers() : connection_->head().headers;
+}
 
 Task<std::size_t> HttpDownload::read_decoded(std::span<std::byte> into) {
-return gzip_ != nullptr ? gzip_->read(*connection_, into) : connection_->read(into);
+  return gzip_ != nullptr ? gzip_->read(*connection_, into) : connection_->read(into);
 }
 
 Task<std::size_t> HttpDownload::read(std::span<std::byte> into) {
@@ -60,7 +63,7 @@ Task<std::size_t> HttpDownload::read(std::span<std::byte> into) {
 Task<HttpResponse> HttpDownload::read_all(std::size_t bytes_max) {
   HttpResponse response;
   response.status_ = status();
-response.redirected_to_ = redirected_to_;
+  response.redirected_to_ = redirected_to_;
   for (const HttpHeader& header : headers()) response.headers_.add(header.name, header.value);
   std::string& body = response.body_;
   for (std::size_t size = 0;;) {
@@ -74,14 +77,15 @@ response.redirected_to_ = redirected_to_;
     }
     if (bytes > 0) continue;
     body.resize(size);
-if (gzip_ != nullptr && !header("Transfer-Encoding")) response.set_header("Content-Length", std::to_string(size));
+    if (gzip_ != nullptr) response.set_header("Content-Length", std::to_string(size));
     co_return response;
   }
 }
 
 // --- HttpClient ----------------------------------------------------------------------------------
 
-HttpClient::HttpClient(const HttpClientOptions& options) : options_(options), proxies_(std::make_unique<HttpProxies>(options)) {}
+HttpClient::HttpClient(const HttpClientOptions& options)
+    : options_(options), proxies_(std::make_unique<HttpProxies>(options)) {}
 HttpClient::~HttpClient() = default;
 
 Task<HttpResponse> HttpClient::send(HttpClientRequest request) {
@@ -99,7 +103,8 @@ Task<HttpResponse> HttpClient::post(std::string url, std::string body, std::stri
 }
 
 Task<HttpDownload> HttpClient::open(HttpClientRequest request) {
-  co_return co_await with_timeout(options_.timeout, follow(std::move(request), options_.decodes_gzip_downloads));
+  co_return co_await with_timeout(options_.timeout,
+                                  follow(std::move(request), options_.decodes_gzip_downloads));
 }
 
 Task<HttpResponse> HttpClient::send_and_receive(HttpClientRequest request) {
@@ -108,19 +113,25 @@ Task<HttpResponse> HttpClient::send_and_receive(HttpClientRequest request) {
 }
 
 Task<HttpDownload> HttpClient::follow(HttpClientRequest given, bool decodes_gzip) {
-  decodes_gzip = decodes_gzip && given.method() != "HEAD" && !given.headers().find("Accept-Encoding") && !given.headers().find("Range");
+  decodes_gzip = decodes_gzip && given.method() != "HEAD" &&
+                 !given.headers().find("Accept-Encoding") && !given.headers().find("Range");
   if (decodes_gzip) given.set_header("Accept-Encoding", "gzip");
   auto request = std::make_shared<const HttpClientRequest>(std::move(given));
   for (int redirects = 0;; ++redirects) {
     HttpDownload download = co_await begin(request);
     std::optional<HttpClientRequest> next;
-    if (options_.redirects_max > 0) next = redirected(*request, download.status(), download.headers());
+    if (options_.redirects_max > 0)
+      next = redirected(*request, download.status(), download.headers());
     if (!next) {
       if (redirects > 0) download.redirected_to_ = request->url();
-      if (decodes_gzip && has_gzip(download.headers())) download.gzip_ = std::make_unique<GzipBody>(download.headers());
+      if (decodes_gzip && has_gzip(download.headers()))
+        download.gzip_ = std::make_unique<GzipBody>(download.headers());
       co_return download;
     }
-    if (redirects == options_.redirects_max) throw Error(EPROTO, "follow a redirect", "of " + download.connection_->url().authority + " (there are more than redirects_max)");
+    if (redirects == options_.redirects_max)
+      throw Error(
+          EPROTO, "follow a redirect",
+          "of " + download.connection_->url().authority + " (there are more than redirects_max)");
     request = std::make_shared<const HttpClientRequest>(*std::move(next));
   }
 }
@@ -128,7 +139,7 @@ Task<HttpDownload> HttpClient::follow(HttpClientRequest given, bool decodes_gzip
 // The server may close a connection at the moment when it is used again, with a 408 or without a
 // word. The second attempt takes a new one: the request itself may be what ends connections.
 Task<HttpDownload> HttpClient::begin(std::shared_ptr<const HttpClientRequest> request) {
-const HttpClientRequest& given = *request;
+  const HttpClientRequest& given = *request;
   if (!is_token(given.method())) throw Error(EINVAL, "request", quote(given.method()));
   const HttpUrl url = parse_http_url(given.url());
   const bool may_repeat = is_idempotent(given.method()) && !given.body_source();
@@ -154,12 +165,13 @@ const HttpClientRequest& given = *request;
   co_return HttpDownload(*this, std::move(connection));
 }
 
-Task<std::unique_ptr<HttpClientConnection>> HttpClient::connect(const HttpUrl& url, bool needs_tunnel) {
+Task<std::unique_ptr<HttpClientConnection>> HttpClient::connect(const HttpUrl& url,
+                                                                bool needs_tunnel) {
   if (url.is_secure && options_.encryption == nullptr) {
     throw Error(EPROTONOSUPPORT, "connect",
                 "https://" + url.authority + " without HttpClientOptions::encryption");
   }
-const std::optional<HttpUrl> proxy = proxies_->proxy_for(url);
+  const std::optional<HttpUrl> proxy = proxies_->proxy_for(url);
   Stream stream;
   if (!url.socket.empty()) {
     if (!options_.allows_unix_sockets) {
@@ -169,17 +181,18 @@ const std::optional<HttpUrl> proxy = proxies_->proxy_for(url);
     stream = co_await UnixStream::connect(url.socket);
   } else {
     const HostPort& first = proxy ? proxy->server : url.server;
-stream = co_await TcpStream::connect(first.host(), first.port());
+    stream = co_await TcpStream::connect(first.host(), first.port());
   }
   stream.leave_to_parent_after_fork();
-if (proxy && needs_tunnel) stream = co_await open_tunnel(std::move(stream), *proxy, url.server, options_);
+  if (proxy && needs_tunnel)
+    stream = co_await open_tunnel(std::move(stream), *proxy, url.server, options_);
   if (url.is_secure) {
     stream = co_await options_.encryption->connect(std::move(stream), url.server.host());
     if (!options_.needs_end_mark) stream.accept_end_without_mark();
   }
   auto connection = std::make_unique<HttpClientConnection>(url, std::move(stream), options_);
-if (proxy && !needs_tunnel) connection->talk_to_proxy(*proxy);
-co_return connection;
+  if (proxy && !needs_tunnel) connection->talk_to_proxy(*proxy);
+  co_return connection;
 }
 
 // Returns nullptr if there is no connection to this server that can be used again.

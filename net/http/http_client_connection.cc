@@ -49,26 +49,26 @@ HttpClientConnection::HttpClientConnection(HttpUrl url, Stream stream,
 }
 
 HttpClientConnection::~HttpClientConnection() {
-if (!stream_.connected()) return;
+  if (!stream_.connected()) return;
   stream_.report_end_to(nullptr);
   if (sending_ != Sending::done) stream_.set_linger(Duration::zero());  // nobody needs the rest
   if (forks_ != forks()) stream_.reset();  // an end mark of TLS would end it for the parent, too
 }
 
 void HttpClientConnection::talk_to_proxy(const HttpUrl& proxy) {
-talks_to_proxy_ = true;
-if (!proxy.authorization.empty()) hop_headers_.set("Proxy-Authorization", proxy.authorization);
+  talks_to_proxy_ = true;
+  if (!proxy.authorization.empty()) hop_headers_.set("Proxy-Authorization", proxy.authorization);
 }
 
 void HttpClientConnection::expect_upgrade() {
-expects_upgrade_ = true;
-hop_headers_.set("Connection", "Upgrade");
+  expects_upgrade_ = true;
+  hop_headers_.set("Connection", "Upgrade");
 }
 
 Stream HttpClientConnection::give_up_stream(std::string& early) {
-early = reader_.take_rest();
-stream_.report_end_to(nullptr);
-return std::move(stream_);
+  early = reader_.take_rest();
+  stream_.report_end_to(nullptr);
+  return std::move(stream_);
 }
 
 bool HttpClientConnection::can_continue() {
@@ -165,7 +165,7 @@ Task<> HttpClientConnection::read_head() {
       throw Error(ECONNRESET, "read", stream_.peer_name());
     }
     if (head_.status == 101) {
-if (expects_upgrade_) co_return;
+      if (expects_upgrade_) co_return;
       throw Error(std::make_error_code(std::errc::protocol_error), "read",
                   stream_.peer_name() + " (it switched to another protocol)");
     }

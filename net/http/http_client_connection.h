@@ -84,10 +84,10 @@ class HttpClientConnection {
   const unsigned forks_ = forks();
   TimePoint received_at_{};  // the last bytes
   TimePoint usable_until_{};
-HttpHeaderList hop_headers_;  // for the peer itself
-bool talks_to_proxy_ = false;
-bool expects_upgrade_ = false;
-bool expects_tunnel_ = false;
+  HttpHeaderList hop_headers_;  // for the peer itself
+  bool talks_to_proxy_ = false;
+  bool expects_upgrade_ = false;
+  bool expects_tunnel_ = false;
 
   // Of the current request:
   std::optional<HttpUpload> upload_;

@@ -16,22 +16,37 @@ namespace {
 Task<> throw_refusal_of(HttpClientConnection& connection) {
   const int status = connection.head().status;
   std::string text(500, '\0');
-  const auto bytes = co_await try_for(std::chrono::seconds(1), connection.read(std::as_writable_bytes(std::span(text))));
+  const auto bytes = co_await try_for(std::chrono::seconds(1),
+                                      connection.read(std::as_writable_bytes(std::span(text))));
   text.resize(bytes.value_or(0));
-  throw WebSocketRefused(status, connection.head().headers, connection.url().authority + " (" + std::to_string(status) + " " + quote(text) + ")");
+  throw WebSocketRefused(
+      status, connection.head().headers,
+      connection.url().authority + " (" + std::to_string(status) + " " + quote(text) + ")");
 }
 
 }  // namespace
 
-WebSocketRefused::WebSocketRefused(int status, HttpHeaders headers, std::string_view subject) : Error(ECONNREFUSED, "open a WebSocket to", subject), status_(status) {
+WebSocketRefused::WebSocketRefused(int status, HttpHeaders headers, std::string_view subject)
+    : Error(ECONNREFUSED, "open a WebSocket to", subject), status_(status) {
   for (const HttpHeader& header : headers) headers_.add(header.name, header.value);
 }
 
-Task<> HttpClient::run_websocket(HttpClientRequest given, WebSocketHandler handler, WebSocketOptions options) {
+std::shared_ptr<Mutex> HttpClient::turns_for(const HttpUrl& url) {
+  std::erase_if(handshakes_, [](const auto& each) { return each.second.expired(); });
+  std::weak_ptr<Mutex>& known = handshakes_[url.socket + url.server.to_string()];
+  std::shared_ptr<Mutex> turns = known.expired() ? std::make_shared<Mutex>() : known.lock();
+  known = turns;
+  return turns;
+}
+
+Task<> HttpClient::run_websocket(HttpClientRequest given, WebSocketHandler handler,
+                                 WebSocketOptions options) {
   std::string address = given.url();
   if (equals_ignoring_case(address.substr(0, 2), "ws")) address.replace(0, 2, "http");
-  if (given.method() != "GET" || !given.body().empty() || given.body_source() || address.find('#') != address.npos) {
-    throw Error(EINVAL, "open a WebSocket", "(it needs a GET without a body, and a URL without a fragment)");
+  if (given.method() != "GET" || !given.body().empty() || given.body_source() ||
+      address.find('#') != address.npos) {
+    throw Error(EINVAL, "open a WebSocket",
+                "(it needs a GET without a body, and a URL without a fragment)");
   }
   const HttpUrl url = parse_http_url(address);
   std::string key(16, '\0');
@@ -42,12 +57,15 @@ Task<> HttpClient::run_websocket(HttpClientRequest given, WebSocketHandler handl
   const auto request = std::make_shared<const HttpClientRequest>(std::move(given));
 
   std::unique_ptr<HttpClientConnection> connection;
+  const std::shared_ptr<Mutex> turns = turns_for(url);
+  Mutex::Guard turn = co_await turns->lock();
   co_await with_timeout(options_.timeout, [&]() -> Task<> {
     connection = co_await connect(url, /*needs_tunnel=*/true);
     connection->expect_upgrade();
     co_await connection->exchange(request, url);
     if (connection->head().status != 101) co_await throw_refusal_of(*connection);
   });
+  turn.unlock();
   WebSocketTerms terms = check_handshake(connection->head().headers, key, options);
   std::string early;
   Stream stream = connection->give_up_stream(early);

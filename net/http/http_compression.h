@@ -18,6 +18,7 @@ namespace coracle::net {
 
 // Changes the headers of a response whose body has this length, if that is known.
 //   Returns    whether the body is to be compressed.
-[[nodiscard]] bool choose_gzip(HttpHeaders request, HttpResponse& response, std::optional<std::uint64_t> length);
+[[nodiscard]] bool choose_gzip(HttpHeaders request, HttpResponse& response,
+                               std::optional<std::uint64_t> length);
 
 }  // namespace coracle::net

@@ -5,13 +5,14 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
-#include <memory>
 
 #include <coracle/net/core/held_bytes.h>
+#include <coracle/net/http/deflate.h>
 #include <coracle/net/http/http_reader.h>
 #include <coracle/net/http/http_routes.h>
 #include <coracle/net/http_request.h>
@@ -20,7 +21,6 @@
 #include <coracle/runtime/event.h>
 #include <coracle/runtime/task_group.h>
 #include <coracle/runtime/time.h>
-#include <coracle/net/http/deflate.h>
 
 namespace coracle::net {
 
@@ -47,7 +47,8 @@ class HttpConnection {
   [[nodiscard]] Task<> write_file(HttpResponse& head, File& file, std::uint64_t offset,
                                   std::uint64_t bytes);
   [[nodiscard]] Task<> write_event(HttpResponse& head, std::string_view event);
-[[nodiscard]] Task<> upgrade(HttpResponse& head, WebSocketHandler handler, WebSocketOptions options);
+  [[nodiscard]] Task<> upgrade(HttpResponse& head, WebSocketHandler handler,
+                               WebSocketOptions options);
   [[nodiscard]] bool has_begun_response() const { return progress_ != Sending::nothing; }
 
  private:
@@ -63,7 +64,7 @@ class HttpConnection {
     sized,        // a head with a Content-Length, and `left_` bytes less than that
     until_close,  // to a client of HTTP/1.0, which does not know chunks
     head_only,    // the answer to HEAD
- upgraded, // 101, and the frames of a WebSocket
+    upgraded,     // 101, and the frames of a WebSocket
   };
 
   // What the server is doing.
@@ -107,15 +108,16 @@ class HttpConnection {
   [[nodiscard]] Task<> drop_rest();
 
   // http_connection_upgrade.cc:
-[[nodiscard]] std::unique_ptr<WebSocketCore> switch_protocols(HttpResponse& head, const WebSocketOptions& options);
+  [[nodiscard]] std::unique_ptr<WebSocketCore> switch_protocols(HttpResponse& head,
+                                                                const WebSocketOptions& options);
 
   // http_connection_sending.cc:
   [[nodiscard]] Task<> send(HttpResponse& response);
   void append_head(const HttpResponse& response, std::optional<std::uint64_t> length);
   [[nodiscard]] Task<> write(std::string_view text);
   void begin_stream(HttpResponse& head);
- void append_part(std::string_view part);
- void append_connection(int status);
+  void append_part(std::string_view part);
+  void append_connection(int status);
   [[noreturn]] void fail_writing(const SlowReader& reader);
   [[nodiscard]] Task<> finish_stream();
   [[nodiscard]] Task<> deliver_rest();
@@ -143,9 +145,9 @@ class HttpConnection {
 
   Sending progress_ = Sending::nothing;
   std::optional<std::uint64_t> left_;  // of the length that the handler has promised
-std::unique_ptr<Deflater> deflater_;
-WebSocketCore* websocket_ = nullptr;
-bool offers_upgrade_ = false;
+  std::unique_ptr<Deflater> deflater_;
+  WebSocketCore* websocket_ = nullptr;
+  bool offers_upgrade_ = false;
   std::string out_;
   std::size_t sent_ahead_ = 0;  // bytes of the next status line
   std::uint64_t writes_ = 0;

@@ -7,11 +7,11 @@
 #include <vector>
 
 #include <coracle/net/http/http_connection.h>
+#include <coracle/net/websocket/websocket_core.h>
 #include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/timeout.h>
-#include <coracle/net/websocket/websocket_core.h>
 
 namespace coracle::net {
 namespace {
@@ -65,7 +65,8 @@ bool HttpConnection::may_end_anywhere() const { return is_event_stream_ && head_
 // out. So it gets a moment, and then a response that says `Connection: close`.
 Task<> HttpConnection::watch_server() {
   co_await stopping_.wait();
-if (websocket_ != nullptr && !handler_sees_stop_) websocket_->close(kGoingAway, "the server is stopping");
+  if (websocket_ != nullptr && !handler_sees_stop_)
+    websocket_->close(kGoingAway, "the server is stopping");
   for (;;) {
     co_await sleep_for(std::max<Duration>(options_.after_stopping_max, kShortestLook));
     if (step_ == Step::waits_for_request) stream_.stop_receiving();
@@ -78,12 +79,12 @@ if (websocket_ != nullptr && !handler_sees_stop_) websocket_->close(kGoingAway, 
 Task<> HttpConnection::watch_client() {
   co_await client_finished_.wait();
   if (progress_ == Sending::upgraded) co_return;  // a WebSocket watches by itself
-if (group_->canceled() || Duration(options_.after_leaving_max) == Duration::max()) co_return;
+  if (group_->canceled() || Duration(options_.after_leaving_max) == Duration::max()) co_return;
   bool is_there = true;
   for (std::uint64_t looks = 0, quiet = 0; is_there || looks < 2; ++looks) {
     const std::uint64_t writes = writes_;
     co_await sleep_for(std::max(Duration(options_.after_leaving_max) / 2, kShortestLook));
-if (progress_ == Sending::upgraded) co_return;
+    if (progress_ == Sending::upgraded) co_return;
     const bool is_quiet = step_ == Step::answers && !is_writing_ && writes == writes_;
     quiet = is_quiet ? quiet + 1 : 0;
     if (is_quiet) is_there = co_await may_still_read(quiet);

@@ -6,16 +6,16 @@
 #include <chrono>
 #include <utility>
 
+#include <coracle/net/http/http_compression.h>
 #include <coracle/net/http/http_connection.h>
 #include <coracle/net/http/http_grammar.h>
 #include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/core/timer_heap.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/log.h>
+#include <coracle/runtime/run_blocking.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/timeout.h>
-#include <coracle/net/http/http_compression.h>
-#include <coracle/runtime/run_blocking.h>
 
 namespace coracle::net {
 namespace {
@@ -36,14 +36,16 @@ void append_number(std::string& out, std::uint64_t number, int base = 10) {
 bool has_no_body(int status) { return status == 101 || status == 204 || status == 304; }
 
 Task<> compress_body(std::string& body) {
- std::string compressed;
- const auto compress = [&] { Deflater::shared(DeflateFormat::gzip).append(compressed, body, /*is_last=*/true); };
- if (body.size() > kDeflatedOnLoopBytesMax) {
-   co_await run_blocking(compress);
- } else {
-   compress();
- }
- body.swap(compressed);
+  std::string compressed;
+  const auto compress = [&] {
+    Deflater::shared(DeflateFormat::gzip).append(compressed, body, /*is_last=*/true);
+  };
+  if (body.size() > kDeflatedOnLoopBytesMax) {
+    co_await run_blocking(compress);
+  } else {
+    compress();
+  }
+  body.swap(compressed);
 }
 
 }  // namespace
@@ -124,10 +126,10 @@ Task<> HttpConnection::send(HttpResponse& response) {
   if (body.empty() && head_.method == "HEAD") {
     length = parse_decimal(response.header("Content-Length").value_or("")).value_or(0);
   }
-if (options_.compresses && choose_gzip(head_.headers, response, length)) {
- if (!body.empty()) co_await compress_body(response.body());
- length = body.empty() ? std::nullopt : std::optional(body.size());
-}
+  if (options_.compresses && choose_gzip(head_.headers, response, length)) {
+    if (!body.empty()) co_await compress_body(response.body());
+    length = body.empty() ? std::nullopt : std::optional(body.size());
+  }
   append_head(response, length);
   if (head_.method == "HEAD" || has_no_body(response.status())) {
     co_await write(out_);
@@ -160,17 +162,17 @@ void HttpConnection::append_head(const HttpResponse& response,
     out_.append("\r\n");
   }
   append_connection(status);
-if (progress_ == Sending::chunks) out_.append("Transfer-Encoding: chunked\r\n");
+  if (progress_ == Sending::chunks) out_.append("Transfer-Encoding: chunked\r\n");
   out_.append("\r\n");
 }
 
 void HttpConnection::append_connection(int status) {
-if (status == 101 || (status == 426 && offers_upgrade_)) {
-out_.append("Connection: Upgrade\r\n");
-if (status == 101) return;
-out_.append("Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\n");
-}
-if (stopping_.is_set()) expect(Next::close);
+  if (status == 101 || (status == 426 && offers_upgrade_)) {
+    out_.append("Connection: Upgrade\r\n");
+    if (status == 101) return;
+    out_.append("Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\n");
+  }
+  if (stopping_.is_set()) expect(Next::close);
   if (next_ != Next::request) {
     out_.append("Connection: close\r\n");
   } else if (head_.is_http_1_0) {
@@ -181,7 +183,7 @@ if (stopping_.is_set()) expect(Next::close);
         .append(std::to_string(idle / std::chrono::seconds(1)))
         .append("\r\n");
   }
-  }
+}
 
 // In parts, because a canceled write copies its rest.
 Task<> HttpConnection::write(std::string_view text) {
@@ -218,16 +220,17 @@ void HttpConnection::begin_stream(HttpResponse& head) {
   if (text && !length) throw Error(EINVAL, "set header", "Content-Length: " + std::string(*text));
   left_ = length;
   is_event_stream_ = has_events && !length;
-// Without memory to spare, it answers as if the client did not accept gzip.
-if (options_.compresses && choose_gzip(held_.is_room_scarce() ? HttpHeaders() : head_.headers, head, length)) {
- deflater_ = std::make_unique<Deflater>(DeflateFormat::gzip);
- held_.hold(held_.bytes() + Deflater::kMemoryBytes);
- length.reset();
-}
+  // Without memory to spare, it answers as if the client did not accept gzip.
+  if (options_.compresses &&
+      choose_gzip(held_.is_room_scarce() ? HttpHeaders() : head_.headers, head, length)) {
+    deflater_ = std::make_unique<Deflater>(DeflateFormat::gzip);
+    held_.hold(held_.bytes() + Deflater::kMemoryBytes);
+    length.reset();
+  }
   if (std::exchange(must_continue_, false)) expect(Next::close);  // it may not send the body now
   if (has_no_body(head.status()) || head_.method == "HEAD") {
     progress_ = Sending::head_only;
-left_.reset();
+    left_.reset();
   } else if (length) {
     progress_ = Sending::sized;
   } else if (head_.is_http_1_0) {
@@ -240,35 +243,35 @@ left_.reset();
 }
 
 void HttpConnection::append_part(std::string_view part) {
-    if (progress_ == Sending::chunks && !part.empty()) {
-      append_number(out_, part.size(), 16);
-      out_.append("\r\n").append(part).append("\r\n");
-    } else if (progress_ != Sending::head_only) {
-      out_.append(part);
-    }
+  if (progress_ == Sending::chunks && !part.empty()) {
+    append_number(out_, part.size(), 16);
+    out_.append("\r\n").append(part).append("\r\n");
+  } else if (progress_ != Sending::head_only) {
+    out_.append(part);
+  }
 }
 
 Task<> HttpConnection::write_part(HttpResponse& head, std::string_view part) {
-if (progress_ == Sending::upgraded) throw Error(EPIPE, "write", "a body after a WebSocket");
+  if (progress_ == Sending::upgraded) throw Error(EPIPE, "write", "a body after a WebSocket");
   out_.clear();
   const bool is_first = progress_ == Sending::nothing;
   if (is_first) begin_stream(head);
   if (left_ && part.size() > *left_) {
-if (is_first) deflater_.reset();
+    if (is_first) deflater_.reset();
     if (is_first) progress_ = Sending::nothing;  // there can still be another response
     throw Error(EMSGSIZE, "write", "a body that is longer than the Content-Length");
   }
   do {
     const std::string_view now = part.substr(0, kPartBytes);
     if (left_) *left_ -= now.size();
-std::string compressed;
-if (deflater_ != nullptr && !now.empty()) deflater_->append(compressed, now);
-append_part(deflater_ != nullptr ? compressed : now);
-co_await write(out_);
+    std::string compressed;
+    if (deflater_ != nullptr && !now.empty()) deflater_->append(compressed, now);
+    append_part(deflater_ != nullptr ? compressed : now);
+    co_await write(out_);
     if (progress_ == Sending::head_only) throw Error(EPIPE, "write", "the client wants no body");
     out_.clear();
     part.remove_prefix(now.size());
-if (deflater_ != nullptr && !part.empty()) co_await yield();
+    if (deflater_ != nullptr && !part.empty()) co_await yield();
   } while (!part.empty());
 }
 
@@ -297,18 +300,18 @@ Task<> HttpConnection::write_file(HttpResponse& head, File& file, std::uint64_t 
 
 Task<> HttpConnection::finish_stream() {
   if (progress_ == Sending::upgraded) co_return;
-if (left_ > 0 && next_ != Next::reset) {
+  if (left_ > 0 && next_ != Next::reset) {
     report_failure("the body is shorter than the Content-Length");
   }
   if (next_ == Next::reset) co_return;
-out_.clear();
-if (deflater_ != nullptr) {
-std::string end;
-std::exchange(deflater_, nullptr)->append(end, {}, /*is_last=*/true);
-append_part(end);
-}
-if (progress_ == Sending::chunks) out_.append("0\r\n\r\n");
-co_await write(out_);
+  out_.clear();
+  if (deflater_ != nullptr) {
+    std::string end;
+    std::exchange(deflater_, nullptr)->append(end, {}, /*is_last=*/true);
+    append_part(end);
+  }
+  if (progress_ == Sending::chunks) out_.append("0\r\n\r\n");
+  co_await write(out_);
   if (!reader_.skip_body()) expect(Next::drop);
 }
 

@@ -6,7 +6,8 @@
 
 namespace coracle::net {
 
-Task<> HttpConnection::upgrade(HttpResponse& head, WebSocketHandler handler, WebSocketOptions options) {
+Task<> HttpConnection::upgrade(HttpResponse& head, WebSocketHandler handler,
+                               WebSocketOptions options) {
   const std::unique_ptr<WebSocketCore> socket = switch_protocols(head, options);
   websocket_ = socket.get();
   const ScopeGuard at_end([&] {
@@ -20,12 +21,15 @@ Task<> HttpConnection::upgrade(HttpResponse& head, WebSocketHandler handler, Web
   }
 }
 
-std::unique_ptr<WebSocketCore> HttpConnection::switch_protocols(HttpResponse& head, const WebSocketOptions& options) {
-  CORACLE_CHECK(progress_ == Sending::nothing, "a WebSocket must be accepted before the first write");
+std::unique_ptr<WebSocketCore> HttpConnection::switch_protocols(HttpResponse& head,
+                                                                const WebSocketOptions& options) {
+  CORACLE_CHECK(progress_ == Sending::nothing,
+                "a WebSocket must be accepted before the first write");
   offers_upgrade_ = true;
   WebSocketTerms terms = answer_handshake(head_.headers, options, head);
   const bool has_body = head_.content_length > 0 || head_.headers.find("Transfer-Encoding");
-  if (head_.method != "GET" || head_.is_http_1_0 || has_body) throw HttpError(400, "a WebSocket begins with a GET of HTTP/1.1, without a body");
+  if (head_.method != "GET" || head_.is_http_1_0 || has_body)
+    throw HttpError(400, "a WebSocket begins with a GET of HTTP/1.1, without a body");
   if (stopping_.is_set()) throw HttpError(503, "the server is stopping");
   head.status_ = 101;
   for (const HttpResponseHook& hook : server_.response_hooks_) hook(request_, head);
@@ -39,7 +43,8 @@ std::unique_ptr<WebSocketCore> HttpConnection::switch_protocols(HttpResponse& he
   std::string().swap(out_);
   stream_.report_end_to(nullptr);
   client_finished_.set();  // ends its task
-  return std::make_unique<WebSocketCore>(stream_, reader_.take_rest(), std::move(terms), options, &held_);
+  return std::make_unique<WebSocketCore>(stream_, reader_.take_rest(), std::move(terms), options,
+                                         &held_);
 }
 
 }  // namespace coracle::net

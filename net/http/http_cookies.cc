@@ -18,7 +18,8 @@ std::optional<std::string> HttpHeaders::find_cookie(std::string_view name) const
       const std::size_t equals = pair.find('=');
       if (equals == pair.npos || trim_blanks(pair.substr(0, equals)) != name) continue;
       std::string_view value = trim_blanks(pair.substr(equals + 1));
-      if (value.size() >= 2 && value.starts_with('"') && value.ends_with('"')) value = value.substr(1, value.size() - 2);
+      if (value.size() >= 2 && value.starts_with('"') && value.ends_with('"'))
+        value = value.substr(1, value.size() - 2);
       return decode_percent(value).value_or(std::string(value));
     }
   }
@@ -26,29 +27,40 @@ std::optional<std::string> HttpHeaders::find_cookie(std::string_view name) const
 }
 
 // Browsers drop a cookie that breaks these rules, without a word.
-HttpResponse& HttpResponse::set_cookie(std::string_view name, std::string_view value, const CookieOptions& options) {
+HttpResponse& HttpResponse::set_cookie(std::string_view name, std::string_view value,
+                                       const CookieOptions& options) {
   const auto demand = [name](bool holds, const char* rule) {
     if (!holds) throw Error(EINVAL, "set the cookie", quote(name) + " (" + rule + ")");
   };
   std::string text = std::string(name) + "=";
   for (const char letter : value) {
-    const bool is_plain = letter > ' ' && letter <= '~' && std::string_view("\",;\\%").find(letter) == std::string_view::npos;
-    text += is_plain ? std::string(1, letter) : fmt::format("%{:02X}", static_cast<unsigned char>(letter));
+    const bool is_plain = letter > ' ' && letter <= '~' &&
+                          std::string_view("\",;\\%").find(letter) == std::string_view::npos;
+    text += is_plain ? std::string(1, letter)
+                     : fmt::format("%{:02X}", static_cast<unsigned char>(letter));
   }
   const bool is_for_host = equals_ignoring_case(name.substr(0, 7), "__Host-");
-  const bool needs_https = is_for_host || equals_ignoring_case(name.substr(0, 9), "__Secure-") || options.same_site == SameSite::none;
+  const bool needs_https = is_for_host || equals_ignoring_case(name.substr(0, 9), "__Secure-") ||
+                           options.same_site == SameSite::none;
   demand(is_token(name), "its name must be a token");
   demand(text.size() <= 4096, "it may have 4,096 bytes, after percent-encoding");
-  demand(options.path.starts_with('/') && options.path.find(';') == name.npos && options.domain.find(';') == name.npos, "its path or domain is malformed");
-  demand(options.is_secure || !needs_https, "with this prefix, or SameSite::none, it must be secure");
-  demand(!is_for_host || (options.domain.empty() && options.path == "/"), "__Host- allows no domain or path");
+  demand(options.path.starts_with('/') && options.path.find(';') == name.npos &&
+             options.domain.find(';') == name.npos,
+         "its path or domain is malformed");
+  demand(options.is_secure || !needs_https,
+         "with this prefix, or SameSite::none, it must be secure");
+  demand(!is_for_host || (options.domain.empty() && options.path == "/"),
+         "__Host- allows no domain or path");
 
   text.append("; Path=").append(options.path);
   if (!options.domain.empty()) text.append("; Domain=").append(options.domain);
-  if (options.max_age) text += "; Max-Age=" + std::to_string(std::max<std::int64_t>(options.max_age->count(), 0));
+  if (options.max_age)
+    text += "; Max-Age=" + std::to_string(std::max<std::int64_t>(options.max_age->count(), 0));
   if (options.is_secure) text += "; Secure";
   if (options.is_http_only) text += "; HttpOnly";
-  text += options.same_site == SameSite::lax ? "; SameSite=Lax" : options.same_site == SameSite::strict ? "; SameSite=Strict" : "; SameSite=None";
+  text += options.same_site == SameSite::lax      ? "; SameSite=Lax"
+          : options.same_site == SameSite::strict ? "; SameSite=Strict"
+                                                  : "; SameSite=None";
   return add_header("Set-Cookie", text);
 }
 

@@ -39,7 +39,8 @@ std::optional<std::string> take_quoted(std::string_view& text) {
 std::vector<std::string_view> elements_of(std::string_view list) {
   std::vector<std::string_view> elements;
   while (!list.empty()) {
-    if (const std::string_view element = take_element(list); !element.empty()) elements.push_back(element);
+    if (const std::string_view element = take_element(list); !element.empty())
+      elements.push_back(element);
   }
   return elements;
 }
@@ -47,13 +48,16 @@ std::vector<std::string_view> elements_of(std::string_view list) {
 std::vector<std::string_view> elements_of(HttpHeaders headers, std::string_view name) {
   std::vector<std::string_view> elements;
   for (const HttpHeader& header : headers) {
-    if (equals_ignoring_case(header.name, name)) std::ranges::copy(elements_of(header.value), std::back_inserter(elements));
+    if (equals_ignoring_case(header.name, name))
+      std::ranges::copy(elements_of(header.value), std::back_inserter(elements));
   }
   return elements;
 }
 
 bool lists_token(HttpHeaders headers, std::string_view name, std::string_view token) {
-  return std::ranges::any_of(elements_of(headers, name), [token](std::string_view each) { return equals_ignoring_case(each, token); });
+  return std::ranges::any_of(elements_of(headers, name), [token](std::string_view each) {
+    return equals_ignoring_case(each, token);
+  });
 }
 
 std::optional<std::string> HttpField::find(std::string_view name) const {
@@ -70,7 +74,8 @@ std::optional<HttpField> parse_field(std::string_view text) {
     const std::string_view name = take_until(text, ";=");
     if (name.empty()) continue;
     if (!is_token(name)) return std::nullopt;
-    std::optional<std::string>& value = field.parameters.emplace_back(in_lower_case(name), std::nullopt).second;
+    std::optional<std::string>& value =
+        field.parameters.emplace_back(in_lower_case(name), std::nullopt).second;
     if (!text.starts_with('=')) continue;
     text = trim_blanks(text.substr(1));
     value = text.starts_with('"') ? take_quoted(text) : std::string(take_until(text, ";"));

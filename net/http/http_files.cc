@@ -10,12 +10,12 @@
 
 #include <spdlog/fmt/fmt.h>
 
+#include <coracle/net/http/http_compression.h>
 #include <coracle/net/http/http_date.h>
 #include <coracle/net/http/http_grammar.h>
 #include <coracle/net/http/http_range.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
-#include <coracle/net/http/http_compression.h>
 
 namespace coracle::net {
 namespace {
@@ -129,7 +129,9 @@ Task<std::optional<File>> open_file(const std::string& directory, std::string pa
 }
 
 // Parts are always those of the plain file.
-Task<bool> replace_by_compressed(File& file, const HttpRequest& request, const std::string& directory, std::string path, const HttpFilesOptions& options) {
+Task<bool> replace_by_compressed(File& file, const HttpRequest& request,
+                                 const std::string& directory, std::string path,
+                                 const HttpFilesOptions& options) {
   constexpr std::chrono::seconds kCopyTime(2);  // a deployment writes them in any order
   if (!accepts_gzip(request.headers()) || request.header("Range")) co_return false;
   std::optional<File> compressed = co_await open_file(directory, path + ".gz", options);
@@ -174,11 +176,13 @@ bool may_get_a_part(const HttpRequest& request, std::string_view tag,
   return parse_http_date(*version) == time && time + std::chrono::seconds(1) <= wall_time_now();
 }
 
-Task<> send_file(File& file, const std::string& path, bool is_compressed, const HttpFilesOptions& options, HttpRequest& request, HttpResponseStream& response) {
+Task<> send_file(File& file, const std::string& path, bool is_compressed,
+                 const HttpFilesOptions& options, HttpRequest& request,
+                 HttpResponseStream& response) {
   const std::uint64_t size = co_await file.size();
   const Version version = co_await version_of(file, size, options);
   const std::string tag = is_compressed ? tag_with_gzip(version.tag) : version.tag;
-const WallTime modified = version.modified;
+  const WallTime modified = version.modified;
   const auto time = std::chrono::floor<std::chrono::seconds>(modified);
   response.set_header("ETag", tag);
   // A date in the future would hide all changes until then. (RFC 9110, section 8.8.2.1)
@@ -201,7 +205,7 @@ const WallTime modified = version.modified;
     }
   }
   if (is_compressed) response.set_header("Content-Encoding", "gzip");
-response.set_header("Accept-Ranges", is_compressed ? "none" : "bytes");
+  response.set_header("Accept-Ranges", is_compressed ? "none" : "bytes");
   response.set_header("Content-Type", type_of(path));
   response.set_header("X-Content-Type-Options", "nosniff");
   response.set_header("Content-Length", std::to_string(part.end - part.begin));
@@ -222,11 +226,11 @@ Task<> HttpFiles::operator()(HttpRequest& request, HttpResponseStream& response)
     co_return redirect_to_directory(request.target(), response);
   }
   bool is_compressed = false;
-if (options_.serves_precompressed) {
-response.add_header("Vary", "Accept-Encoding");
-is_compressed = co_await replace_by_compressed(*found, request, directory_, path, options_);
-}
-co_await send_file(*found, path, is_compressed, options_, request, response);
+  if (options_.serves_precompressed) {
+    response.add_header("Vary", "Accept-Encoding");
+    is_compressed = co_await replace_by_compressed(*found, request, directory_, path, options_);
+  }
+  co_await send_file(*found, path, is_compressed, options_, request, response);
 }
 
 }  // namespace coracle::net

@@ -23,7 +23,8 @@ Task<Form> read_form(HttpRequest& request) {
   co_return form;
 }
 
-FormReader::FormReader(HttpRequest& request) : request_(request), parser_(std::make_unique<FormParser>(request.headers())) {}
+FormReader::FormReader(HttpRequest& request)
+    : request_(request), parser_(std::make_unique<FormParser>(request.headers())) {}
 
 FormReader::~FormReader() = default;
 
@@ -55,7 +56,8 @@ Task<bool> FormReader::has_value() {
 Task<std::size_t> FormReader::read(std::span<std::byte> into) {
   CORACLE_CHECK(!into.empty(), "the buffer of a read must not be empty");
   co_await has_value();
-  const std::size_t bytes = value_.copy(reinterpret_cast<char*>(into.data()), into.size(), value_read_);
+  const std::size_t bytes =
+      value_.copy(reinterpret_cast<char*>(into.data()), into.size(), value_read_);
   value_read_ += bytes;
   co_return bytes;
 }
@@ -64,7 +66,8 @@ Task<std::string> FormReader::text(std::size_t bytes_max) {
   std::string all;
   while (co_await has_value()) {
     all.append(value_, std::exchange(value_read_, value_.size()));
-    if (all.size() > bytes_max) throw HttpError(413, "a field may have at most " + std::to_string(bytes_max) + " bytes");
+    if (all.size() > bytes_max)
+      throw HttpError(413, "a field may have at most " + std::to_string(bytes_max) + " bytes");
   }
   co_return all;
 }

@@ -57,7 +57,7 @@ class HttpParser {
 
   // Known once all headers were parsed:
   [[nodiscard]] bool keeps_alive() const;
-[[nodiscard]] bool asks_for_upgrade() const;
+  [[nodiscard]] bool asks_for_upgrade() const;
   [[nodiscard]] int status() const;
 
  private:

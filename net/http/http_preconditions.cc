@@ -3,10 +3,10 @@
 #include <optional>
 #include <string_view>
 
+#include <coracle/net/http/http_compression.h>
 #include <coracle/net/http/http_date.h>
 #include <coracle/net/http/http_grammar.h>
 #include <coracle/net/http_request.h>
-#include <coracle/net/http/http_compression.h>
 
 namespace coracle::net {
 namespace {
@@ -49,13 +49,14 @@ std::optional<bool> has_changed_since(std::optional<std::string_view> date,
 bool HttpRequest::check_preconditions(std::string_view tag,
                                       std::optional<WallTime> modified) const {
   // The compressed form is the same version. But only who accepts it can be told to keep it.
-const bool reads = method_ == "GET" || method_ == "HEAD";
-const auto names = [&](std::string_view name, TagComparison comparison) {
-const std::optional<bool> is_listed = lists(headers_, name, tag, comparison);
-if (is_listed.value_or(true) || tag.empty() || (reads && !accepts_gzip(headers_))) return is_listed;
-return lists(headers_, name, tag_with_gzip(tag), comparison);
-};
-const std::optional<bool> matches = names("If-Match", TagComparison::strong);
+  const bool reads = method_ == "GET" || method_ == "HEAD";
+  const auto names = [&](std::string_view name, TagComparison comparison) {
+    const std::optional<bool> is_listed = lists(headers_, name, tag, comparison);
+    if (is_listed.value_or(true) || tag.empty() || (reads && !accepts_gzip(headers_)))
+      return is_listed;
+    return lists(headers_, name, tag_with_gzip(tag), comparison);
+  };
+  const std::optional<bool> matches = names("If-Match", TagComparison::strong);
   if (matches ? !*matches
               : has_changed_since(header("If-Unmodified-Since"), modified).value_or(false)) {
     throw HttpError(412, "it has changed since the version that the request names");

@@ -26,6 +26,7 @@ class HttpProxies {
 
 // Asks the proxy at the other end of `stream` to connect it to `server`. (RFC 9110, section 9.3.6)
 //   Throws     Error if it refuses.
-[[nodiscard]] Task<Stream> open_tunnel(Stream stream, const HttpUrl& proxy, const HostPort& server, const HttpClientOptions& options);
+[[nodiscard]] Task<Stream> open_tunnel(Stream stream, const HttpUrl& proxy, const HostPort& server,
+                                       const HttpClientOptions& options);
 
 }  // namespace coracle::net

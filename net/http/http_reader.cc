@@ -48,12 +48,12 @@ std::span<std::byte> HttpReader::room() {
 }
 
 std::string HttpReader::take_rest() {
-std::string rest(buffer_.get() + begin_ + head_bytes_, buffer_.get() + end_);
-if (head_bytes_ == 0) {
-buffer_.reset();
-capacity_ = begin_ = end_ = body_begin_ = body_end_ = 0;
-}
-return rest;
+  std::string rest(buffer_.get() + begin_ + head_bytes_, buffer_.get() + end_);
+  if (head_bytes_ == 0) {
+    buffer_.reset();
+    capacity_ = begin_ = end_ = body_begin_ = body_end_ = 0;
+  }
+  return rest;
 }
 
 bool HttpReader::finish() {

@@ -66,7 +66,7 @@ class HttpReader {
 
   // Another protocol follows this head, which stays valid.
   //   Returns    what has arrived of it.
-[[nodiscard]] std::string take_rest();
+  [[nodiscard]] std::string take_rest();
 
   // Returns    whether a part of the next head has arrived.
   [[nodiscard]] bool has_begun() const { return begin_ + head_bytes_ < end_; }

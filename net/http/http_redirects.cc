@@ -25,8 +25,11 @@ std::string without_dot_segments(std::string_view path) {
 
 // Any other header may be a credential, such as X-Api-Key.
 bool is_for_any_host(std::string_view name) {
-  constexpr std::array<std::string_view, 9> kHarmless = {"Accept", "Accept-Encoding", "Accept-Language", "Cache-Control", "Content-Encoding", "Content-Type", "If-Range", "Range", "User-Agent"};
-  return std::ranges::any_of(kHarmless, [name](std::string_view each) { return equals_ignoring_case(each, name); });
+  constexpr std::array<std::string_view, 9> kHarmless = {
+      "Accept",       "Accept-Encoding", "Accept-Language", "Cache-Control", "Content-Encoding",
+      "Content-Type", "If-Range",        "Range",           "User-Agent"};
+  return std::ranges::any_of(
+      kHarmless, [name](std::string_view each) { return equals_ignoring_case(each, name); });
 }
 
 }  // namespace
@@ -34,7 +37,9 @@ bool is_for_any_host(std::string_view name) {
 std::string resolve_url(std::string_view base, std::string_view reference) {
   std::string target;  // servers send spaces and UTF-8, and browsers accept that
   for (const char letter : reference.substr(0, reference.find('#'))) {
-    target += letter > ' ' && letter <= '~' ? std::string(1, letter) : fmt::format("%{:02X}", static_cast<unsigned char>(letter));
+    target += letter > ' ' && letter <= '~'
+                  ? std::string(1, letter)
+                  : fmt::format("%{:02X}", static_cast<unsigned char>(letter));
   }
   if (target.find(':') < target.find_first_of("/?")) return target;
   base = base.substr(0, base.find('#'));
@@ -43,28 +48,40 @@ std::string resolve_url(std::string_view base, std::string_view reference) {
   base = base.substr(0, base.find('?'));
   const std::string origin(base.substr(0, base.find('/', base.find("//") + 2)));
   const std::string_view path = base.size() > origin.size() ? base.substr(origin.size()) : "/";
-  if (!target.starts_with('/')) target.insert(0, target.starts_with('?') ? path : path.substr(0, path.rfind('/') + 1));
+  if (!target.starts_with('/'))
+    target.insert(0, target.starts_with('?') ? path : path.substr(0, path.rfind('/') + 1));
   const std::size_t query = std::min(target.find('?'), target.size());
   return origin + without_dot_segments(target.substr(0, query)) + target.substr(query);
 }
 
-std::optional<HttpClientRequest> redirected(const HttpClientRequest& request, int status, HttpHeaders response) {
+std::optional<HttpClientRequest> redirected(const HttpClientRequest& request, int status,
+                                            HttpHeaders response) {
   const std::optional<std::string_view> location = response.find("Location");
-  if (!location || ((status < 301 || status > 303) && status != 307 && status != 308)) return std::nullopt;
-  const bool becomes_get = status == 303 ? request.method() != "HEAD" : status < 303 && request.method() == "POST";
+  if (!location || ((status < 301 || status > 303) && status != 307 && status != 308))
+    return std::nullopt;
+  const bool becomes_get =
+      status == 303 ? request.method() != "HEAD" : status < 303 && request.method() == "POST";
   if (!becomes_get && request.body_source()) return std::nullopt;
 
-  HttpClientRequest next(becomes_get ? "GET" : request.method(), resolve_url(request.url(), *location), becomes_get ? "" : request.body());
+  HttpClientRequest next(becomes_get ? "GET" : request.method(),
+                         resolve_url(request.url(), *location), becomes_get ? "" : request.body());
   const HttpUrl from = parse_http_url(request.url());
   const HttpUrl to = parse_http_url(next.url());
-  if (from.is_secure && !to.is_secure) throw Error(EACCES, "follow a redirect", "from https://" + from.authority + " to a URL without TLS");
-  if (!to.socket.empty() && to.socket != from.socket) throw Error(EACCES, "follow a redirect", "to a Unix socket");
+  if (from.is_secure && !to.is_secure)
+    throw Error(EACCES, "follow a redirect",
+                "from https://" + from.authority + " to a URL without TLS");
+  if (!to.socket.empty() && to.socket != from.socket)
+    throw Error(EACCES, "follow a redirect", "to a Unix socket");
   // Also from port 80 to 443: the usual port is not a part of the authority.
-  const bool is_same_host = from.socket == to.socket && equals_ignoring_case(from.authority, to.authority);
-  if (is_same_host && to.authorization.empty() && !from.authorization.empty()) next.set_header("Authorization", from.authorization);
+  const bool is_same_host =
+      from.socket == to.socket && equals_ignoring_case(from.authority, to.authority);
+  if (is_same_host && to.authorization.empty() && !from.authorization.empty())
+    next.set_header("Authorization", from.authorization);
   for (const HttpHeader& header : request.headers()) {
-    const bool is_of_lost_body = becomes_get && equals_ignoring_case(header.name.substr(0, 8), "Content-");
-    if (!is_of_lost_body && (is_same_host || is_for_any_host(header.name))) next.set_header(header.name, header.value);
+    const bool is_of_lost_body =
+        becomes_get && equals_ignoring_case(header.name.substr(0, 8), "Content-");
+    if (!is_of_lost_body && (is_same_host || is_for_any_host(header.name)))
+      next.set_header(header.name, header.value);
   }
   return next;
 }

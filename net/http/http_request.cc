@@ -4,10 +4,10 @@
 #include <cerrno>
 
 #include <coracle/net/http/http_connection.h>
+#include <coracle/net/http/http_fields.h>
 #include <coracle/net/http/http_grammar.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/error.h>
-#include <coracle/net/http/http_fields.h>
 
 namespace coracle::net {
 namespace {
@@ -58,7 +58,9 @@ std::vector<std::pair<std::string, std::string>> HttpRequest::query_parameters()
   return all;
 }
 
-bool HttpRequest::asks_for_websocket() const { return lists_token(headers_, "Upgrade", "websocket"); }
+bool HttpRequest::asks_for_websocket() const {
+  return lists_token(headers_, "Upgrade", "websocket");
+}
 
 const std::string& HttpRequest::peer_name() const { return connection_.peer_name(); }
 
@@ -92,7 +94,8 @@ void HttpResponseStream::add_header(std::string_view name, std::string_view valu
   head_.add_header(name, value);
 }
 
-void HttpResponseStream::set_cookie(std::string_view name, std::string_view value, const CookieOptions& options) {
+void HttpResponseStream::set_cookie(std::string_view name, std::string_view value,
+                                    const CookieOptions& options) {
   CORACLE_CHECK(!connection_.has_begun_response(), "a cookie must be set before the first write");
   head_.set_cookie(name, value, options);
 }

@@ -25,13 +25,18 @@ void HttpServer::add(std::string_view method, std::string_view path, Action acti
   routes_->add(method, path, std::move(action));
 }
 
-void HttpServer::websocket(std::string_view path, std::function<Task<>(HttpRequest&, WebSocket&)> handler, const WebSocketOptions& options) {
-  get(path, [handler = std::move(handler), options, subprotocols = std::string(options.subprotocols), origins = std::string(options.origins)](HttpRequest& request, HttpResponseStream& response) {
-    WebSocketOptions kept = options;
-    kept.subprotocols = subprotocols;
-    kept.origins = origins;
-    return response.accept_websocket([&](WebSocket& socket) { return handler(request, socket); }, kept);
-  });
+void HttpServer::websocket(std::string_view path,
+                           std::function<Task<>(HttpRequest&, WebSocket&)> handler,
+                           const WebSocketOptions& options) {
+  get(path,
+      [handler = std::move(handler), options, subprotocols = std::string(options.subprotocols),
+       origins = std::string(options.origins)](HttpRequest& request, HttpResponseStream& response) {
+        WebSocketOptions kept = options;
+        kept.subprotocols = subprotocols;
+        kept.origins = origins;
+        return response.accept_websocket(
+            [&](WebSocket& socket) { return handler(request, socket); }, kept);
+      });
 }
 
 Task<> HttpServer::serve(Stream stream, Event& stopping) {

@@ -31,7 +31,9 @@ std::string print_head(const HttpClientRequest& request, const HttpUrl& url, Htt
                        std::optional<std::uint64_t> length) {
   const std::string& method = request.method();
   std::string text = method;
-  text.append(hop.is_to_proxy ? " http://" + url.authority : " ").append(url.target).append(" HTTP/1.1\r\n");
+  text.append(hop.is_to_proxy ? " http://" + url.authority : " ")
+      .append(url.target)
+      .append(" HTTP/1.1\r\n");
   const auto add = [&](std::string_view name, std::string_view value) {
     text.append(name).append(": ").append(value).append("\r\n");
   };
@@ -44,7 +46,7 @@ std::string print_head(const HttpClientRequest& request, const HttpUrl& url, Htt
   for (const HttpHeader& header : request.headers()) {
     if (!is_framing_header(header.name)) add(header.name, header.value);
   }
-for (const HttpHeader& header : hop.headers) add(header.name, header.value);
+  for (const HttpHeader& header : hop.headers) add(header.name, header.value);
   if (!length) {
     add("Transfer-Encoding", "chunked");
   } else if (*length > 0 || method == "POST" || method == "PUT" || method == "PATCH") {
@@ -55,7 +57,8 @@ for (const HttpHeader& header : hop.headers) add(header.name, header.value);
 
 }  // namespace
 
-HttpUpload::HttpUpload(std::shared_ptr<const HttpClientRequest> request, const HttpUrl& url, Hop hop)
+HttpUpload::HttpUpload(std::shared_ptr<const HttpClientRequest> request, const HttpUrl& url,
+                       Hop hop)
     : request_(std::move(request)),
       left_(length_of(*request_)),
       buffer_(print_head(*request_, url, hop, left_)) {

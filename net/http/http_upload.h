@@ -16,10 +16,10 @@ namespace coracle::net {
 class HttpUpload {
  public:
   // What depends on the connection.
-struct Hop {
-bool is_to_proxy = false;
-HttpHeaders headers;
-};
+  struct Hop {
+    bool is_to_proxy = false;
+    HttpHeaders headers;
+  };
 
   // The first piece is the head, and with it a small body.
   //   Throws     Error if the request has a source, and a Content-Length that is not a number.

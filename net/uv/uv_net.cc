@@ -10,8 +10,8 @@
 #include <coracle/net/uv/inherited_sockets.h>
 #include <coracle/net/uv/lookup_threads.h>
 #include <coracle/runtime/check.h>
-#include <coracle/runtime/uv/uv_back_end.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/uv/uv_back_end.h>
 
 namespace coracle::net::uv {
 
@@ -32,8 +32,8 @@ std::string UvNet::busy_with() const { return std::to_string(busy_) + " closing 
 void UvNet::forked() { LookupThreads::of_process().forked(); }
 
 void UvNet::fill_unpredictably(std::span<std::byte> bytes) {
-const int result = uv_random(nullptr, nullptr, bytes.data(), bytes.size(), 0, nullptr);
-if (result != 0) throw Error(-result, "get", "random bytes");
+  const int result = uv_random(nullptr, nullptr, bytes.data(), bytes.size(), 0, nullptr);
+  if (result != 0) throw Error(-result, "get", "random bytes");
 }
 
 SocketAddress to_system(const Address& address) {

@@ -37,7 +37,7 @@ class UvNet final : public BackEnd {
   [[nodiscard]] std::unique_ptr<ListenerCore> adopt_unix_listener(int descriptor) override;
   [[nodiscard]] StreamCore& adopt_tcp(int descriptor) override;
   [[nodiscard]] StreamCore& adopt_unix(int descriptor) override;
-void fill_unpredictably(std::span<std::byte> bytes) override;
+  void fill_unpredictably(std::span<std::byte> bytes) override;
   [[nodiscard]] std::vector<PassedSocket> passed_sockets() const override;
   void notify_service_manager(std::string_view state) const override;
   [[nodiscard]] Lookup* look_up(const std::string& host, ResolveOperation& operation) override;

@@ -13,7 +13,9 @@ constexpr std::size_t kControlBytesMax = 125;
 // Each compressed message would end with it, so it is not sent.
 constexpr std::string_view kFlushMark("\0\0\xff\xff", 4);
 
-std::size_t length_bytes_for(std::uint64_t length) { return length < 126 ? 0 : length <= 0xffff ? 2 : 8; }
+std::size_t length_bytes_for(std::uint64_t length) {
+  return length < 126 ? 0 : length <= 0xffff ? 2 : 8;
+}
 
 std::size_t length_bytes_in(unsigned second_byte) {
   const unsigned length = second_byte & ~kMaskBit;
@@ -27,7 +29,8 @@ void append_big_endian(std::string& out, std::uint64_t number, std::size_t bytes
 }  // namespace
 
 bool is_close_code(int code) {
-  return (code >= 1000 && code <= 1003) || (code >= 1007 && code <= 1014) || (code >= 3000 && code <= 4999);
+  return (code >= 1000 && code <= 1003) || (code >= 1007 && code <= 1014) ||
+         (code >= 3000 && code <= 4999);
 }
 
 std::string close_payload(int code, std::string_view reason) {
@@ -39,7 +42,8 @@ std::string close_payload(int code, std::string_view reason) {
   return payload.append(reason);
 }
 
-std::string make_frame(Opcode opcode, std::string_view payload, std::optional<MaskKey> mask, int window_bits) {
+std::string make_frame(Opcode opcode, std::string_view payload, std::optional<MaskKey> mask,
+                       int window_bits) {
   constexpr std::size_t kCompressedFrom = 128;
   std::string compressed;
   if (window_bits >= 9 && payload.size() >= kCompressedFrom) {
@@ -52,8 +56,11 @@ std::string make_frame(Opcode opcode, std::string_view payload, std::optional<Ma
   std::string frame;
   frame.reserve(14 + payload.size());
   const std::size_t more = length_bytes_for(payload.size());
-  frame += static_cast<char>(kFinalBit | (is_compressed ? kCompressedBit : 0) | static_cast<unsigned>(opcode));
-  frame += static_cast<char>((mask ? kMaskBit : 0) | (more == 0 ? payload.size() : more == 2 ? 126 : 127));
+  frame += static_cast<char>(kFinalBit | (is_compressed ? kCompressedBit : 0) |
+                             static_cast<unsigned>(opcode));
+  frame += static_cast<char>((mask ? kMaskBit : 0) | (more == 0   ? payload.size()
+                                                      : more == 2 ? 126
+                                                                  : 127));
   append_big_endian(frame, payload.size(), more);
   if (mask) frame.append(reinterpret_cast<const char*>(mask->data()), mask->size());
   frame.append(payload);
@@ -78,7 +85,9 @@ FrameReader::Found FrameReader::read(std::span<char>& input) {
 }
 
 bool FrameReader::take_head(std::span<char>& input) {
-  const auto needed = [this] { return 2 + length_bytes_in(head_[1]) + ((head_[1] & kMaskBit) != 0 ? 4 : 0); };
+  const auto needed = [this] {
+    return 2 + length_bytes_in(head_[1]) + ((head_[1] & kMaskBit) != 0 ? 4 : 0);
+  };
   while (head_bytes_ < 2 || head_bytes_ < needed()) {
     if (input.empty()) return false;
     head_[head_bytes_++] = static_cast<unsigned char>(input.front());
@@ -96,28 +105,36 @@ bool FrameReader::begin_frame() {
   opcode_ = static_cast<Opcode>(head_[0] & 0x0fU);
   taken_ = 0;
 
-  const bool may_be_compressed = rules_.may_be_compressed && (opcode_ == Opcode::text || opcode_ == Opcode::binary);
-  if ((head_[0] & (may_be_compressed ? 0x30U : 0x70U)) != 0) return refuse(kProtocolError, "a reserved bit is set");
+  const bool may_be_compressed =
+      rules_.may_be_compressed && (opcode_ == Opcode::text || opcode_ == Opcode::binary);
+  if ((head_[0] & (may_be_compressed ? 0x30U : 0x70U)) != 0)
+    return refuse(kProtocolError, "a reserved bit is set");
   if ((head_[0] & 0x07U) > 2) return refuse(kProtocolError, "an opcode is unknown");
-  if (((head_[1] & kMaskBit) != 0) != rules_.is_masked) return refuse(kProtocolError, "clients must mask their frames, and servers must not");
-  if (more != length_bytes_for(length_) || length_ >> 63U != 0) return refuse(kProtocolError, "the length of a frame is malformed");
+  if (((head_[1] & kMaskBit) != 0) != rules_.is_masked)
+    return refuse(kProtocolError, "clients must mask their frames, and servers must not");
+  if (more != length_bytes_for(length_) || length_ >> 63U != 0)
+    return refuse(kProtocolError, "the length of a frame is malformed");
   if (!is_control()) return begin_data((head_[0] & kCompressedBit) != 0);
   control_.clear();
-  return ((head_[0] & kFinalBit) != 0 && length_ <= kControlBytesMax) || refuse(kProtocolError, "a control frame must be whole, and short");
+  return ((head_[0] & kFinalBit) != 0 && length_ <= kControlBytesMax) ||
+         refuse(kProtocolError, "a control frame must be whole, and short");
 }
 
 bool FrameReader::begin_data(bool is_compressed) {
-  if ((opcode_ == Opcode::continuation) != is_inside_message()) return refuse(kProtocolError, "a fragment is out of place");
+  if ((opcode_ == Opcode::continuation) != is_inside_message())
+    return refuse(kProtocolError, "a fragment is out of place");
   if (!is_inside_message()) {
     kind_ = opcode_;
     is_compressed_ = is_compressed;
     fragments_ = final_blocks_ = wire_bytes_ = 0;
     if (is_compressed && !inflater_) inflater_.emplace(DeflateFormat::raw);
   }
-  if (++fragments_ > rules_.fragments_max) return refuse(kMessageTooBig, "a message has too many fragments");
+  if (++fragments_ > rules_.fragments_max)
+    return refuse(kMessageTooBig, "a message has too many fragments");
   wire_bytes_ += length_;
   // Compression can make a message longer.
-  const std::uint64_t at_least = is_compressed_ ? (wire_bytes_ - std::min<std::uint64_t>(wire_bytes_, 1024)) / 2 : wire_bytes_;
+  const std::uint64_t at_least =
+      is_compressed_ ? (wire_bytes_ - std::min<std::uint64_t>(wire_bytes_, 1024)) / 2 : wire_bytes_;
   return at_least <= rules_.message_bytes_max || refuse(kMessageTooBig, "a message is too long");
 }
 
@@ -125,7 +142,8 @@ bool FrameReader::take_payload(std::span<char>& input) {
   constexpr std::size_t kCompressedStep = 256;  // a byte can stand for 1,032
   const bool inflates = is_compressed_ && !is_control();
   const std::size_t before = message_.size();
-  const std::span<char> piece = input.first(std::min<std::uint64_t>({input.size(), length_ - taken_, inflates ? kCompressedStep : input.size()}));
+  const std::span<char> piece = input.first(std::min<std::uint64_t>(
+      {input.size(), length_ - taken_, inflates ? kCompressedStep : input.size()}));
   if (rules_.is_masked) apply_mask(piece, mask_, taken_);
   input = input.subspan(piece.size());
   taken_ += piece.size();
@@ -138,38 +156,47 @@ bool FrameReader::take_payload(std::span<char>& input) {
 bool FrameReader::inflate(std::string_view compressed) {
   while (!compressed.empty()) {
     if (inflater_->has_ended()) {
-      if (++final_blocks_ > 8 + message_.size() / 1024) return refuse(kMessageTooBig, "a message has too many final blocks");
+      if (++final_blocks_ > 8 + message_.size() / 1024)
+        return refuse(kMessageTooBig, "a message has too many final blocks");
       inflater_->restart();
     }
     const std::size_t before = message_.size();
-    const bool is_valid = inflater_->append(message_, compressed, std::min(kGrowthMax, rules_.message_bytes_max - before) + 1);
+    const bool is_valid = inflater_->append(
+        message_, compressed, std::min(kGrowthMax, rules_.message_bytes_max - before) + 1);
     if (!check_text(before)) return false;
-    if (message_.size() > rules_.message_bytes_max) return refuse(kMessageTooBig, "a message is too long");
+    if (message_.size() > rules_.message_bytes_max)
+      return refuse(kMessageTooBig, "a message is too long");
     if (!is_valid) return refuse(kInvalidPayload, "a compressed message is malformed");
   }
   return true;
 }
 
 bool FrameReader::check_text(std::size_t checked) {
-  return kind_ != Opcode::text || begins_as_utf8(message_, checked) || refuse(kInvalidPayload, "a text is not UTF-8");
+  return kind_ != Opcode::text || begins_as_utf8(message_, checked) ||
+         refuse(kInvalidPayload, "a text is not UTF-8");
 }
 
 bool FrameReader::end_message() {
   if (is_compressed_ && wire_bytes_ > 0) {
     if (!inflater_->has_ended() && !inflate(kFlushMark)) return false;
-    if (!inflater_->is_at_boundary()) return refuse(kInvalidPayload, "a compressed message is cut off");
+    if (!inflater_->is_at_boundary())
+      return refuse(kInvalidPayload, "a compressed message is cut off");
   }
   if (!rules_.keeps_window) inflater_.reset();
-  return kind_ != Opcode::text || !ends_inside_character(message_) || refuse(kInvalidPayload, "a text is not UTF-8");
+  return kind_ != Opcode::text || !ends_inside_character(message_) ||
+         refuse(kInvalidPayload, "a text is not UTF-8");
 }
 
 bool FrameReader::read_close() {
   code_ = kNoCloseCode;
   if (control_.empty()) return true;
-  code_ = control_.size() < 2 ? 0 : static_cast<unsigned char>(control_[0]) * 256 + static_cast<unsigned char>(control_[1]);
+  code_ = control_.size() < 2 ? 0
+                              : static_cast<unsigned char>(control_[0]) * 256 +
+                                    static_cast<unsigned char>(control_[1]);
   if (!is_close_code(code_)) return refuse(kProtocolError, "a close frame has an invalid code");
   control_.erase(0, 2);
-  return is_valid_utf8(control_) || refuse(kInvalidPayload, "the reason of a close frame is not UTF-8");
+  return is_valid_utf8(control_) ||
+         refuse(kInvalidPayload, "the reason of a close frame is not UTF-8");
 }
 
 bool FrameReader::refuse(int code, std::string_view why) {

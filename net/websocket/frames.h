@@ -13,7 +13,14 @@
 
 namespace coracle::net {
 
-enum class Opcode : std::uint8_t { continuation = 0, text = 1, binary = 2, close = 8, ping = 9, pong = 10 };
+enum class Opcode : std::uint8_t {
+  continuation = 0,
+  text = 1,
+  binary = 2,
+  close = 8,
+  ping = 9,
+  pong = 10
+};
 
 inline constexpr int kNormalClosure = 1000;
 inline constexpr int kGoingAway = 1001;
@@ -30,7 +37,8 @@ inline constexpr int kInternalError = 1011;
 [[nodiscard]] std::string close_payload(int code, std::string_view reason);
 
 // Returns    a whole message. With 9 to 15 `window_bits`, it is compressed by itself, if that pays.
-[[nodiscard]] std::string make_frame(Opcode opcode, std::string_view payload, std::optional<MaskKey> mask = {}, int window_bits = 0);
+[[nodiscard]] std::string make_frame(Opcode opcode, std::string_view payload,
+                                     std::optional<MaskKey> mask = {}, int window_bits = 0);
 
 class FrameReader {
  public:
@@ -64,7 +72,9 @@ class FrameReader {
   [[nodiscard]] int code() const { return code_; }
 
   [[nodiscard]] bool is_inside_message() const { return kind_ != Opcode::continuation; }
-  [[nodiscard]] std::size_t held_bytes() const { return message_.size() + (inflater_ ? Inflater::kMemoryBytes : 0); }
+  [[nodiscard]] std::size_t held_bytes() const {
+    return message_.size() + (inflater_ ? Inflater::kMemoryBytes : 0);
+  }
 
  private:
   [[nodiscard]] bool take_head(std::span<char>& input);

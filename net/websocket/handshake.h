@@ -19,13 +19,15 @@ struct WebSocketTerms {
 // Adds its headers to `answer`. A server asks that each message be compressed by itself, so that an
 // idle connection needs no memory of zlib.
 //   Throws     HttpError: 426 if the headers ask for no WebSocket of version 13; 400; 403.
-[[nodiscard]] WebSocketTerms answer_handshake(HttpHeaders request, const WebSocketOptions& options, HttpResponse& answer);
+[[nodiscard]] WebSocketTerms answer_handshake(HttpHeaders request, const WebSocketOptions& options,
+                                              HttpResponse& answer);
 
 // `key`: 16 random bytes in base64.
 //   Throws     Error if the subprotocols are not tokens, or not all different.
 [[nodiscard]] HttpHeaderList offer_handshake(std::string_view key, const WebSocketOptions& options);
 
 //   Throws     Error if the headers of a 101 do not fit that offer.
-[[nodiscard]] WebSocketTerms check_handshake(HttpHeaders answer, std::string_view key, const WebSocketOptions& options);
+[[nodiscard]] WebSocketTerms check_handshake(HttpHeaders answer, std::string_view key,
+                                             const WebSocketOptions& options);
 
 }  // namespace coracle::net

@@ -18,8 +18,10 @@ using Octet = std::uint8_t;
   const int must_continue = is(last >= 0xc0) | is(at[-2] >= 0xe0) | is(at[-3] >= 0xf0);
   const int from_a0 = is(byte >= 0xa0);
   const int from_90 = is(byte >= 0x90);
-  return static_cast<Octet>((must_continue ^ is((byte & 0xc0) == 0x80)) | is(byte >= 0xf5) | is((byte & 0xfe) == 0xc0) |
-                            (is(last == 0xe0) & ~from_a0) | (is(last == 0xed) & from_a0) | (is(last == 0xf0) & ~from_90) | (is(last == 0xf4) & from_90));
+  return static_cast<Octet>((must_continue ^ is((byte & 0xc0) == 0x80)) | is(byte >= 0xf5) |
+                            is((byte & 0xfe) == 0xc0) | (is(last == 0xe0) & ~from_a0) |
+                            (is(last == 0xed) & from_a0) | (is(last == 0xf0) & ~from_90) |
+                            (is(last == 0xf4) & from_90));
 }
 
 bool is_utf8_block(const Octet* block) {
@@ -39,7 +41,8 @@ void apply_mask(std::span<char> bytes, MaskKey key, std::size_t offset) {
   std::uint32_t word = 0;
   std::memcpy(&word, key.data(), sizeof(word));
   std::size_t at = 0;
-  for (std::array<std::uint32_t, 4> block{}; at + sizeof(block) <= bytes.size(); at += sizeof(block)) {
+  for (std::array<std::uint32_t, 4> block{}; at + sizeof(block) <= bytes.size();
+       at += sizeof(block)) {
     std::memcpy(block.data(), bytes.data() + at, sizeof(block));
     for (std::uint32_t& each : block) each ^= word;
     std::memcpy(bytes.data() + at, block.data(), sizeof(block));
@@ -65,7 +68,9 @@ bool begins_as_utf8(std::string_view text, std::size_t checked) {
 }
 
 bool ends_inside_character(std::string_view text) {
-  const auto back = [text](std::size_t n) { return n > text.size() ? 0 : static_cast<Octet>(text[text.size() - n]); };
+  const auto back = [text](std::size_t n) {
+    return n > text.size() ? 0 : static_cast<Octet>(text[text.size() - n]);
+  };
   return back(1) >= 0xc0 || back(2) >= 0xe0 || back(3) >= 0xf0;
 }
 

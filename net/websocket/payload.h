@@ -20,6 +20,8 @@ void apply_mask(std::span<char> bytes, MaskKey key, std::size_t offset = 0);
 // Returns    whether such a text lacks the rest of its last character.
 [[nodiscard]] bool ends_inside_character(std::string_view text);
 
-[[nodiscard]] inline bool is_valid_utf8(std::string_view text) { return begins_as_utf8(text) && !ends_inside_character(text); }
+[[nodiscard]] inline bool is_valid_utf8(std::string_view text) {
+  return begins_as_utf8(text) && !ends_inside_character(text);
+}
 
 }  // namespace coracle::net

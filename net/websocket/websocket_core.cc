@@ -15,16 +15,22 @@ constexpr int kLooks = 4;
 
 }  // namespace
 
-WebSocketCore::WebSocketCore(Stream& stream, std::string early, WebSocketTerms terms, const WebSocketOptions& options, HeldBytes::Share* held)
-    : stream_(stream), held_(held), terms_(std::move(terms)), options_(options),
-      reader_({.is_masked = !terms_.is_client, .may_be_compressed = terms_.window_bits != 0, .keeps_window = terms_.peer_keeps_window,
-               .message_bytes_max = options.message_bytes_max, .fragments_max = options.fragments_max}),
+WebSocketCore::WebSocketCore(Stream& stream, std::string early, WebSocketTerms terms,
+                             const WebSocketOptions& options, HeldBytes::Share* held)
+    : stream_(stream),
+      held_(held),
+      terms_(std::move(terms)),
+      options_(options),
+      reader_({.is_masked = !terms_.is_client,
+               .may_be_compressed = terms_.window_bits != 0,
+               .keeps_window = terms_.peer_keeps_window,
+               .message_bytes_max = options.message_bytes_max,
+               .fragments_max = options.fragments_max}),
       buffer_(std::move(early)) {}
 
 WebSocketCore::~WebSocketCore() { timers_.disarm(*this); }
 
 Task<> WebSocketCore::run(const WebSocketHandler& handler) {
-  WebSocket socket(*this);
   std::exception_ptr thrown;
   look_again();
   try {
@@ -32,6 +38,7 @@ Task<> WebSocketCore::run(const WebSocketHandler& handler) {
       group_ = &group;
       group.spawn("read frames", &WebSocketCore::read_until_end, this);
       try {
+        WebSocket socket(*this);
         co_await handler(socket);
       } catch (const Canceled&) {
         throw;
@@ -55,7 +62,10 @@ Task<> WebSocketCore::read_until_end() {
   try {
     const bool is_closed = co_await read_frames();
     if (is_closed) close_reason_ = reader_.control();
-    if (!is_closed) failure_ = std::make_exception_ptr(Error(reader_.code() == kMessageTooBig ? EMSGSIZE : EPROTO, "receive from", stream_.peer_name() + " (" + reader_.control() + ")"));
+    if (!is_closed)
+      failure_ = std::make_exception_ptr(
+          Error(reader_.code() == kMessageTooBig ? EMSGSIZE : EPROTO, "receive from",
+                stream_.peer_name() + " (" + reader_.control() + ")"));
     close_code_ = is_closed ? reader_.code() : kNoCloseFrame;
     co_await answer_end(reader_.code(), reader_.control());
     co_await await_end_of_stream();
@@ -69,7 +79,8 @@ Task<> WebSocketCore::read_until_end() {
   arrived_.notify_all();
   // A server's handler may wait for something else, and would never notice.
   while (!terms_.is_client && !has_handler_ended_) {
-    const bool has_received = co_await changed_.wait_until(deadline_after(now(), options_.closing_max));
+    const bool has_received =
+        co_await changed_.wait_until(deadline_after(now(), options_.closing_max));
     if (!has_received) co_return group_->cancel();
   }
 }
@@ -77,7 +88,8 @@ Task<> WebSocketCore::read_until_end() {
 // A handler that receives gets a moment to answer the messages that came before.
 Task<> WebSocketCore::answer_end(int code, std::string reason) {
   const TimePoint deadline = deadline_after(now(), std::chrono::milliseconds(500));
-  while (!is_closing_ && !has_handler_ended_ && received_ > 0 && (receivers_ == 0 || !inbox_.empty())) {
+  while (!is_closing_ && !has_handler_ended_ && received_ > 0 &&
+         (receivers_ == 0 || !inbox_.empty())) {
     const bool in_time = co_await changed_.wait_until(deadline);
     if (!in_time) break;
   }
@@ -89,7 +101,8 @@ Task<> WebSocketCore::answer_end(int code, std::string reason) {
 // may overtake the close frame.
 Task<> WebSocketCore::await_end_of_stream() {
   while (writes_backlog_) co_await advanced_.wait();
-  if (!terms_.is_client || failure_) static_cast<void>(co_await try_for(Duration::zero(), stream_.finish()));
+  if (!terms_.is_client || failure_)
+    static_cast<void>(co_await try_for(Duration::zero(), stream_.finish()));
   for (std::size_t bytes = 1; bytes > 0 && !has_timed_out_;) {
     buffer_.resize(std::max(buffer_.size(), std::size_t{failure_ ? 65536U : 64U}));
     bytes = co_await stream_.read(std::as_writable_bytes(std::span(buffer_)));
@@ -99,7 +112,9 @@ Task<> WebSocketCore::await_end_of_stream() {
 void WebSocketCore::look_again() {
   const Duration patience = is_closing_ ? options_.closing_max : options_.idle_max;
   timers_.disarm(*this);
-  if (patience != Duration::max()) timers_.arm(*this, deadline_after(now(), std::max<Duration>(patience / kLooks, std::chrono::milliseconds(1))));
+  if (patience != Duration::max())
+    timers_.arm(*this, deadline_after(now(), std::max<Duration>(patience / kLooks,
+                                                                std::chrono::milliseconds(1))));
 }
 
 // A ping or a close frame may wait behind much data, so a peer that takes such data is alive.
@@ -107,7 +122,8 @@ void WebSocketCore::expired() {
   const std::size_t before = std::exchange(unacknowledged_, stream_.unacknowledged_bytes());
   const bool has_read = unacknowledged_ < before + std::exchange(written_, 0);
   const bool is_behind = before > 0 && unacknowledged_ > 0;
-  const bool is_alive = (!is_closing_ && (std::exchange(has_heard_, false) || is_paused_)) || (is_behind && has_read);
+  const bool is_alive =
+      (!is_closing_ && (std::exchange(has_heard_, false) || is_paused_)) || (is_behind && has_read);
   silent_looks_ = is_alive ? 0 : silent_looks_ + 1;
   stuck_looks_ = is_behind && !has_read ? stuck_looks_ + 1 : 0;
   if (std::max(silent_looks_, stuck_looks_) >= (is_closing_ ? kLooks : kLooks - 1)) {
@@ -115,10 +131,10 @@ void WebSocketCore::expired() {
     stream_.stop_sending(ETIMEDOUT);
     stream_.stop_receiving();
   } else {
-    if (!is_closing_ && (silent_looks_ == 1 || is_paused_)) write_now(make_frame(Opcode::ping, {}, next_mask()));
+    if (!is_closing_ && (silent_looks_ == 1 || is_paused_))
+      write_now(make_frame(Opcode::ping, {}, next_mask()));
     look_again();
   }
-  if (is_paused_) changed_.notify_all();
 }
 
 void WebSocketCore::count_held() {

@@ -23,7 +23,8 @@ class WebSocketCore final : private TimerNode {
  public:
   // `early`: what has arrived after the handshake. `held`: for a server.
   //   Borrows    `stream` and `held` for its lifetime.
-  WebSocketCore(Stream& stream, std::string early, WebSocketTerms terms, const WebSocketOptions& options, HeldBytes::Share* held = nullptr);
+  WebSocketCore(Stream& stream, std::string early, WebSocketTerms terms,
+                const WebSocketOptions& options, HeldBytes::Share* held = nullptr);
   ~WebSocketCore();
 
   // Runs the handler, and closes the WebSocket.
@@ -32,7 +33,9 @@ class WebSocketCore final : private TimerNode {
   [[nodiscard]] Task<> run(const WebSocketHandler& handler);
 
   // Returns    whether this exception is what an operation has thrown because of the peer.
-  [[nodiscard]] bool has_caused(const std::exception_ptr& thrown) const { return thrown == failure_ || thrown == refusal_; }
+  [[nodiscard]] bool has_caused(const std::exception_ptr& thrown) const {
+    return thrown == failure_ || thrown == refusal_;
+  }
   // Returns    whether the peer was given up, so that nothing is worth sending.
   [[nodiscard]] bool has_timed_out() const { return has_timed_out_; }
 
@@ -112,7 +115,10 @@ class WebSocketCore final : private TimerNode {
 };
 
 struct WebSocketBroadcast::Frames {
-  Frames(Opcode kind, std::string_view data) : opcode(kind), plain(make_frame(kind, data)), payload(std::string_view(plain).substr(plain.size() - data.size())) {}
+  Frames(Opcode kind, std::string_view data)
+      : opcode(kind),
+        plain(make_frame(kind, data)),
+        payload(std::string_view(plain).substr(plain.size() - data.size())) {}
 
   const Opcode opcode;
   const std::string plain;

@@ -55,6 +55,8 @@ Task<bool> WebSocketCore::read_frames() {
       static_cast<void>(reader_.take_message());
       co_return found == Found::close;
     }
+    // A handler that waits may answer the earlier messages first.
+    if (found == Found::ping && !inbox_.empty() && receivers_ > 0) co_await yield();
     if (found == Found::ping) co_await send_pong(reader_.control());
     if (found == Found::text || found == Found::binary) {
       WebSocketMessage message(reader_.take_message(), found == Found::text);
@@ -73,7 +75,8 @@ Task<bool> WebSocketCore::read_frames() {
 }
 
 bool WebSocketCore::needs_room() const {
-  return inbox_bytes_ >= kInboxBytesMax || (held_ != nullptr && reader_.held_bytes() > HeldBytes::kFreeBytes);
+  return inbox_bytes_ >= kInboxBytesMax ||
+         (held_ != nullptr && reader_.held_bytes() > HeldBytes::kFreeBytes);
 }
 
 // For the handler to receive, and for memory of the server. Meanwhile, only writing shows whether
@@ -81,27 +84,33 @@ bool WebSocketCore::needs_room() const {
 Task<> WebSocketCore::await_room() {
   is_paused_ = true;
   const ScopeGuard at_end([this] { is_paused_ = false; });
-  for (std::uint64_t calls = received_; inbox_bytes_ >= kInboxBytesMax && !has_handler_ended_;) {
-    co_await changed_.wait();
-    if (std::exchange(calls, received_) == received_) co_await stream_.write(std::string_view());
+  while (inbox_bytes_ >= kInboxBytesMax && !has_handler_ended_) {
+    const bool has_received = co_await changed_.wait_until(
+        deadline_after(now(), std::max<Duration>(options_.closing_max, std::chrono::seconds(1))));
+    if (!has_received) co_await stream_.write(std::string_view());
   }
   if (held_ == nullptr || reader_.held_bytes() <= HeldBytes::kFreeBytes) co_return;
-  if (!held_->try_take(kBusyBufferBytes, HeldBytes::Use::request)) co_await held_->take(kBusyBufferBytes);
+  if (!held_->try_take(kBusyBufferBytes, HeldBytes::Use::request))
+    co_await held_->take(kBusyBufferBytes);
 }
 
 // The buffer grows while it is filled, and shrinks after a quiet second.
 Task<std::span<char>> WebSocketCore::read_more(bool was_full) {
-  if (was_full || buffer_.size() < kIdleBufferBytes) buffer_.resize(std::clamp(8 * buffer_.size(), kIdleBufferBytes, kBusyBufferBytes));
+  if (was_full || buffer_.size() < kIdleBufferBytes)
+    buffer_.resize(std::clamp(8 * buffer_.size(), kIdleBufferBytes, kBusyBufferBytes));
   if (held_ != nullptr) held_->set_receiving(reader_.is_inside_message());
   std::optional<std::size_t> bytes;
   if (buffer_.size() > kIdleBufferBytes) {
-    bytes = co_await try_for(std::chrono::seconds(1), stream_.read(std::as_writable_bytes(std::span(buffer_))));
+    bytes = co_await try_for(std::chrono::seconds(1),
+                             stream_.read(std::as_writable_bytes(std::span(buffer_))));
     if (!bytes) std::string(kIdleBufferBytes, '\0').swap(buffer_);
   }
   if (!bytes) bytes = co_await stream_.read(std::as_writable_bytes(std::span(buffer_)));
   if (held_ != nullptr) held_->set_receiving(false);
   if (has_timed_out_) throw TimedOut("receive from", stream_.peer_name());
-  if (*bytes == 0) throw Error(ECONNRESET, "receive from", stream_.peer_name() + " (it has left without a close frame)");
+  if (*bytes == 0)
+    throw Error(ECONNRESET, "receive from",
+                stream_.peer_name() + " (it has left without a close frame)");
   has_heard_ = true;
   co_return std::span(buffer_).first(*bytes);
 }

@@ -30,7 +30,8 @@ Task<> WebSocketCore::send(Opcode opcode, std::string_view payload) {
     sending_bytes_ -= bytes;
     count_held();
   });
-  for (const std::uint64_t earlier = enqueued_; dequeued_ < earlier && writes_backlog_;) co_await advanced_.wait();
+  for (const std::uint64_t earlier = enqueued_; dequeued_ < earlier && writes_backlog_;)
+    co_await advanced_.wait();
   if (is_closing_) refuse_to_send();
   written_ += frame.size();
   try {
@@ -42,7 +43,11 @@ Task<> WebSocketCore::send(Opcode opcode, std::string_view payload) {
 }
 
 void WebSocketCore::refuse_to_send() {
-  if (!refusal_) refusal_ = failure_ ? failure_ : std::make_exception_ptr(Error(EPIPE, "send to", stream_.peer_name() + " (the WebSocket is closed)"));
+  if (!refusal_)
+    refusal_ = failure_
+                   ? failure_
+                   : std::make_exception_ptr(Error(
+                         EPIPE, "send to", stream_.peer_name() + " (the WebSocket is closed)"));
   std::rethrow_exception(refusal_);
 }
 
@@ -56,29 +61,34 @@ bool WebSocketCore::post(const WebSocketBroadcast& message) {
     return false;
   }
   if (terms_.is_client) {
-    enqueue(std::make_shared<std::string>(make_frame(frames.opcode, frames.payload, next_mask(), terms_.window_bits)));
+    enqueue(std::make_shared<std::string>(
+        make_frame(frames.opcode, frames.payload, next_mask(), terms_.window_bits)));
     return true;
   }
   const bool compresses = terms_.window_bits == 15;
-  if (compresses && frames.compressed.empty()) frames.compressed = make_frame(frames.opcode, frames.payload, {}, 15);
+  if (compresses && frames.compressed.empty())
+    frames.compressed = make_frame(frames.opcode, frames.payload, {}, 15);
   enqueue(Frame(message.frames_, compresses ? &frames.compressed : &frames.plain));
   return true;
 }
 
 void WebSocketCore::close(int code, std::string_view reason) {
   if (std::exchange(is_closing_, true)) return;
-  enqueue(std::make_shared<std::string>(make_frame(Opcode::close, close_payload(code, reason), next_mask())));
+  enqueue(std::make_shared<std::string>(
+      make_frame(Opcode::close, close_payload(code, reason), next_mask())));
   silent_looks_ = stuck_looks_ = 0;
   look_again();
 }
 
 void WebSocketCore::enqueue(Frame frame) {
   if (group_ == nullptr) return write_now(*frame);
-  if (!writes_backlog_ && frame->size() <= kJoinedFrameBytes && stream_.unsent_bytes() == 0) return write_now(*frame);
+  if (!writes_backlog_ && frame->size() <= kJoinedFrameBytes && stream_.unsent_bytes() == 0)
+    return write_now(*frame);
   backlog_bytes_ += sizeof(WebSocketBroadcast::Frames) + frame->size();
   backlog_.push_back(std::move(frame));
   ++enqueued_;
-  if (!std::exchange(writes_backlog_, true)) group_->spawn("write frames", &WebSocketCore::write_backlog, this);
+  if (!std::exchange(writes_backlog_, true))
+    group_->spawn("write frames", &WebSocketCore::write_backlog, this);
 }
 
 Task<> WebSocketCore::write_backlog() {
@@ -93,8 +103,10 @@ Task<> WebSocketCore::write_backlog() {
   try {
     while (!backlog_.empty()) {
       std::string joined;
-      while (!backlog_.empty() && joined.size() + backlog_.front()->size() <= kJoinedFrameBytes) joined += *take();
-      const Frame frame = joined.empty() ? take() : std::make_shared<std::string>(std::move(joined));
+      while (!backlog_.empty() && joined.size() + backlog_.front()->size() <= kJoinedFrameBytes)
+        joined += *take();
+      const Frame frame =
+          joined.empty() ? take() : std::make_shared<std::string>(std::move(joined));
       advanced_.notify_all();
       co_await stream_.write(*frame);
     }

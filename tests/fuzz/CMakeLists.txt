@@ -41,19 +41,26 @@ fuzzed(fuzzed_raft raft ${state_sources} disk/entry_index.cc node/events.cc disk
   node/proposal_errors.cc map/map_command.cc transport/wire.cc)
 fuzzed(fuzzed_http net http/http_grammar.cc http/http_parser.cc http/http_range.cc
   http/http_reader.cc http/http_repair.cc http/http_url.cc http/http_message.cc
-  json/base64.cc json/json_reader.cc json/json_writer.cc json/shape.cc)
+  json/base64.cc json/json_reader.cc json/json_writer.cc json/shape.cc
+  http/deflate.cc http/form_parser.cc http/http_compression.cc http/http_cookies.cc http/http_fields.cc
+  http/http_redirects.cc websocket/frames.cc websocket/handshake.cc websocket/payload.cc)
 target_sources(fuzzed_http PRIVATE $<TARGET_OBJECTS:llhttp_objects>)
-target_link_libraries(fuzzed_http PUBLIC fuzzed_net ${CORACLE_DEPENDENCY_llhttp})
+target_link_libraries(fuzzed_http PUBLIC fuzzed_net ${CORACLE_DEPENDENCY_llhttp} ${CORACLE_DEPENDENCY_zlib})
 target_link_libraries(fuzzed_net PUBLIC fuzzed_runtime)
 target_link_libraries(fuzzed_raft PUBLIC fuzzed_net)
 
 foreach(source addresses_fuzz.cc disk_fuzz.cc http_fuzz.cc map_fuzz.cc messages_fuzz.cc peers_fuzz.cc
-    stream_fuzz.cc json_fuzz.cc)
+    stream_fuzz.cc json_fuzz.cc web_fuzz.cc websocket_fuzz.cc)
   cmake_path(GET source STEM harness)
   add_executable(${harness} ${source})
   target_link_libraries(${harness} fuzzed_raft fuzzed_http)
   target_link_options(${harness} PRIVATE -fsanitize=address,undefined,fuzzer -Wl,--gc-sections)
 endforeach()
+execute_process(COMMAND ${root}/cmake/unpack libwslay-dev libwslay1 OUTPUT_VARIABLE wslay
+  OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+target_include_directories(websocket_fuzz SYSTEM PRIVATE ${wslay}/usr/include)
+target_link_directories(websocket_fuzz PRIVATE ${wslay}/usr/lib/${CMAKE_LIBRARY_ARCHITECTURE})
+target_link_libraries(websocket_fuzz wslay)
 add_executable(seeds seeds.cc)
 target_link_libraries(seeds fuzzed_raft)
 target_link_options(seeds PRIVATE -fsanitize=address,undefined,fuzzer-no-link -Wl,--gc-sections)

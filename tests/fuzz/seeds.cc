@@ -124,6 +124,17 @@ void add_disk(Seeds seeds) {
   seeds.add(choices);
 }
 
+void add_web(Seeds seeds) {
+  for (const std::string_view input :
+       {"0b=1; a=\"%41\"", "1gzip;q=0.5, *", "2multipart/form-data; boundary=\"b\"", "3../x/./y?z#",
+        "4https://a:443",
+        "7permessage-deflate; client_max_window_bits=9; server_no_context_takeover",
+        "0--b\r\nContent-Disposition: form-data; name=\"a%22\"; filename=\"x\"; "
+        "filename*=utf-8''y\r\nContent-Type: t\r\n\r\nv\r\n--b--"}) {
+    seeds.add(input);
+  }
+}
+
 void add_addresses(Seeds seeds) {
   for (const std::string_view address :
        {"127.0.0.1:80", "[::1]:7101", "[fe80::1%2]:7101", "[::ffff:1.2.3.4]:0"}) {
@@ -140,5 +151,6 @@ int main(int /*count*/, char** arguments) {
   add_stream({folder, "stream"});
   add_http({folder, "http"});
   add_addresses({folder, "addresses"});
+  add_web({folder, "web"});
   add_disk({folder, "disk"});
 }

@@ -111,6 +111,16 @@ if(TARGET coracle_http)
       http/http_sweep_test.cc
     USES http net_sim)
 
+  coracle_test(web_tests
+    SOURCES
+      http/http_detours_test.cc
+      http/http_forms_test.cc
+      http/http_gzip_test.cc
+      websocket/rfc_client_test.cc
+      websocket/rfc_server_test.cc
+      websocket/websocket_life_test.cc
+    USES http net_sim)
+
   # With other people's programs: nginx, curl and Node.js, and Chromium.
   coracle_app(http_partner SOURCES http/http_partner.cc USES http)
   add_test(NAME http:programs WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
@@ -118,7 +128,7 @@ if(TARGET coracle_http)
   add_test(NAME http:chromium
     COMMAND ${PROJECT_SOURCE_DIR}/tests/page/browser/run $<TARGET_FILE:http_partner> http)
   set_tests_properties(http:programs http:chromium PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 600)
-  coracle_test_part(long:browser PROGRAMS http_partner TESTS http:programs http:chromium)
+  coracle_test_part(long:browser PROGRAMS http_partner chat_server websocket_echo TESTS http:programs http:chromium)
 endif()
 
 coracle_test(net_codec_variant_test SOURCES rpc/codec_variant_test.cc USES net)

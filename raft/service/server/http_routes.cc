@@ -1,14 +1,14 @@
 // Commands, queries and events as HTTP routes with JSON.
 #include <xxhash.h>
 
+#include <functional>
 #include <optional>
 #include <utility>
-#include <functional>
 
 #include <coracle/raft/service/server/interfaces.h>
 #include <coracle/raft/service/server/status_pages.h>
-#include <coracle/runtime/quote.h>
 #include <coracle/runtime/combinators.h>
+#include <coracle/runtime/quote.h>
 
 namespace coracle::service_detail {
 namespace {
@@ -94,21 +94,24 @@ raft::WatchPosition position_asked_in(const HttpRequest& request) {
 
 // Calls `send(id, fields)` for each event, and without fields when only the position has moved.
 //   Throws     WatchExpired; NotLeader.
-Task<> follow_events(const Shape& shape, raft::Node& node, raft::WatchPosition position, const std::string& prefix,
-    const std::function<Task<>(std::string id, std::string fields)>& send) {
+Task<> follow_events(const Shape& shape, raft::Node& node, raft::WatchPosition position,
+                     const std::string& prefix,
+                     const std::function<Task<>(std::string id, std::string fields)>& send) {
   for (bool has_begun = false;; has_begun = true) {
     const Duration wait = std::chrono::seconds(has_begun ? 1 : 0);
     const raft::WatchBatch batch = co_await node.watch(position, prefix, wait);
     for (const raft::WatchEvent& event : batch.events) {
       const std::string value = co_await to_text_aside(or_nil(event.data), shape);
-      co_await send(event.position.to_string(), R"("key":)" + net::print_json(event.key) + R"(,"value":)" + value);
+      co_await send(event.position.to_string(),
+                    R"("key":)" + net::print_json(event.key) + R"(,"value":)" + value);
     }
     const bool has_moved = std::exchange(position, batch.position) != batch.position;
     if (batch.events.empty() && (has_moved || !has_begun)) co_await send(position.to_string(), "");
   }
 }
 
-Task<> stream_events(const Shape& shape, raft::Node& node, HttpRequest& request, net::HttpResponseStream& stream) {
+Task<> stream_events(const Shape& shape, raft::Node& node, HttpRequest& request,
+                     net::HttpResponseStream& stream) {
   const std::string prefix = request.query("prefix").value_or("");
   bool has_begun = false;
   const std::function send = [&](std::string id, std::string fields) -> Task<> {
@@ -132,7 +135,8 @@ Task<> ignore_messages(net::WebSocket& socket) {
 }
 
 // A page cannot see the status of a handshake, but the code of a close frame.
-Task<> send_events_as_messages(const Shape& shape, raft::ServiceServer& server, HttpRequest& request, net::HttpResponseStream& stream) {
+Task<> send_events_as_messages(const Shape& shape, raft::ServiceServer& server,
+                               HttpRequest& request, net::HttpResponseStream& stream) {
   constexpr int kTryAgainLater = 1013;
   constexpr int kGone = 4410;
   const raft::WatchPosition position = position_asked_in(request);
@@ -143,7 +147,8 @@ Task<> send_events_as_messages(const Shape& shape, raft::ServiceServer& server, 
       co_await socket.send(fields);
     };
     try {
-      co_await when_any(follow_events(shape, server.node(), position, prefix, send), ignore_messages(socket));
+      co_await when_any(follow_events(shape, server.node(), position, prefix, send),
+                        ignore_messages(socket));
     } catch (const raft::WatchExpired&) {
       socket.close(kGone, raft::kWatchExpired);
     } catch (const raft::NotLeader&) {
@@ -201,8 +206,9 @@ void add_http_routes(const Definition& service, Duration key_lifetime,
   }
   if (service.event != nullptr) {
     api.get("/events", [&](HttpRequest& request, net::HttpResponseStream& stream) {
-      if (request.asks_for_websocket()) return send_events_as_messages(service.event->shape(), server, request, stream);
-return stream_events(service.event->shape(), server.node(), request, stream);
+      if (request.asks_for_websocket())
+        return send_events_as_messages(service.event->shape(), server, request, stream);
+      return stream_events(service.event->shape(), server.node(), request, stream);
     });
   }
   api.get("/openapi.json",

@@ -228,9 +228,10 @@ TEST(HttpClient, SendsOneWriteInOneForm) {
     const HttpResponse response = co_await client.post(server.url, "body", "a/b");
     EXPECT_EQ(response.body(), "until the end");
   });
-  EXPECT_EQ(server.requests.at(0), "POST /x HTTP/1.1\r\nHost: " + server.at_b.to_string() +
-                                       "\r\nUser-Agent: coracle\r\nAccept-Encoding: identity"
-                                       "\r\nContent-Type: a/b\r\nContent-Length: 4\r\n\r\nbody");
+  EXPECT_EQ(server.requests.at(0),
+            "POST /x HTTP/1.1\r\nHost: " + server.at_b.to_string() +
+                "\r\nUser-Agent: coracle\r\nContent-Type: a/b"
+                "\r\nAccept-Encoding: gzip\r\nContent-Length: 4\r\n\r\nbody");
 }
 
 constexpr const char* kKeptResponse = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok";

@@ -2,6 +2,7 @@
 //
 //   http_partner serve DIRECTORY     prints `port=N`, and serves until SIGTERM
 //   http_partner post URL PAUSE...   posts after each pause (in ms), and prints the responses
+//   http_partner talk URL            checks a WebSocket that echoes, without and with compression
 #include <iostream>
 #include <string>
 #include <vector>
@@ -25,7 +26,20 @@ Task<> wait_among(int& waiting) {
 
 Task<> serve(std::string directory) {
   int waiting = 0;
-  net::HttpServer server;
+  net::HttpServer server({.compresses = true});
+  server.websocket("/ws",
+                   [](net::HttpRequest&, net::WebSocket& socket) -> Task<> {
+                     while (const auto message = co_await socket.receive())
+                       co_await socket.send(*message);
+                   },
+                   {.message_bytes_max = 16 << 20, .compresses = true, .subprotocols = "echo"});
+  server.post("/form", [](net::HttpRequest& request) -> Task<net::HttpResponse> {
+    const net::Form form = co_await net::read_form(request);
+    std::string text = request.cookie("last").value_or("");
+    for (const net::FormField& field : form.fields)
+      text += "|" + field.name + field.filename.value_or("") + "=" + field.value;
+    co_return net::HttpResponse(text).set_cookie("last", form.find("a").value_or(""));
+  });
   server.get("/waiting", [&](net::HttpRequest&) { return std::to_string(waiting); });
   server.get("/poll",
              [&](net::HttpRequest&, net::HttpResponseStream&) { return wait_among(waiting); });
@@ -48,6 +62,20 @@ Task<> serve(std::string directory) {
   co_await server.serve(listener, {.drain = 1h});
 }
 
+Task<> talk(std::string url) {
+  net::HttpClient client;
+  const auto check = [](net::WebSocket& socket) -> Task<> {
+    for (std::string text; text.size() < 1'000'000;
+         text += text + "ü" + std::to_string(text.size())) {
+      co_await socket.send(text);
+      const auto echo = co_await socket.receive();
+      CORACLE_CHECK(echo && echo->is_text() && echo->data() == text, "an echo must be the same");
+    }
+  };
+  for (const bool compresses : {false, true})
+    co_await client.websocket(url, check, {.compresses = compresses});
+}
+
 Task<> post(std::vector<std::string> words) {
   net::HttpClient client;
   for (std::size_t i = 3; i < words.size(); ++i) {
@@ -61,5 +89,7 @@ Task<> post(std::vector<std::string> words) {
 
 int main(int count, char** given) {
   const std::vector<std::string> words(given, given + count);
-  run(words.at(1) == "serve" ? serve(words.at(2)) : post(words));
+  run(words.at(1) == "serve" ? serve(words.at(2))
+      : words[1] == "talk"   ? talk(words.at(2))
+                             : post(words));
 }

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <coracle/net/buffered_reader.h>
+#include <coracle/runtime/combinators.h>
 #include <coracle/runtime/process.h>
 #include "tests/net/sim/hosts.h"
 #include "tests/net/tls/tls_world.h"
@@ -15,6 +16,7 @@ Task<> serve_hello(Address address, TlsOptions options) {
   const Tls tls(std::move(options));
   HttpServer server;
   server.get("/hello", [](HttpRequest& /*request*/) { return "hello\n"; });
+  server.websocket("/ws", [](HttpRequest&, WebSocket& socket) { return socket.send("hello"); });
   TcpListener listener = TcpListener::listen(address);
   const ServeOptions encrypted{.encryption = &tls};
   co_await server.serve(listener, encrypted);
@@ -50,6 +52,54 @@ TEST(Https, ClientsCheckTheName) {
   hosts.a.start(get_twice, "https://other.test:7000/hello", certificates.options(), std::ref(seen));
   hosts.world.run_for(5s);
   EXPECT_NE(seen.find("The peer's certificate is for another name"), seen.npos) << seen;
+}
+
+// RFC 6455, section 4.1
+TEST(Https, CarriesWebSocketsAlsoThroughAProxy) {
+  TwoHosts hosts;
+  Certificates certificates;
+  certificates.issue_for("server", {"web.test"});
+  Host& between = hosts.world.add_host("proxy");
+  const Address proxy = sim::Network::address_of(between, 3128);
+  for (const char* name : {"web.test", "other.test"})
+    hosts.network.set_addresses(name, {hosts.at_b});
+  hosts.b.start(serve_hello, hosts.at_b, certificates.options("server"));
+  std::string seen;
+  between.start([&]() -> Task<> {
+    const auto pass = [](Stream& from, Stream& to) -> Task<> {
+      for (std::string bytes = "x"; !bytes.empty();) {
+        bytes = co_await read_once(from, 4096);
+        co_await to.write(bytes);
+      }
+    };
+    TcpListener listener = TcpListener::listen(proxy);
+    co_await serve(listener, [&](TcpStream client) -> Task<> {
+      const std::string request = co_await read_once(client, 4096);
+      seen += request.substr(0, 9);
+      TcpStream server = co_await TcpStream::connect(hosts.at_b);
+      co_await client.write("HTTP/1.1 200 OK\r\n\r\n");
+      co_await when_any(pass(client, server), pass(server, client));
+    });
+  });
+  const auto hear = [&](WebSocket& socket) -> Task<> {
+    while (const auto message = co_await socket.receive()) seen += message->data();
+    seen += std::to_string(socket.close_code());
+  };
+  for (const std::string& via : {std::string(), proxy.to_string()}) {
+    hosts.a.start([&]() -> Task<> {
+      const Tls tls(certificates.options());
+      HttpClient client({.encryption = &tls, .proxy = via});
+      co_await client.websocket("wss://web.test:7000/ws", hear);
+      const std::error_code code =
+          co_await code_of(client.websocket("wss://other.test:7000/ws", hear));
+      EXPECT_TRUE(code);
+      const HttpResponse response = co_await client.get("https://web.test:7000/hello");
+      seen += response.body();
+    });
+    hosts.world.run_for(3s);
+  }
+  EXPECT_EQ(seen, "hello1000hello\nCONNECT whello1000CONNECT oCONNECT whello\n");
+  between.end_all();
 }
 
 TEST(Https, CurlGetsAPage) {

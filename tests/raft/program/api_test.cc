@@ -221,6 +221,37 @@ TEST_F(ServiceApi, ContinuesEventsOnAnotherServer) {
   EXPECT_HAS(ask(2, "GET /events?after=x"), "400 ");
 }
 
+TEST_F(ServiceApi, OffersEventsOverAWebSocket) {
+  int code = 0;
+  const auto watch = [&](ServerId id, const std::string& after) {
+    raw_.clear();
+    const auto read = [&](net::WebSocket& socket) -> Task<> {
+      while (const auto message = co_await socket.receive()) raw_ += message->data();
+      code = socket.close_code();
+    };
+    run_client([&]() -> Task<> {
+      net::HttpClient client;
+      co_await try_for(1min, client.websocket(fmt::format("ws://{}/events?prefix=a&after={}",
+                                                          api(id).to_string(), after),
+                                              read));
+    });
+    return raw_;
+  };
+  const auto first = net::parse_json<std::map<std::string, std::string>>(watch(1, ""));
+  ask(1, "POST /note", note_);
+  EXPECT_HAS(watch(2, first.at("id")), R"(","key":"a","value":)" + note_ + "}");
+  EXPECT_EQ(code, 0);
+  const Note large{"a", std::string(100'000, 'x')};
+  for (int each = 0; each < 5; ++each) ask(1, "POST /note", net::print_json(large));
+  for (ServerId id = 1; id <= 3; ++id) start(id, first_);
+  watch(2, first.at("id"));
+  EXPECT_EQ(code, 4410);
+  hosts_[1]->crash();
+  hosts_[2]->crash();
+  watch(3, "");
+  EXPECT_EQ(code, 1013);
+}
+
 TEST_F(ServiceApi, RefusesANewCommandUntilAllServersKnowIt) {
   ask(1, "POST /note", note_);
   start(1, second_);

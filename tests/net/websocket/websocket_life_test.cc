@@ -1,0 +1,224 @@
+// What handlers see of slow, silent and vanished peers, of cancellation, and of a server that
+// stops.
+#include <csignal>
+
+#include <coracle/runtime/combinators.h>
+#include "tests/net/websocket/websocket_world.h"
+
+namespace coracle::net {
+namespace {
+
+Task<> only_wait(WebSocket& /*socket*/) { co_await sleep_for(1000h); }
+
+Task<> expect_close(WebSocket& socket, int code) {
+  while (co_await socket.receive()) continue;
+  EXPECT_EQ(socket.close_code(), code);
+}
+
+TEST(WebSockets, PassFiltersAndHooksAndKeepTheirRequest) {
+  std::vector<int> statuses;
+  HttpWorld world([&](HttpServer& server) {
+    server.on_request([](HttpRequest& request) {
+      return request.cookie("user")
+                 ? std::nullopt
+                 : std::optional(HttpResponse(401, "log in").set_header("X", "y"));
+    });
+    server.on_response(
+        [&](const HttpRequest&, HttpResponse& response) { statuses.push_back(response.status()); });
+    server.websocket("/{room}", [](HttpRequest& request, WebSocket& socket) -> Task<> {
+      co_await socket.receive();
+      co_await socket.send(request.parameter("room") + *request.cookie("user"));
+    });
+  });
+  EXPECT_EQ(summary_of(body_of(world.ask(handshake("Cookie: user=1\r\n") +
+                                         frame(0x82, pattern(99'999)) + close_frame()))),
+            "81:ws1 1000");
+  world.run_client([&](HttpClient& client) -> Task<> {
+    try {
+      co_await client.websocket(world.url("/ws"), echo_messages);
+      ADD_FAILURE();
+    } catch (const WebSocketRefused& refused) {
+      EXPECT_EQ(refused.status(), 401);
+      EXPECT_EQ(refused.headers().find("X"), "y");
+      EXPECT_EQ(count_of(refused.what(), "log in"), 1);
+    }
+  });
+  EXPECT_EQ(statuses, (std::vector{101, 401}));
+}
+
+TEST(WebSockets, NeedNoCodeForPingsAndClosing) {
+  WebSocketWorld world({}, only_wait);
+  EXPECT_EQ(world.reply_to(frame(0x81, "unread") + frame(0x89, "p")), "8a:p 1000");
+  world.world.run_for(6s);
+  EXPECT_EQ(world.handlers, 0);
+  EXPECT_EQ(world.logged, "");
+}
+
+TEST(WebSockets, CloseWith1011IfTheHandlerThrows) {
+  WebSocketWorld world({}, [](WebSocket&) -> Task<> { throw std::out_of_range("a bug"); });
+  world.talk([](WebSocket& socket) { return expect_close(socket, 1011); });
+  world.world.run_for(1s);
+  EXPECT_TRUE(world.has_logged("a bug"));
+}
+
+TEST(WebSockets, CloseWith1001WhenTheServerStops) {
+  for (const auto handler : {echo_messages, only_wait}) {
+    WebSocketWorld world({}, handler);
+    world.talk([&](WebSocket& socket) {
+      world.b.signal(SIGTERM);
+      return expect_close(socket, 1001);
+    });
+    world.world.run_for(6s);
+    EXPECT_FALSE(world.b.running());
+  }
+  HttpWorld abrupt([](HttpServer& server) {
+    server.websocket("/", [](HttpRequest&, WebSocket& socket) { return only_wait(socket); });
+  });
+  abrupt.run_client([&](HttpClient& client) {
+    return client.websocket(abrupt.url("/"), [&](WebSocket& socket) {
+      abrupt.b.signal(SIGTERM);
+      return expect_close(socket, 1001);
+    });
+  });
+}
+
+TEST(WebSockets, LoseNothingToCanceledReceivesOrConcurrentSends) {
+  for (const bool compresses : {false, true}) {
+    WebSocketWorld world({.compresses = compresses});
+    const auto send_all = [](WebSocket& socket, char letter) -> Task<> {
+      for (std::size_t size = 1; size < 1'000'000; size *= 3)
+        co_await socket.send(std::string(size, letter));
+    };
+    const auto receive_all = [](WebSocket& socket) -> Task<> {
+      for (std::array<std::size_t, 2> next{1, 1}; std::min(next[0], next[1]) < 1'000'000;) {
+        const auto message = co_await try_for(10us, socket.receive());
+        if (!message) continue;
+        const std::string& text = message->value().data();
+        EXPECT_TRUE(text == std::string(next.at(text[0] == 'a' ? 0 : 1), text[0]));
+        next[text[0] == 'a' ? 0 : 1] *= 3;
+      }
+    };
+    world.talk(
+        [&](WebSocket& socket) -> Task<> {
+          co_await when_all(send_all(socket, 'a'), send_all(socket, 'b'), receive_all(socket));
+        },
+        {.compresses = compresses});
+  }
+}
+
+TEST(WebSockets, StayOpenWhileIdleAndNoticeACutNetwork) {
+  WebSocketWorld world;
+  world.talk([&](WebSocket& socket) -> Task<> {
+    co_await sleep_for(1h);
+    EXPECT_EQ(world.handlers, 1);
+    world.network.partition({&world.a}, {&world.b});
+    const std::error_code code = co_await code_of(socket.receive());
+    EXPECT_EQ(code, std::errc::timed_out);
+    EXPECT_EQ(socket.close_code(), 1006);
+    EXPECT_LT(since_begin(), 1h + 61s);
+  });
+  world.world.run_for(30s);
+  EXPECT_EQ(world.handlers, 0);
+}
+
+TEST(WebSockets, GiveUpOnAPeerThatDoesNotAnswerTheCloseFrame) {
+  WebSocketWorld world({}, [](WebSocket& socket) { return socket.send("bye"); });
+  const HttpAnswer answer = world.send({handshake()});
+  EXPECT_EQ(summary_of(body_of(answer.text)), "81:bye 1000");
+  EXPECT_LT(answer.ended, 6s);
+}
+
+TEST(WebSockets, DeliverEverythingToASlowHandler) {
+  int received = 0;
+  WebSocketWorld world({}, [&](WebSocket& socket) -> Task<> {
+    while (co_await socket.receive()) {
+      co_await sleep_for(2s);
+      ++received;
+    }
+  });
+  world.talk([](WebSocket& socket) -> Task<> {
+    for (int each = 0; each < 100; ++each) co_await socket.send(std::string(2000, 'x'));
+  });
+  world.world.run_for(1h);
+  EXPECT_EQ(received, 100);
+}
+
+TEST(WebSockets, MakeSendersWaitAndThenDropAPeerThatDoesNotRead) {
+  int sent = 0;
+  WebSocketWorld world({}, [&](WebSocket& socket) -> Task<> {
+    for (; sent < 1000; ++sent) co_await socket.send(std::string(100'000, 'x'));
+  });
+  world.talk([&](WebSocket&) -> Task<> {
+    co_await sleep_for(30s);
+    EXPECT_EQ(world.handlers, 1);
+    co_await sleep_for(50s);
+    EXPECT_EQ(world.handlers, 0);
+  });
+  EXPECT_LT(sent, 100);
+}
+
+TEST(WebSockets, BroadcastPastASlowClient) {
+  WebSocketGroup members;
+  WebSocketWorld world({.backlog_bytes_max = 100'000}, [&](WebSocket& socket) -> Task<> {
+    members.add(socket);
+    members.add(socket);
+    WebSocketGroup().add(socket);
+    while (const auto message = co_await socket.receive())
+      members.post(WebSocketBroadcast(*message));
+  });
+  const auto slow = [](WebSocket& socket) -> Task<> {
+    co_await sleep_for(4s);
+    for (int next = 0; const auto message = co_await socket.receive(); ++next)
+      EXPECT_EQ(std::stoi(message->data()), next);
+    EXPECT_EQ(socket.close_code(), 1008);
+  };
+  const auto fast = [](WebSocket& socket) -> Task<> {
+    for (int next = 0; next < 500; ++next) {
+      co_await socket.send(fmt::format("{:<20000}", next));
+      co_await socket.receive();
+    }
+    EXPECT_LT(since_begin(), 2s);
+  };
+  world.run_client([&](HttpClient& client) -> Task<> {
+    co_await when_all(client.websocket(world.address, slow), client.websocket(world.address, fast));
+  });
+  EXPECT_EQ(members.size(), 0U);
+}
+
+TEST(WebSockets, TakeTurnsWhenMemoryIsScarce) {
+  WebSocketWorld world({}, echo_messages, {.held_bytes_max = 200'000});
+  int echoed = 0;
+  const auto large = [&](WebSocket& socket) -> Task<> {
+    co_await socket.send(std::string(1'000'000, 'x'));
+    const auto message = co_await socket.receive();
+    echoed += message.value().data().size() == 1'000'000 ? 1 : 0;
+  };
+  world.run_client([&](HttpClient& client) {
+    return task_group([&](TaskGroup& group) -> Task<> {
+      for (int each = 0; each < 10; ++each)
+        group.spawn("client", [&] { return client.websocket(world.address, large); });
+      co_return;
+    });
+  });
+  EXPECT_EQ(echoed, 10);
+}
+
+TEST(WebSockets, SendTheSameBytesForTheSameSeed) {
+  const auto run = [] {
+    std::string key;
+    HttpWorld world([&](HttpServer& server) {
+      server.websocket("/", [&](HttpRequest& request, WebSocket& socket) {
+        return socket.send(key = *request.header("Sec-WebSocket-Key"));
+      });
+    });
+    world.run_client([&](HttpClient& client) {
+      return client.websocket(world.url("/"),
+                              [](WebSocket& socket) { return expect_close(socket, 1000); });
+    });
+    return key;
+  };
+  EXPECT_EQ(run(), run());
+}
+
+}  // namespace
+}  // namespace coracle::net
