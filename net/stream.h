@@ -1,6 +1,7 @@
 // Byte streams: what TCP connections, Unix sockets and TLS sessions have in common.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -145,6 +146,11 @@ class Stream {
 
   // Mechanism: accepts a short message without waiting, as a canceled write() does.
   void write_now(std::span<const std::byte> bytes) { core().write_now(bytes); }
+  // Mechanism: begins to load into the processor's cache what a write will need.
+  void prefetch() const {
+    for (std::size_t at = 0; at < sizeof(StreamCore) + 64; at += 64)
+      __builtin_prefetch(reinterpret_cast<const char*>(core_) + std::min(at, sizeof(StreamCore)));
+  }
   // Mechanism: grows with each byte that arrives or is acknowledged, and begins again after 2^32.
   [[nodiscard]] std::uint32_t traffic() { return core().transport().traffic(); }
 

@@ -12,13 +12,13 @@
 #include <chrono>
 #include <cstddef>
 #include <functional>
-#include <list>
 #include <map>
 #include <memory>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <coracle/runtime/task.h>
 #include <coracle/runtime/time.h>
@@ -129,7 +129,7 @@ class WebSocket {
   explicit WebSocket(WebSocketCore& core) : core_(core) {}
 
   WebSocketCore& core_;
-  std::map<WebSocketGroup*, std::list<WebSocket*>::iterator> groups_;
+  std::map<WebSocketGroup*, std::size_t> groups_;  // its place in each
 };
 
 // WebSockets that get the same messages: a room, or the subscribers of a topic. A member leaves by
@@ -145,13 +145,17 @@ class WebSocketGroup {
   void add(WebSocket& socket);
   void remove(WebSocket& socket);
 
-  // Calls WebSocket::post() of each member, in the order in which they were added.
+  // Calls WebSocket::post() of each member.
   void post(const WebSocketBroadcast& message, const WebSocket* except = nullptr);
 
   [[nodiscard]] std::size_t size() const { return members_.size(); }
 
  private:
-  std::list<WebSocket*> members_;
+  struct Member {
+    WebSocket* socket;
+    WebSocketCore* core;
+  };
+  std::vector<Member> members_;
 };
 
 // Takes a WebSocket&, and returns a Task<>.

@@ -6,6 +6,7 @@
 // prints how many messages it has received.
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
+#include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -16,6 +17,8 @@
 #include <vector>
 
 namespace {
+
+using Clock = std::chrono::steady_clock;
 
 void demand(bool holds, const char* what) {
   if (holds) return;
@@ -54,6 +57,15 @@ int open_websocket(int port, const std::string& path) {
   return client;
 }
 
+// It does not sleep: a server would pay for waking it, and the more, the faster it reads.
+std::vector<int> readable_of(int poller) {
+  epoll_event events[64];
+  std::vector<int> ready;
+  const int count = epoll_wait(poller, events, 64, 0);
+  for (int each = 0; each < count; ++each) ready.push_back(+events[each].data.fd);
+  return ready;
+}
+
 std::string frame_of(const std::string& kind, std::size_t size, const std::string& mask) {
   const std::string words = kind == "unicode" ? "Grüße, 世界 😀 " : R"({"id":17,"name":"job"},)";
   std::string payload;
@@ -76,21 +88,29 @@ int main(int count, char** given) {
   const std::string expected = frame_of(given[3], std::stoul(given[4]), "");
   std::vector<int> clients(std::stoul(given[5]));
   for (int& client : clients) client = open_websocket(std::stoi(given[1]), given[2]);
+  const int poller = epoll_create1(0);
+  for (const int client : clients) {
+    epoll_event wanted{EPOLLIN, {.fd = client}};
+    epoll_ctl(poller, EPOLL_CTL_ADD, client, &wanted);
+  }
   std::cout << "ready" << std::endl;
   std::string answer = expected;
   for (int ms = 0; std::cin >> ms;) {
-    const auto end = std::chrono::steady_clock::now() + std::chrono::milliseconds(ms);
+    const auto end = Clock::now() + std::chrono::milliseconds(ms);
     std::size_t received = 0;
     for (std::size_t at = 0; at < (is_echo ? clients.size() : 1); ++at)
       send_all(clients[at], message);
-    for (bool goes_on = true; goes_on; received += clients.size()) {
-      goes_on = std::chrono::steady_clock::now() < end;
-      for (const int client : clients) {
+    for (std::size_t due = clients.size(); received < due;) {
+      for (const int client : readable_of(poller)) {
         demand(recv(client, answer.data(), answer.size(), MSG_WAITALL) == std::ssize(answer) &&
                    answer == expected,
                "wrong answer");
-        if (goes_on && (is_echo || client == clients.back())) send_all(client, message);
+        ++received;
+        if (Clock::now() >= end || (!is_echo && received < due)) continue;
+        send_all(client, message);
+        due += is_echo ? 1 : clients.size();
       }
+      demand(Clock::now() < end + std::chrono::minutes(1), "no answer");
     }
     std::cout << received << std::endl;
   }

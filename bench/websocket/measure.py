@@ -68,7 +68,11 @@ def compare(binaries: str, servers: Commands, case: str, rounds: int) -> list[fl
             server = running.enter_context(Server(command[0], arguments=command[1:]))
             runs[who] = running.enter_context(clients(binaries, server, case))
             runs[who](min(500, 50 * rounds))
-        taken = take_turns(list(servers), rounds, lambda who: {"us": runs[who](100)})
+
+        def take_turn(who: str) -> dict[str, float]:
+            runs[who](60)  # the kernel still acknowledges what the last server has sent
+            return {"us": runs[who](100)}
+        taken = take_turns(list(servers), rounds, take_turn)
     medians = {who: statistics.median(each["us"] for each in taken[who]) for who in servers}
     if len(servers) == 1:
         return [*medians.values(), None, None, None]

@@ -1,6 +1,7 @@
 #include <coracle/net/websocket/frames.h>
 
 #include <algorithm>
+#include <cstring>
 #include <utility>
 
 namespace coracle::net {
@@ -88,6 +89,11 @@ bool FrameReader::take_head(std::span<char>& input) {
   const auto needed = [this] {
     return 2 + length_bytes_in(head_[1]) + ((head_[1] & kMaskBit) != 0 ? 4 : 0);
   };
+  if (head_bytes_ == 0 && input.size() >= head_.size()) {
+    std::memcpy(head_.data(), input.data(), head_.size());
+    head_bytes_ = static_cast<std::uint8_t>(needed());
+    input = input.subspan(head_bytes_);
+  }
   while (head_bytes_ < 2 || head_bytes_ < needed()) {
     if (input.empty()) return false;
     head_[head_bytes_++] = static_cast<unsigned char>(input.front());

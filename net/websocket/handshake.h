@@ -11,9 +11,9 @@ namespace coracle::net {
 
 struct WebSocketTerms {
   bool is_client = false;
-  std::string subprotocol{};
   int window_bits = 0;             // for what this side sends; 0 without compression
   bool peer_keeps_window = false;  // this side never does
+  std::string subprotocol{};
 };
 
 // Adds its headers to `answer`. A server asks that each message be compressed by itself, so that an

@@ -1,5 +1,5 @@
-// The two loops that see every byte of a message. Compilers turn their blocks of a fixed size into
-// vector instructions: SSE2 on x86-64, NEON on ARM.
+// The two loops that see every byte of a message. They use the vector types of GCC and Clang, which
+// become SSE2 on x86-64, and NEON on ARM.
 #pragma once
 
 #include <array>

@@ -18,8 +18,8 @@ constexpr int kLooks = 4;
 WebSocketCore::WebSocketCore(Stream& stream, std::string early, WebSocketTerms terms,
                              const WebSocketOptions& options, HeldBytes::Share* held)
     : stream_(stream),
-      held_(held),
       terms_(std::move(terms)),
+      held_(held),
       options_(options),
       reader_({.is_masked = !terms_.is_client,
                .may_be_compressed = terms_.window_bits != 0,
@@ -61,13 +61,7 @@ Task<> WebSocketCore::run(const WebSocketHandler& handler) {
 Task<> WebSocketCore::read_until_end() {
   try {
     const bool is_closed = co_await read_frames();
-    if (is_closed) close_reason_ = reader_.control();
-    if (!is_closed)
-      failure_ = std::make_exception_ptr(
-          Error(reader_.code() == kMessageTooBig ? EMSGSIZE : EPROTO, "receive from",
-                stream_.peer_name() + " (" + reader_.control() + ")"));
-    close_code_ = is_closed ? reader_.code() : kNoCloseFrame;
-    co_await answer_end(reader_.code(), reader_.control());
+    co_await answer_end(is_closed);
     co_await await_end_of_stream();
   } catch (const Error&) {
     if (close_code_ == 0) failure_ = std::current_exception();
@@ -77,8 +71,12 @@ Task<> WebSocketCore::read_until_end() {
   is_closing_ = true;
   timers_.disarm(*this);
   arrived_.notify_all();
-  // A server's handler may wait for something else, and would never notice.
-  while (!terms_.is_client && !has_handler_ended_) {
+  if (!terms_.is_client) co_await await_handler();
+}
+
+// A server's handler may wait for something else, and would never notice.
+Task<> WebSocketCore::await_handler() {
+  while (!has_handler_ended_) {
     const bool has_received =
         co_await changed_.wait_until(deadline_after(now(), options_.closing_max));
     if (!has_received) co_return group_->cancel();
@@ -86,14 +84,21 @@ Task<> WebSocketCore::read_until_end() {
 }
 
 // A handler that receives gets a moment to answer the messages that came before.
-Task<> WebSocketCore::answer_end(int code, std::string reason) {
+Task<> WebSocketCore::answer_end(bool is_closed) {
+  if (is_closed) close_reason_ = reader_.control();
+  if (!is_closed)
+    failure_ = std::make_exception_ptr(Error(reader_.code() == kMessageTooBig ? EMSGSIZE : EPROTO,
+                                             "receive from",
+                                             stream_.peer_name() + " (" + reader_.control() + ")"));
+  close_code_ = is_closed ? reader_.code() : kNoCloseFrame;
+
   const TimePoint deadline = deadline_after(now(), std::chrono::milliseconds(500));
   while (!is_closing_ && !has_handler_ended_ && received_ > 0 &&
          (receivers_ == 0 || !inbox_.empty())) {
     const bool in_time = co_await changed_.wait_until(deadline);
     if (!in_time) break;
   }
-  close(code, reason);
+  close(reader_.code(), reader_.control());
   arrived_.notify_all();
 }
 
@@ -105,7 +110,7 @@ Task<> WebSocketCore::await_end_of_stream() {
     static_cast<void>(co_await try_for(Duration::zero(), stream_.finish()));
   for (std::size_t bytes = 1; bytes > 0 && !has_timed_out_;) {
     buffer_.resize(std::max(buffer_.size(), std::size_t{failure_ ? 65536U : 64U}));
-    bytes = co_await stream_.read(std::as_writable_bytes(std::span(buffer_)));
+    bytes = co_await stream_.read(room());
   }
 }
 

@@ -47,11 +47,13 @@ class WebSocketCore final : private TimerNode {
 
  private:
   friend class WebSocket;
+  friend class WebSocketGroup;
   using Frame = std::shared_ptr<const std::string>;
 
   // websocket_core.cc: the life of the connection
   [[nodiscard]] Task<> read_until_end();
-  [[nodiscard]] Task<> answer_end(int code, std::string reason);
+  [[nodiscard]] Task<> answer_end(bool is_closed);
+  [[nodiscard]] Task<> await_handler();
   [[nodiscard]] Task<> await_end_of_stream();
   void expired() override;
   void look_again();
@@ -59,7 +61,12 @@ class WebSocketCore final : private TimerNode {
 
   // websocket_receiving.cc
   [[nodiscard]] Task<bool> read_frames();
-  [[nodiscard]] Task<std::span<char>> read_more(bool was_full);
+  [[nodiscard]] FrameReader::Found read_frame();
+  [[nodiscard]] WebSocketMessage take_from_inbox();
+  [[nodiscard]] bool prepare_buffer();
+  [[nodiscard]] std::span<std::byte> room() { return std::as_writable_bytes(std::span(buffer_)); }
+  [[nodiscard]] Task<> read_while_busy();
+  void accept_input(std::size_t bytes);
   [[nodiscard]] Task<> await_room();
   [[nodiscard]] bool needs_room() const;
 
@@ -71,17 +78,27 @@ class WebSocketCore final : private TimerNode {
   void write_now(std::string_view frame);
   [[noreturn]] void refuse_to_send();
 
+  // A broadcast touches only these:
   Stream& stream_;
-  HeldBytes::Share* const held_;
+  TaskGroup* group_ = nullptr;
+  std::uint64_t written_ = 0;         // since the timer has last looked
+  std::uint64_t posted_in_pass_ = 0;  // of the loop
+  bool is_closing_ = false;           // nothing more is sent
+  bool writes_backlog_ = false;
   const WebSocketTerms terms_;
+
+  HeldBytes::Share* const held_;
   const WebSocketOptions options_;  // without its texts
   TimerHeap& timers_ = Loop::current().timers();
-  TaskGroup* group_ = nullptr;
 
   FrameReader reader_;
   std::string buffer_;
+  std::span<char> input_;  // its unread part
+  std::size_t work_ = 0;   // since other tasks had a turn: a few bytes can inflate to many
   std::list<WebSocketMessage> inbox_;
+  std::list<WebSocketMessage> spare_;  // one node for it
   std::size_t inbox_bytes_ = 0;
+  bool was_full_ = false;
   int receivers_ = 0;
   std::uint64_t received_ = 0;  // calls of receive()
   Condition arrived_;           // for receivers
@@ -92,20 +109,17 @@ class WebSocketCore final : private TimerNode {
   std::size_t sending_bytes_ = 0;
   std::size_t unsent_pongs_ = 0;
   std::vector<MaskKey> masks_;
-  bool writes_backlog_ = false;
   std::uint64_t enqueued_ = 0;  // frames of the backlog
   std::uint64_t dequeued_ = 0;
   Condition advanced_;
 
   // Since the timer has last looked:
-  std::uint64_t written_ = 0;
   std::size_t unacknowledged_ = 0;
   bool has_heard_ = true;
   bool is_paused_ = false;
   int silent_looks_ = 0;
   int stuck_looks_ = 0;
 
-  bool is_closing_ = false;  // nothing more is sent
   bool has_timed_out_ = false;
   bool has_handler_ended_ = false;
   int close_code_ = 0;  // of the peer; then nothing more arrives

@@ -1,4 +1,4 @@
-#include <coracle/net/websocket.h>
+#include <coracle/net/websocket/websocket_core.h>
 
 namespace coracle::net {
 
@@ -7,21 +7,33 @@ WebSocket::~WebSocket() {
 }
 
 WebSocketGroup::~WebSocketGroup() {
-  while (!members_.empty()) remove(*members_.front());
+  while (!members_.empty()) remove(*members_.back().socket);
 }
 
 void WebSocketGroup::add(WebSocket& socket) {
-  if (!socket.groups_.contains(this))
-    socket.groups_[this] = members_.insert(members_.end(), &socket);
+  if (socket.groups_.try_emplace(this, members_.size()).second)
+    members_.push_back({&socket, &socket.core_});
 }
 
 void WebSocketGroup::remove(WebSocket& socket) {
-  if (const auto place = socket.groups_.extract(this)) members_.erase(place.mapped());
+  const auto place = socket.groups_.find(this);
+  if (place == socket.groups_.end()) return;
+  members_.back().socket->groups_[this] = place->second;
+  members_[place->second] = members_.back();
+  members_.pop_back();
+  socket.groups_.erase(place);
 }
 
+// Cache misses would take a tenth of the time, so the next members are fetched during each write.
 void WebSocketGroup::post(const WebSocketBroadcast& message, const WebSocket* except) {
-  for (WebSocket* member : members_) {
-    if (member != except) member->post(message);
+  for (std::size_t at = 0; at < members_.size(); ++at) {
+    if (at + 3 < members_.size()) {
+      __builtin_prefetch(members_[at + 3].core);
+      __builtin_prefetch(&members_[at + 3].core->terms_);
+      __builtin_prefetch(&members_[at + 2].core->stream_);
+      members_[at + 1].core->stream_.prefetch();
+    }
+    if (members_[at].socket != except) members_[at].core->post(message);
   }
 }
 

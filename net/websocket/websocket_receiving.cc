@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::size_t kInboxBytesMax = std::size_t{64} << 10;
 constexpr std::size_t kBytesPerMessage = 64;  // even an empty one takes memory
-constexpr std::size_t kIdleBufferBytes = 512;
+constexpr std::size_t kIdleBufferBytes = 256;
 constexpr std::size_t kBusyBufferBytes = std::size_t{64} << 10;
 
 }  // namespace
@@ -28,50 +28,55 @@ Task<std::optional<WebSocketMessage>> WebSocketCore::receive() {
     changed_.notify_all();
     co_await arrived_.wait();
   }
+  co_return take_from_inbox();
+}
+
+WebSocketMessage WebSocketCore::take_from_inbox() {
   WebSocketMessage message = std::move(inbox_.front());
-  inbox_.pop_front();
+  spare_.clear();
+  spare_.splice(spare_.end(), inbox_, inbox_.begin());
   inbox_bytes_ -= kBytesPerMessage + message.data().size();
   count_held();
   changed_.notify_all();
-  co_return message;
+  return message;
 }
 
-// Returns    true at a close frame; false at a fault.
+// Its frame stays while the connection is idle, so it leaves what it can to other functions.
+//   Returns    true at a close frame; false at a fault.
 Task<bool> WebSocketCore::read_frames() {
   using Found = FrameReader::Found;
-  bool was_full = false;
-  std::size_t work = 0;  // since other tasks had a turn: a few bytes can inflate to many
-  for (std::span<char> input = buffer_;;) {
+  for (input_ = buffer_;;) {
     if (needs_room()) co_await await_room();
-    if (input.empty()) {
-      input = co_await read_more(was_full);
-      was_full = input.size() == buffer_.size();
-      work = 0;
-    }
-    const std::size_t before = reader_.held_bytes();
-    const Found found = reader_.read(input);
-    work += reader_.held_bytes() - std::min(before, reader_.held_bytes());
-    if (found == Found::close || found == Found::fault) {
-      static_cast<void>(reader_.take_message());
-      co_return found == Found::close;
-    }
-    // A handler that waits may answer the earlier messages first.
-    if (found == Found::ping && !inbox_.empty() && receivers_ > 0) co_await yield();
-    if (found == Found::ping) co_await send_pong(reader_.control());
-    if (found == Found::text || found == Found::binary) {
-      WebSocketMessage message(reader_.take_message(), found == Found::text);
-      if (!has_handler_ended_) {
-        inbox_bytes_ += kBytesPerMessage + message.data().size();
-        inbox_.push_back(std::move(message));
-        arrived_.notify_one();
-      }
-    }
-    count_held();
-    if (work > FrameReader::kGrowthMax) {
-      work = 0;
+    if (input_.empty() && prepare_buffer()) co_await read_while_busy();
+    if (input_.empty()) accept_input(co_await stream_.read(room()));
+    const Found found = read_frame();
+    if (found == Found::close || found == Found::fault) co_return found == Found::close;
+    // A handler that waits may answer the messages before a ping first.
+    if (work_ > FrameReader::kGrowthMax ||
+        (found == Found::ping && !inbox_.empty() && receivers_ > 0)) {
+      work_ = 0;
       co_await yield();
     }
+    if (found == Found::ping) co_await send_pong(reader_.control());
   }
+}
+
+FrameReader::Found WebSocketCore::read_frame() {
+  using Found = FrameReader::Found;
+  const std::size_t before = reader_.held_bytes();
+  const Found found = reader_.read(input_);
+  work_ += reader_.held_bytes() - std::min(before, reader_.held_bytes());
+  if ((found == Found::text || found == Found::binary) && !has_handler_ended_) {
+    if (spare_.empty()) spare_.push_back({{}, false});
+    inbox_.splice(inbox_.end(), spare_);
+    inbox_.back() = {reader_.take_message(), found == Found::text};
+    inbox_bytes_ += kBytesPerMessage + inbox_.back().data().size();
+    arrived_.notify_one();
+  } else if (found != Found::nothing && found != Found::ping && found != Found::pong) {
+    static_cast<void>(reader_.take_message());
+  }
+  count_held();
+  return found;
 }
 
 bool WebSocketCore::needs_room() const {
@@ -94,25 +99,33 @@ Task<> WebSocketCore::await_room() {
     co_await held_->take(kBusyBufferBytes);
 }
 
-// The buffer grows while it is filled, and shrinks after a quiet second.
-Task<std::span<char>> WebSocketCore::read_more(bool was_full) {
-  if (was_full || buffer_.size() < kIdleBufferBytes)
+// The buffer grows while it is filled.
+//   Returns    whether it is larger than that of an idle connection.
+bool WebSocketCore::prepare_buffer() {
+  if (was_full_ || buffer_.size() < kIdleBufferBytes)
     buffer_.resize(std::clamp(8 * buffer_.size(), kIdleBufferBytes, kBusyBufferBytes));
   if (held_ != nullptr) held_->set_receiving(reader_.is_inside_message());
-  std::optional<std::size_t> bytes;
-  if (buffer_.size() > kIdleBufferBytes) {
-    bytes = co_await try_for(std::chrono::seconds(1),
-                             stream_.read(std::as_writable_bytes(std::span(buffer_))));
-    if (!bytes) std::string(kIdleBufferBytes, '\0').swap(buffer_);
-  }
-  if (!bytes) bytes = co_await stream_.read(std::as_writable_bytes(std::span(buffer_)));
+  return buffer_.size() > kIdleBufferBytes;
+}
+
+// It shrinks after a quiet second.
+Task<> WebSocketCore::read_while_busy() {
+  const std::optional<std::size_t> bytes =
+      co_await try_for(std::chrono::seconds(1), stream_.read(room()));
+  if (bytes) co_return accept_input(*bytes);
+  std::string(kIdleBufferBytes, '\0').swap(buffer_);
+}
+
+void WebSocketCore::accept_input(std::size_t bytes) {
   if (held_ != nullptr) held_->set_receiving(false);
   if (has_timed_out_) throw TimedOut("receive from", stream_.peer_name());
-  if (*bytes == 0)
+  if (bytes == 0)
     throw Error(ECONNRESET, "receive from",
                 stream_.peer_name() + " (it has left without a close frame)");
   has_heard_ = true;
-  co_return std::span(buffer_).first(*bytes);
+  was_full_ = bytes == buffer_.size();
+  work_ = 0;
+  input_ = std::span(buffer_).first(bytes);
 }
 
 }  // namespace coracle::net

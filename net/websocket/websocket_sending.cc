@@ -23,6 +23,12 @@ Task<> WebSocketCore::send(Opcode opcode, std::string_view payload) {
   } else {
     frame = encode();
   }
+  // The answers to messages that have arrived together share a write.
+  if ((writes_backlog_ || !inbox_.empty()) && !is_closing_ && sending_bytes_ == 0 &&
+      backlog_bytes_ + frame.size() <=
+          std::min(kJoinedFrameBytes, options_.backlog_bytes_max / 2)) {
+    co_return enqueue(std::make_shared<std::string>(std::move(frame)));
+  }
   const std::size_t bytes = payload.size() + frame.size();
   sending_bytes_ += bytes;
   count_held();
@@ -54,7 +60,7 @@ void WebSocketCore::refuse_to_send() {
 bool WebSocketCore::post(const WebSocketBroadcast& message) {
   if (is_closing_) return false;
   WebSocketBroadcast::Frames& frames = *message.frames_;
-  if (backlog_bytes_ > options_.backlog_bytes_max) {
+  if (writes_backlog_ && backlog_bytes_ > options_.backlog_bytes_max) {
     backlog_.clear();
     backlog_bytes_ = 0;
     close(kPolicyViolation, "too slow to keep up");
@@ -68,7 +74,15 @@ bool WebSocketCore::post(const WebSocketBroadcast& message) {
   const bool compresses = terms_.window_bits == 15;
   if (compresses && frames.compressed.empty())
     frames.compressed = make_frame(frames.opcode, frames.payload, {}, 15);
-  enqueue(Frame(message.frames_, compresses ? &frames.compressed : &frames.plain));
+  const std::string& frame = compresses ? frames.compressed : frames.plain;
+  const bool is_in_burst =
+      std::exchange(posted_in_pass_, Loop::current().pass()) == Loop::current().pass();
+  if (is_in_burst || writes_backlog_ || frame.size() > kJoinedFrameBytes ||
+      stream_.unsent_bytes() > 0) {
+    enqueue(Frame(message.frames_, &frame));
+  } else {
+    write_now(frame);
+  }
   return true;
 }
 
@@ -82,8 +96,6 @@ void WebSocketCore::close(int code, std::string_view reason) {
 
 void WebSocketCore::enqueue(Frame frame) {
   if (group_ == nullptr) return write_now(*frame);
-  if (!writes_backlog_ && frame->size() <= kJoinedFrameBytes && stream_.unsent_bytes() == 0)
-    return write_now(*frame);
   backlog_bytes_ += sizeof(WebSocketBroadcast::Frames) + frame->size();
   backlog_.push_back(std::move(frame));
   ++enqueued_;

@@ -185,6 +185,31 @@ TEST(WebSockets, BroadcastPastASlowClient) {
   EXPECT_EQ(members.size(), 0U);
 }
 
+TEST(WebSockets, LeaveAGroupInAnyOrder) {
+  WebSocketGroup room;
+  WebSocketWorld world({}, [&](WebSocket& socket) -> Task<> {
+    room.add(socket);
+    const auto message = co_await socket.receive();
+    for (int burst = 0; burst < 3; ++burst) room.post(WebSocketBroadcast(*message), &socket);
+  });
+  const auto leave = [&](HttpClient& client, std::size_t turn) -> Task<> {
+    std::string heard;
+    co_await client.websocket(world.address, [&](WebSocket& socket) -> Task<> {
+      co_await sleep_for(std::chrono::seconds(turn + 1));
+      co_await socket.send(std::to_string(turn));
+      while (const auto message = co_await socket.receive()) heard += message->data();
+    });
+    EXPECT_EQ(heard, std::string("000111222333444", 3 * turn));
+  };
+  world.run_client([&](HttpClient& client) {
+    return task_group([&](TaskGroup& group) -> Task<> {
+      for (const unsigned turn : {2U, 0U, 5U, 3U, 4U, 1U})
+        group.spawn("client", leave, std::ref(client), turn);
+      co_return;
+    });
+  });
+}
+
 TEST(WebSockets, TakeTurnsWhenMemoryIsScarce) {
   WebSocketWorld world({}, echo_messages, {.held_bytes_max = 200'000});
   int echoed = 0;
