@@ -171,9 +171,9 @@ class HttpResponseStream {
   // Answers with 101 and the headers set so far, and runs `handler(socket)`. For a route that first
   // looks at the request; otherwise see HttpServer::websocket(). What the handler throws is logged.
   //   Returns    when the WebSocket is closed. Nothing can be written then.
-  //   Throws     HttpError if the request is no valid handshake (400, 426), or comes from a page
-  //   that is not allowed (403). Canceled   closes with 1001, and throws. Requires   that nothing
-  //   was written yet.
+  //   Throws     HttpError: 400 or 426 without a valid handshake; 403 for a page of another origin.
+  //   Canceled   closes with 1001, and throws.
+  //   Requires   that nothing was written yet.
   template <WebSocketFunction Handler>
   [[nodiscard]] Task<> accept_websocket(Handler&& handler, const WebSocketOptions& options = {}) {
     return upgrade(keep_handler(std::forward<Handler>(handler)), options);

@@ -115,6 +115,8 @@ class Stream {
   // Returns    the peer's address, for logs: `10.0.0.7:7000`.
   [[nodiscard]] const std::string& peer_name() const { return core().name(); }
 
+  [[nodiscard]] bool is_encrypted() const { return &core().transport() != core_; }
+
   // Returns    whether the peer has proved with a certificate that it may use this DNS name. Always
   //            false without encryption, and if nobody asked for its certificate.
   [[nodiscard]] bool proves_name(std::string_view name) const { return core().proves_name(name); }

@@ -36,9 +36,11 @@ struct WebSocketOptions {
   // The connection is broken if the peer answers no ping, or reads nothing, for up to this long.
   // Pings are sent within half of this time. Duration::max(): no pings, and no limit.
   TimeSpan idle_max = std::chrono::seconds(60);
-  // How long the peer may take to answer a close frame, after it has got everything; and how long a
-  // server's handler may continue after the connection has ended, since its last receive().
+  // How long the peer may take to answer a close frame, after it has got everything.
   TimeSpan closing_max = std::chrono::seconds(5);
+  // How long a server's handler may work on each remaining message after the connection has ended;
+  // then it is canceled. One that has never called receive() gets only `closing_max`.
+  TimeSpan after_leaving_max = std::chrono::seconds(60);
   // How many bytes of post() may wait for a slow peer. There is always room for one message.
   std::size_t backlog_bytes_max = std::size_t{4} << 20;
   // Whether to offer or accept compression. The size of a compressed message can betray a secret
@@ -83,7 +85,9 @@ class WebSocketBroadcast {
 
 // One connection, which exists until its handler has ended. Pings, pongs and the closing handshake
 // need no code. It closes with 1000 when the handler returns, with 1011 when it throws, and with
-// 1001 when it is canceled or the server stops. Any number of tasks may send and receive.
+// 1001 when it is canceled or the server stops. Any number of tasks may send and receive, also
+// those of other handlers: a call that has begun ends with the connection. The messages of one task
+// keep their order.
 class WebSocket {
  public:
   WebSocket(const WebSocket&) = delete;
@@ -98,9 +102,9 @@ class WebSocket {
 
   // Sends text, or a binary message. Waits while the peer does not read.
   //   Returns    once the stream has accepted it, which does not mean that the peer has it.
-  //   Throws     Error if the connection is closing or broken, or the text is not UTF-8. Let it
-  //   pass. Canceled   throws; the message is sent whole, or not at all. Borrows    its argument
-  //   until it returns.
+  //   Throws     Error if the connection is closing or broken, or the text is not UTF-8.
+  //   Canceled   throws; the message is sent whole, or not at all.
+  //   Borrows    its argument until it returns.
   [[nodiscard]] Task<> send(std::string_view text);
   [[nodiscard]] Task<> send(std::span<const std::byte> binary);
   [[nodiscard]] Task<> send(const WebSocketMessage& message);

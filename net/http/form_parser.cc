@@ -89,7 +89,12 @@ std::optional<FormField> FormParser::take_field() {
 
 std::string FormParser::take_value() {
   if (!is_in_value_) return {};
-  return delimiter_.empty() ? take_encoded() : take_part();
+  if (delimiter_.empty()) return take_encoded();
+  std::string part = take_part();
+  const std::size_t skipped = std::min(skipped_, part.size());
+  skipped_ -= skipped;
+  part.erase(0, skipped);
+  return part;
 }
 
 // ---- URL-encoded ----
@@ -130,7 +135,8 @@ std::optional<FormField> FormParser::take_headers() {
       parse_field(headers.find("Content-Disposition").value_or("")).value_or(HttpField());
   const std::optional<std::string> name = disposition.find("name");
   if (!name) throw HttpError(400, "each part of a form needs a Content-Disposition with a name");
-  taken_ += end + 4;
+  taken_ += end + 2;
+  skipped_ = 2;
   return FormField{.name = with_quotation_marks(*name),
                    .filename = filename_in(disposition),
                    .content_type = std::string(headers.find("Content-Type").value_or(""))};

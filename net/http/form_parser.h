@@ -37,6 +37,7 @@ class FormParser {
   std::string buffer_;
   std::size_t taken_ = 0;
   std::size_t fields_ = 0;
+  std::size_t skipped_ = 0;   // of the empty line: without a body, it begins the next boundary
   bool is_in_value_ = false;  // or in what comes before the first part
   bool has_all_ = false;
   bool has_ended_ = false;

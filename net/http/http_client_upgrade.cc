@@ -16,9 +16,13 @@ namespace {
 Task<> throw_refusal_of(HttpClientConnection& connection) {
   const int status = connection.head().status;
   std::string text(500, '\0');
-  const auto bytes = co_await try_for(std::chrono::seconds(1),
-                                      connection.read(std::as_writable_bytes(std::span(text))));
-  text.resize(bytes.value_or(0));
+  try {
+    const auto bytes = co_await try_for(std::chrono::seconds(1),
+                                        connection.read(std::as_writable_bytes(std::span(text))));
+    text.resize(bytes.value_or(0));
+  } catch (const Error&) {
+    text.clear();
+  }
   throw WebSocketRefused(
       status, connection.head().headers,
       connection.url().authority + " (" + std::to_string(status) + " " + quote(text) + ")");
@@ -57,15 +61,14 @@ Task<> HttpClient::run_websocket(HttpClientRequest given, WebSocketHandler handl
   const auto request = std::make_shared<const HttpClientRequest>(std::move(given));
 
   std::unique_ptr<HttpClientConnection> connection;
-  const std::shared_ptr<Mutex> turns = turns_for(url);
-  Mutex::Guard turn = co_await turns->lock();
   co_await with_timeout(options_.timeout, [&]() -> Task<> {
+    const std::shared_ptr<Mutex> turns = turns_for(url);
+    const Mutex::Guard turn = co_await turns->lock();
     connection = co_await connect(url, /*needs_tunnel=*/true);
     connection->expect_upgrade();
     co_await connection->exchange(request, url);
     if (connection->head().status != 101) co_await throw_refusal_of(*connection);
   });
-  turn.unlock();
   WebSocketTerms terms = check_handshake(connection->head().headers, key, options);
   std::string early;
   Stream stream = connection->give_up_stream(early);

@@ -12,7 +12,7 @@ Task<> HttpConnection::upgrade(HttpResponse& head, WebSocketHandler handler,
   websocket_ = socket.get();
   const ScopeGuard at_end([&] {
     websocket_ = nullptr;
-    expect(socket->has_timed_out() ? Next::reset : Next::gone);
+    expect(socket->has_given_up() ? Next::reset : Next::gone);
   });
   try {
     co_await socket->run(handler);
@@ -26,7 +26,7 @@ std::unique_ptr<WebSocketCore> HttpConnection::switch_protocols(HttpResponse& he
   CORACLE_CHECK(progress_ == Sending::nothing,
                 "a WebSocket must be accepted before the first write");
   offers_upgrade_ = true;
-  WebSocketTerms terms = answer_handshake(head_.headers, options, head);
+  WebSocketTerms terms = answer_handshake(head_.headers, options, head, stream_.is_encrypted());
   const bool has_body = head_.content_length > 0 || head_.headers.find("Transfer-Encoding");
   if (head_.method != "GET" || head_.is_http_1_0 || has_body)
     throw HttpError(400, "a WebSocket begins with a GET of HTTP/1.1, without a body");

@@ -107,7 +107,7 @@ std::string_view without_usual_port(std::string_view origin) {
 }
 
 // Browsers send cookies with a handshake from any page, and ask for no permission first.
-void check_origin(HttpHeaders request, std::string_view allowed) {
+void check_origin(HttpHeaders request, std::string_view allowed, bool is_encrypted) {
   const std::optional<std::string_view> header = request.find("Origin");
   if (!header) return;
   const std::string_view origin = without_usual_port(*header);
@@ -115,7 +115,8 @@ void check_origin(HttpHeaders request, std::string_view allowed) {
   const auto fits = [&](std::string_view each) {
     return each == "*" || equals_ignoring_case(without_usual_port(each), origin);
   };
-  if (fits("http://" + host) || fits("https://" + host) ||
+  // A proxy may have ended TLS.
+  if ((!is_encrypted && fits("http://" + host)) || fits("https://" + host) ||
       std::ranges::any_of(elements_of(allowed), fits))
     return;
   throw HttpError(403, "pages of " + quote(*header, 255) + " may not connect to " +
@@ -131,7 +132,7 @@ bool upgrades_to_websocket(HttpHeaders headers) {
 }  // namespace
 
 WebSocketTerms answer_handshake(HttpHeaders request, const WebSocketOptions& options,
-                                HttpResponse& answer) {
+                                HttpResponse& answer, bool is_encrypted) {
   using Elements = std::vector<std::string_view>;
   if (!upgrades_to_websocket(request))
     throw HttpError(426,
@@ -141,7 +142,7 @@ WebSocketTerms answer_handshake(HttpHeaders request, const WebSocketOptions& opt
   const Elements keys = elements_of(request, "Sec-WebSocket-Key");
   if (keys.size() != 1 || decode_base64(keys[0]).value_or("").size() != 16)
     throw HttpError(400, "Sec-WebSocket-Key must be 16 bytes in base64");
-  check_origin(request, options.origins);
+  check_origin(request, options.origins, is_encrypted);
 
   WebSocketTerms terms{.window_bits = answer_extensions(request, options.compresses, answer)};
   const Elements own = elements_of(options.subprotocols);

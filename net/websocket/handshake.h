@@ -20,7 +20,7 @@ struct WebSocketTerms {
 // idle connection needs no memory of zlib.
 //   Throws     HttpError: 426 if the headers ask for no WebSocket of version 13; 400; 403.
 [[nodiscard]] WebSocketTerms answer_handshake(HttpHeaders request, const WebSocketOptions& options,
-                                              HttpResponse& answer);
+                                              HttpResponse& answer, bool is_encrypted = false);
 
 // `key`: 16 random bytes in base64.
 //   Throws     Error if the subprotocols are not tokens, or not all different.

@@ -50,7 +50,7 @@ Task<> WebSocket::send(const WebSocketMessage& message) {
 bool WebSocket::post(const WebSocketBroadcast& message) { return core_.post(message); }
 
 void WebSocket::close(int code, std::string_view reason) {
-  if (code == kNoCloseFrame) code = kGoingAway;
+  if (code == kNoCloseFrame || code == 0) code = kGoingAway;
   if (!is_close_code(code) && code != kNoCloseCode)
     throw Error(EINVAL, "close a WebSocket with the code", std::to_string(code));
   core_.close(code, reason);

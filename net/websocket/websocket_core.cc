@@ -5,6 +5,7 @@
 
 #include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/shielded.h>
 #include <coracle/runtime/timeout.h>
 
 namespace coracle::net {
@@ -51,11 +52,21 @@ Task<> WebSocketCore::run(const WebSocketHandler& handler) {
     });
   } catch (const Canceled&) {
     group_ = nullptr;
-    for (const Frame& frame : std::exchange(backlog_, {})) write_now(*frame);
+    for (const auto& [frame, bytes] : backlog_) write_now(*frame);
     close(kGoingAway, {});
-    throw;
+    thrown = std::current_exception();
   }
+  group_ = nullptr;
+  if (senders_ + receivers_ > 0) co_await end_other_tasks();
   if (thrown) std::rethrow_exception(thrown);
+}
+
+Task<> WebSocketCore::end_other_tasks() {
+  if (close_code_ == 0) close_code_ = kNoCloseFrame;
+  writes_backlog_ = false;
+  arrived_.notify_all();
+  advanced_.notify_all();
+  while (senders_ + receivers_ > 0) co_await shielded(Duration::max(), changed_.wait());
 }
 
 Task<> WebSocketCore::read_until_end() {
@@ -74,11 +85,15 @@ Task<> WebSocketCore::read_until_end() {
   if (!terms_.is_client) co_await await_handler();
 }
 
+Duration WebSocketCore::patience_with_handler() const {
+  return received_ > 0 ? options_.after_leaving_max : options_.closing_max;
+}
+
 // A server's handler may wait for something else, and would never notice.
 Task<> WebSocketCore::await_handler() {
   while (!has_handler_ended_) {
     const bool has_received =
-        co_await changed_.wait_until(deadline_after(now(), options_.closing_max));
+        co_await changed_.wait_until(deadline_after(now(), patience_with_handler()));
     if (!has_received) co_return group_->cancel();
   }
 }
@@ -127,11 +142,14 @@ void WebSocketCore::expired() {
   const std::size_t before = std::exchange(unacknowledged_, stream_.unacknowledged_bytes());
   const bool has_read = unacknowledged_ < before + std::exchange(written_, 0);
   const bool is_behind = before > 0 && unacknowledged_ > 0;
+  constexpr std::size_t kControlBytes = 256;
   const bool is_alive =
-      (!is_closing_ && (std::exchange(has_heard_, false) || is_paused_)) || (is_behind && has_read);
+      is_closing_ ? unacknowledged_ > kControlBytes
+                  : std::exchange(has_heard_, false) || is_paused_ || (is_behind && has_read);
   silent_looks_ = is_alive ? 0 : silent_looks_ + 1;
-  stuck_looks_ = is_behind && !has_read ? stuck_looks_ + 1 : 0;
-  if (std::max(silent_looks_, stuck_looks_) >= (is_closing_ ? kLooks : kLooks - 1)) {
+  if (!is_behind || has_read) read_at_ = now();
+  const bool is_stuck = now() - read_at_ >= Duration(options_.idle_max) / kLooks * (kLooks - 1);
+  if (is_stuck || silent_looks_ >= (is_closing_ ? kLooks : kLooks - 1)) {
     has_timed_out_ = is_closing_ = true;
     stream_.stop_sending(ETIMEDOUT);
     stream_.stop_receiving();
@@ -143,7 +161,8 @@ void WebSocketCore::expired() {
 }
 
 void WebSocketCore::count_held() {
-  if (held_ != nullptr) held_->hold(reader_.held_bytes() + inbox_bytes_ + sending_bytes_);
+  if (held_ != nullptr)
+    held_->hold(std::max(reader_.held_bytes(), reserved_) + inbox_bytes_ + sending_bytes_);
 }
 
 }  // namespace coracle::net

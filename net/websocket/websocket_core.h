@@ -1,5 +1,5 @@
 // One WebSocket after its handshake, on either side. The handler runs beside one task that reads;
-// another task exists only while posted messages wait.
+// another task exists only while frames wait.
 #pragma once
 
 #include <exception>
@@ -37,7 +37,7 @@ class WebSocketCore final : private TimerNode {
     return thrown == failure_ || thrown == refusal_;
   }
   // Returns    whether the peer was given up, so that nothing is worth sending.
-  [[nodiscard]] bool has_timed_out() const { return has_timed_out_; }
+  [[nodiscard]] bool has_given_up() const { return has_timed_out_ && unacknowledged_ > 0; }
 
   // See WebSocket.
   [[nodiscard]] Task<std::optional<WebSocketMessage>> receive();
@@ -58,6 +58,8 @@ class WebSocketCore final : private TimerNode {
   void expired() override;
   void look_again();
   void count_held();
+  [[nodiscard]] Duration patience_with_handler() const;
+  [[nodiscard]] Task<> end_other_tasks();
 
   // websocket_receiving.cc
   [[nodiscard]] Task<bool> read_frames();
@@ -74,7 +76,8 @@ class WebSocketCore final : private TimerNode {
   [[nodiscard]] std::optional<MaskKey> next_mask();
   [[nodiscard]] Task<> write_backlog();
   [[nodiscard]] Task<> send_pong(std::string_view payload);
-  void enqueue(Frame frame);
+  void enqueue(Frame frame, bool is_awaited = false);
+  [[nodiscard]] Task<> send_in_turn(std::string frame);
   void write_now(std::string_view frame);
   [[noreturn]] void refuse_to_send();
 
@@ -98,19 +101,21 @@ class WebSocketCore final : private TimerNode {
   std::list<WebSocketMessage> inbox_;
   std::list<WebSocketMessage> spare_;  // one node for it
   std::size_t inbox_bytes_ = 0;
+  std::size_t reserved_ = 0;  // of the memory of the server, for the message that is arriving
   bool was_full_ = false;
   int receivers_ = 0;
   std::uint64_t received_ = 0;  // calls of receive()
   Condition arrived_;           // for receivers
   Condition changed_;           // for the reading task
 
-  std::list<Frame> backlog_;
+  std::list<std::pair<Frame, std::size_t>> backlog_;  // with what each counts
   std::size_t backlog_bytes_ = 0;
   std::size_t sending_bytes_ = 0;
   std::size_t unsent_pongs_ = 0;
   std::vector<MaskKey> masks_;
   std::uint64_t enqueued_ = 0;  // frames of the backlog
-  std::uint64_t dequeued_ = 0;
+  std::uint64_t finished_ = 0;
+  int senders_ = 0;
   Condition advanced_;
 
   // Since the timer has last looked:
@@ -118,7 +123,7 @@ class WebSocketCore final : private TimerNode {
   bool has_heard_ = true;
   bool is_paused_ = false;
   int silent_looks_ = 0;
-  int stuck_looks_ = 0;
+  TimePoint read_at_ = now();  // when the peer was last seen reading, or had nothing to read
 
   bool has_timed_out_ = false;
   bool has_handler_ended_ = false;

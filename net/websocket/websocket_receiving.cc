@@ -19,7 +19,11 @@ constexpr std::size_t kBusyBufferBytes = std::size_t{64} << 10;
 Task<std::optional<WebSocketMessage>> WebSocketCore::receive() {
   ++received_;
   ++receivers_;
-  const ScopeGuard at_end([this] { --receivers_; });
+  const ScopeGuard at_end([this] {
+    if (Loop::current().tearing_down()) return;
+    --receivers_;
+    if (group_ == nullptr) changed_.notify_all();
+  });
   while (inbox_.empty()) {
     if (close_code_ != 0 && is_closing_) {
       if (failure_) std::rethrow_exception(failure_);
@@ -75,13 +79,14 @@ FrameReader::Found WebSocketCore::read_frame() {
   } else if (found != Found::nothing && found != Found::ping && found != Found::pong) {
     static_cast<void>(reader_.take_message());
   }
+  if (!reader_.is_inside_message() || found >= Found::close) reserved_ = 0;
   count_held();
   return found;
 }
 
 bool WebSocketCore::needs_room() const {
   return inbox_bytes_ >= kInboxBytesMax ||
-         (held_ != nullptr && reader_.held_bytes() > HeldBytes::kFreeBytes);
+         (held_ != nullptr && reader_.held_bytes() > std::max(reserved_, HeldBytes::kFreeBytes));
 }
 
 // For the handler to receive, and for memory of the server. Meanwhile, only writing shows whether
@@ -90,13 +95,17 @@ Task<> WebSocketCore::await_room() {
   is_paused_ = true;
   const ScopeGuard at_end([this] { is_paused_ = false; });
   while (inbox_bytes_ >= kInboxBytesMax && !has_handler_ended_) {
-    const bool has_received = co_await changed_.wait_until(
-        deadline_after(now(), std::max<Duration>(options_.closing_max, std::chrono::seconds(1))));
-    if (!has_received) co_await stream_.write(std::string_view());
+    const Duration patience = std::max<Duration>(patience_with_handler(), std::chrono::seconds(1));
+    const bool has_received = co_await changed_.wait_until(deadline_after(now(), patience));
+    if (has_received || held_ == nullptr) continue;
+    if (held_->is_room_scarce())
+      throw Error(ENOBUFS, "keep the unread messages of", stream_.peer_name());
+    co_await stream_.write(std::string_view());
   }
-  if (held_ == nullptr || reader_.held_bytes() <= HeldBytes::kFreeBytes) co_return;
-  if (!held_->try_take(kBusyBufferBytes, HeldBytes::Use::request))
-    co_await held_->take(kBusyBufferBytes);
+  const std::size_t bytes = reader_.held_bytes();
+  if (held_ == nullptr || bytes <= std::max(reserved_, HeldBytes::kFreeBytes)) co_return;
+  if (!held_->try_take(bytes, HeldBytes::Use::request)) co_await held_->take(bytes);
+  reserved_ = 2 * bytes;
 }
 
 // The buffer grows while it is filled.

@@ -15,36 +15,47 @@ constexpr std::size_t kJoinedFrameBytes = std::size_t{32} << 10;
 }  // namespace
 
 Task<> WebSocketCore::send(Opcode opcode, std::string_view payload) {
-  const std::optional<MaskKey> mask = next_mask();
-  const auto encode = [&] { return make_frame(opcode, payload, mask, terms_.window_bits); };
-  std::string frame;
-  if (terms_.window_bits != 0 && payload.size() > kDeflatedOnLoopBytesMax) {
-    frame = co_await run_blocking(encode);
-  } else {
-    frame = encode();
-  }
-  // The answers to messages that have arrived together share a write.
-  if ((writes_backlog_ || !inbox_.empty()) && !is_closing_ && sending_bytes_ == 0 &&
-      backlog_bytes_ + frame.size() <=
-          std::min(kJoinedFrameBytes, options_.backlog_bytes_max / 2)) {
-    co_return enqueue(std::make_shared<std::string>(std::move(frame)));
-  }
-  const std::size_t bytes = payload.size() + frame.size();
+  const std::size_t bytes = 2 * payload.size();  // with its frame
+  ++senders_;
   sending_bytes_ += bytes;
   count_held();
   const ScopeGuard at_end([&] {
+    if (Loop::current().tearing_down()) return;  // this may be the task of another connection
+    --senders_;
     sending_bytes_ -= bytes;
     count_held();
+    if (group_ == nullptr) changed_.notify_all();
   });
-  for (const std::uint64_t earlier = enqueued_; dequeued_ < earlier && writes_backlog_;)
-    co_await advanced_.wait();
+  const std::optional<MaskKey> mask = next_mask();
+  const auto encode = [&] { return make_frame(opcode, payload, mask, terms_.window_bits); };
+  const bool takes_long = terms_.window_bits != 0 && payload.size() > kDeflatedOnLoopBytesMax;
+  std::string frame = takes_long ? std::string() : encode();
+  if (takes_long) frame = co_await run_blocking(encode);
   if (is_closing_) refuse_to_send();
+  if (writes_backlog_ || !inbox_.empty() || frame.size() > kJoinedFrameBytes ||
+      stream_.unsent_bytes() > 0) {
+    co_return co_await send_in_turn(std::move(frame));
+  }
   written_ += frame.size();
   try {
-    co_await stream_.write(frame);
+    co_await stream_.write(frame);  // has room for it
   } catch (const Error&) {
-    if (!refusal_) refusal_ = std::current_exception();
     refuse_to_send();
+  }
+}
+
+// Small frames do not wait, so the answers to messages that have arrived together share a write.
+// Others wait before they join the backlog, or canceled ones would pile up.
+Task<> WebSocketCore::send_in_turn(std::string frame) {
+  const bool waits =
+      backlog_bytes_ + frame.size() > std::min(kJoinedFrameBytes, options_.backlog_bytes_max / 2);
+  for (const std::uint64_t earlier = enqueued_; waits && finished_ < earlier && writes_backlog_;)
+    co_await advanced_.wait();
+  if (is_closing_) refuse_to_send();
+  enqueue(std::make_shared<std::string>(std::move(frame)), waits);
+  for (const std::uint64_t own = enqueued_; waits && finished_ < own;) {
+    if (!writes_backlog_) refuse_to_send();
+    co_await advanced_.wait();
   }
 }
 
@@ -90,37 +101,41 @@ void WebSocketCore::close(int code, std::string_view reason) {
   if (std::exchange(is_closing_, true)) return;
   enqueue(std::make_shared<std::string>(
       make_frame(Opcode::close, close_payload(code, reason), next_mask())));
-  silent_looks_ = stuck_looks_ = 0;
+  silent_looks_ = 0;
   look_again();
 }
 
-void WebSocketCore::enqueue(Frame frame) {
+void WebSocketCore::enqueue(Frame frame, bool is_awaited) {
   if (group_ == nullptr) return write_now(*frame);
-  backlog_bytes_ += sizeof(WebSocketBroadcast::Frames) + frame->size();
-  backlog_.push_back(std::move(frame));
+  const std::size_t bytes = is_awaited ? 0 : sizeof(WebSocketBroadcast::Frames) + frame->size();
+  backlog_bytes_ += bytes;
+  backlog_.emplace_back(std::move(frame), bytes);
   ++enqueued_;
   if (!std::exchange(writes_backlog_, true))
     group_->spawn("write frames", &WebSocketCore::write_backlog, this);
 }
 
 Task<> WebSocketCore::write_backlog() {
-  const auto take = [this] {
-    Frame frame = std::move(backlog_.front());
+  std::uint64_t taken = finished_;
+  const auto take = [&] {
+    Frame frame = std::move(backlog_.front().first);
+    backlog_bytes_ -= backlog_.front().second;
     backlog_.pop_front();
-    backlog_bytes_ -= sizeof(WebSocketBroadcast::Frames) + frame->size();
     written_ += frame->size();
-    ++dequeued_;
+    ++taken;
     return frame;
   };
   try {
     while (!backlog_.empty()) {
       std::string joined;
-      while (!backlog_.empty() && joined.size() + backlog_.front()->size() <= kJoinedFrameBytes)
+      while (!backlog_.empty() &&
+             joined.size() + backlog_.front().first->size() <= kJoinedFrameBytes)
         joined += *take();
       const Frame frame =
           joined.empty() ? take() : std::make_shared<std::string>(std::move(joined));
-      advanced_.notify_all();
       co_await stream_.write(*frame);
+      finished_ = taken;
+      advanced_.notify_all();
     }
   } catch (const Error&) {  // the reading task notices it, too
     is_closing_ = true;
@@ -134,7 +149,6 @@ Task<> WebSocketCore::write_backlog() {
 // must go on reading.
 Task<> WebSocketCore::send_pong(std::string_view payload) {
   constexpr std::size_t kUnsentPongsMax = 256;
-  if (is_closing_ && !writes_backlog_) co_return;
   const std::string frame = make_frame(Opcode::pong, payload, next_mask());
   unsent_pongs_ = stream_.unsent_bytes() == 0 ? 0 : unsent_pongs_ + 1;
   if (unsent_pongs_ <= kUnsentPongsMax) co_return write_now(frame);

@@ -18,6 +18,7 @@
 #include <coracle/raft/service/view/server_observer.h>
 #include <coracle/raft/service/view/server_status.h>
 #include <coracle/raft/transport/breakable_transport.h>
+#include <coracle/runtime/combinators.h>
 #include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/event.h>
@@ -64,29 +65,23 @@ void check_is_safe(const raft::ServerSetup& setup, const net::Address& address) 
            address.to_string());
 }
 
+// Requests in progress need the node and the tasks of the service, so those stop after the API.
 Task<> serve_api(net::HttpServer& api, net::TcpListener listener, net::ServeOptions options,
-                 Event& drained) {
-  const ScopeGuard at_end([&drained] { drained.set(); });
-  co_await api.serve(listener, options);
+                 Event& stopping, TaskGroup& all) {
+  co_await when_any(api.serve(listener, options), stopping.wait());
+  all.cancel();
 }
 
-// Requests in progress need the node, so it stops after the API.
-Task<> run_until(Event& drained, raft::Node& node) {
-  co_await task_group([&](TaskGroup& group) -> Task<> {
-    group.spawn("await_api", [&]() -> Task<> {
-      co_await drained.wait();
-      group.cancel();
-    });
-    co_await node.run();
-  });
+Task<> set_when_canceled(Event& stopping) {
+  const ScopeGuard at_end([&stopping] { stopping.set(); });
+  co_await stopping.wait();
 }
 
 // Runs the node, the two ports for HTTP, and the tasks of the service.
 Task<> serve_all(const raft::ServerSetup& setup, raft::ServiceServer& server,
-                 std::size_t connections_max) {
+                 std::size_t connections_max, Event& stopping) {
   std::optional<net::TcpListener> http;
   std::optional<StatusPages> pages;
-  Event drained;
   net::ServeOptions options{.drain = std::chrono::seconds(1),
                             .encryption = setup.http_encryption,
                             .connections_max = connections_max};
@@ -107,15 +102,11 @@ Task<> serve_all(const raft::ServerSetup& setup, raft::ServiceServer& server,
       options.encryption = setup.encryption;
       options.drain = std::chrono::seconds(3);
       group.spawn("api", serve_api, std::ref(server.api()), std::move(api), options,
-                  std::ref(drained));
+                  std::ref(stopping), std::ref(group));
     }
     // It does not wait for a leader: the other servers may be started only after this one.
     net::notify_service_manager("READY=1");
-    if (setup.api) {
-      co_await shielded(Duration::max(), run_until(drained, server.node()));
-    } else {
-      co_await server.node().run();
-    }
+    co_await server.node().run();
   });
 }
 
@@ -156,7 +147,13 @@ Task<> run_server(const Definition& service, raft::ServerSetup setup) {
   server.api().on_response(net::errors_as_json);
   observer.serve(rpc.server(), node, transport, setup.breakable);
   rpc.server().handle_reserved({.name = "tasks", .has_bare_name = true}, tasks_as_text);
-  co_await serve_all(setup, server, wire.connections_max);
+  Event stopping;
+  Task<> serving = serve_all(setup, server, wire.connections_max, stopping);
+  if (!setup.api) co_return co_await std::move(serving);
+  co_await task_group([&](TaskGroup& group) -> Task<> {
+    group.spawn("await_stop", set_when_canceled, std::ref(stopping));
+    co_await shielded(Duration::max(), std::move(serving));
+  });
 }
 
 }  // namespace

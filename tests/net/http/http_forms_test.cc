@@ -115,6 +115,7 @@ TEST(Forms, Multipart) {
   EXPECT_EQ(fields_in("before\r\n" + kFormPart + "\r\n\r\n1\r\n--bx\r\n\r\n" + kFormPart +
                       "; filename=\"\"\r\nContent-Type: t/t\r\n\r\n\r\n--b--\r\nafter"),
             "a=1\r\n--bx\r\n|a()t/t=|");
+  EXPECT_EQ(fields_in(kFormPart + "\r\n\r\n" + kFormPart + "\r\n\r\n2\r\n--b--"), "a=|a=2|");
   EXPECT_EQ(fields_in("--b--"), "");
   EXPECT_EQ(fields_in(kFormPart + "\r\n\r\ncut"), "400");
   EXPECT_EQ(fields_in("--b\r\n\r\nx\r\n--b--"), "400");

@@ -55,6 +55,23 @@ TEST(Https, ClientsCheckTheName) {
 }
 
 // RFC 6455, section 4.1
+TEST(Https, WebSocketsNameTheirServerAndUsePort443) {
+  TwoHosts hosts;
+  Certificates certificates;
+  Reader hello;
+  hosts.network.set_addresses("web.test", {hosts.at_b});
+  hosts.b.start(accept_and_read, sim::Network::address_of(hosts.b, 443), std::ref(hello));
+  hosts.a.start([&]() -> Task<> {
+    const Tls tls(certificates.options());
+    HttpClient client({.encryption = &tls});
+    co_await code_of(
+        client.websocket("wss://web.test", [](WebSocket& socket) { return socket.send(""); }));
+  });
+  run_to_the_end(hosts.world);
+  EXPECT_NE(hello.text.find("web.test"), std::string::npos);
+  EXPECT_EQ(hello.text.find("GET /"), std::string::npos);
+}
+
 TEST(Https, CarriesWebSocketsAlsoThroughAProxy) {
   TwoHosts hosts;
   Certificates certificates;

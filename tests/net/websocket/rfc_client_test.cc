@@ -2,8 +2,10 @@
 // server. The numbers are their sections.
 #include <set>
 
+#include <coracle/net/core/back_end.h>
 #include <coracle/net/websocket/handshake.h>
 #include <coracle/runtime/combinators.h>
+#include <coracle/runtime/run.h>
 #include "tests/net/websocket/websocket_world.h"
 
 namespace coracle::net {
@@ -134,10 +136,40 @@ TEST(Rfc6455Client, S5_1_RefusesMasks) {
   EXPECT_EQ(client_sends_for("X: y", frame(0x81, "a")), "1002");
 }
 
+TEST(Rfc6455Client, S5_S8_RefusesWhatAServerRefuses) {
+  for (const int first : {0xc1, 0x83, 0x80, 0x09})
+    EXPECT_EQ(client_sends_for("X: y", frame(first, "", false)), "1002");
+  EXPECT_EQ(client_sends_for("X: y", frame(0x81, "\xff", false)), "1007");
+}
+
+TEST(Rfc6455Client, S5_1_AlsoMasksPostsAndPings) {
+  WebSocketWorld().talk(
+      [](WebSocket& socket) -> Task<> {
+        co_await sleep_for(10s);
+        socket.post(WebSocketBroadcast("a"));
+        const auto echo = co_await socket.receive();
+        EXPECT_TRUE(echo);
+      },
+      {.idle_max = 2s});
+}
+
+TEST(Rfc6455Client, S10_3_TakesRealMasksFromTheSystem) {
+  in_loop([]() -> Task<> {
+    std::array<std::array<std::byte, 16>, 2> drawn{};
+    for (auto& bytes : drawn) {
+      rng() = Random(1);
+      BackEnd::current().fill_unpredictably(bytes);
+    }
+    EXPECT_NE(drawn[0], drawn[1]);
+    co_return;
+  });
+}
+
 TEST(Rfc7692Client, S7_1_ChecksTheAnswer) {
   const std::string agrees = "Sec-WebSocket-Extensions: permessage-deflate";
   for (const char* rest :
-       {"; x", "; client_max_window_bits", "; server_max_window_bits=16", ", permessage-deflate",
+       {"; x", "; \"", "; client_max_window_bits=7", "; client_no_context_takeover=9",
+        "; client_max_window_bits", "; server_max_window_bits=16", ", permessage-deflate",
         "; server_no_context_takeover; server_no_context_takeover"})
     EXPECT_SAYS(client_sends_for(agrees + rest), "Extensions") << rest;
   for (const char* rest : {"; client_no_context_takeover", "; server_no_context_takeover",
@@ -156,9 +188,15 @@ TEST(Rfc7692Client, S7_2_KeepsToBothWindows) {
                                            frame(0xc1, "\xf2\0\x11\0\0"s, false)),
               "81:Hello 81:plain 81:Hello 1000");
   }
-  const std::string text = frame(0x81, std::string(500, 'x'), false);
-  EXPECT_EQ(client_sends_for(agrees, text).substr(0, 2), "c1");
-  EXPECT_EQ(client_sends_for(agrees + "; client_max_window_bits=8", text).substr(0, 2), "81");
+  const std::string noise = noise_twice(1100);
+  for (const int bits : {8, 10, 12, 15}) {
+    const std::string once = bits > 10 ? "c2:" + deflated(noise) : "82:" + noise;
+    EXPECT_TRUE(
+        client_sends_for(
+            fmt::format("{}; client_no_context_takeover; client_max_window_bits={}", agrees, bits),
+            frame(0x82, noise, false) + frame(0x82, noise, false)) == once + " " + once + " 1000")
+        << bits;
+  }
 }
 
 }  // namespace

@@ -1,5 +1,5 @@
 // What RFC 6455 and RFC 7692 require of a server. The numbers are their sections.
-#include <coracle/net/http/deflate.h>
+#include <coracle/net/websocket/handshake.h>
 #include <coracle/net/websocket/payload.h>
 #include "tests/net/websocket/websocket_world.h"
 
@@ -69,6 +69,28 @@ TEST(Rfc6455Server, S10_2_RefusesPagesOfOtherOrigins) {
   for (const char* origin : {"http://b:81", "http://b.test", "null", "", "*", "http://app.test",
                              "https://app.test.x", "https://app.test:80"})
     EXPECT_EQ(status(origin), 403) << origin;
+}
+
+TEST(Rfc6455Server, S10_2_RefusesAPlainPageWithTls) {
+  const std::string request = handshake("Origin: http://b\r\n");
+  HttpResponse answer;
+  EXPECT_THROW(static_cast<void>(answer_handshake(HttpHeaders(request.substr(request.find("Host"))),
+                                                  {}, answer, /*is_encrypted=*/true)),
+               HttpError);
+}
+
+TEST(Rfc6455Server, S5_5_2_S7_1_5_AnswersPingsUntilThePeerCloses) {
+  std::string seen;
+  WebSocketWorld world({}, [&](WebSocket& socket) -> Task<> {
+    socket.close();
+    co_await code_of(socket.receive());
+    seen += std::to_string(socket.close_code()) + socket.close_reason();
+  });
+  for (const std::string& last : {close_frame(4000, "why"), frame(0x88, ""), ""s}) {
+    EXPECT_EQ(summary_of(body_of(world.send({handshake(), frame(0x89, "p") + last}).text)),
+              "1000 8a:p");
+  }
+  EXPECT_EQ(seen, "4000why10051006");
 }
 
 TEST(Rfc6455Server, S5_2_UsesTheShortestLengthAndNoMask) {
@@ -200,12 +222,6 @@ TEST(Rfc6455Server, S8_1_ChecksTextAtEveryPlaceOfABlock) {
   }
 }
 
-std::string deflated(const std::string& text) {
-  std::string bytes;
-  Deflater(DeflateFormat::raw).append(bytes, text);
-  return bytes.erase(bytes.size() - 4);
-}
-
 TEST(Rfc6455Server, S10_4_LimitsMessagesAndFragments) {
   const std::string empty = frame(0x00, "");
   expect_failure({"\x82\xff\x7f\0\0\0\0\0\0\0mask"s, frame(0x02, pattern(1000)) + frame(0x80, "x"),
@@ -237,6 +253,7 @@ TEST(Rfc7692Server, S5_S7_1_AcceptsTheFirstValidOffer) {
       "permessage-deflate; server_no_context_takeover; client_no_context_takeover";
   for (const char* rest : {"", "; client_max_window_bits", "; client_max_window_bits=8",
                            "; server_no_context_takeover", "; x, other, permessage-deflate",
+                           "-x\r\nSec-WebSocket-Extensions: permessage-deflate",
                            ", permessage-deflate; server_max_window_bits=9"})
     EXPECT_EQ(answer(rest), usual) << rest;
   EXPECT_EQ(answer("; server_max_window_bits=\"10\""), usual + "; server_max_window_bits=10");
@@ -259,6 +276,14 @@ TEST(Rfc7692Server, S7_2_3_ReadsTheExamples) {
   }
 }
 
+TEST(Rfc7692Server, S7_2_2_HasTheWholeWindow) {
+  const std::string noise = noise_twice(32'000);
+  ASSERT_LT(deflated(noise).size(), 40'000U);
+  EXPECT_TRUE(
+      WebSocketWorld({.compresses = true}).reply_to(frame(0xc2, deflated(noise)), kOffersDeflate) ==
+      "c2:" + deflated(noise) + " 1000");
+}
+
 TEST(Rfc7692Server, S6_1_RefusesTheBitOnOtherFramesAndChecksTheResult) {
   expect_failure({frame(0xc9, ""), frame(0x41, "") + frame(0xc0, "\0"s)}, 1002, kOffersDeflate);
   expect_failure(
@@ -266,12 +291,8 @@ TEST(Rfc7692Server, S6_1_RefusesTheBitOnOtherFramesAndChecksTheResult) {
       1007, kOffersDeflate);
 }
 
-// Only a window that reaches the first half can shorten the second.
 TEST(Rfc7692Server, S7_2_1_KeepsToItsWindowAndForgetsEachMessage) {
-  Random random(1);
-  std::string noise;
-  while (noise.size() < 1100) noise += static_cast<char>(random.next());
-  noise += noise;
+  const std::string noise = noise_twice(1100);
   WebSocketWorld world({.compresses = true}, [](WebSocket& socket) -> Task<> {
     const auto message = co_await socket.receive();
     co_await socket.send(*message);

@@ -132,7 +132,7 @@ TEST(WebSockets, DeliverEverythingToASlowHandler) {
   int received = 0;
   WebSocketWorld world({}, [&](WebSocket& socket) -> Task<> {
     while (co_await socket.receive()) {
-      co_await sleep_for(2s);
+      co_await sleep_for(20s);
       ++received;
     }
   });
@@ -141,6 +141,74 @@ TEST(WebSockets, DeliverEverythingToASlowHandler) {
   });
   world.world.run_for(1h);
   EXPECT_EQ(received, 100);
+}
+
+TEST(WebSockets, DeliverEverythingToASlowClient) {
+  for (const int count : {12, 40, 1000}) {
+    WebSocketWorld world({}, [&](WebSocket& socket) -> Task<> {
+      for (int each = 0; each < count; ++each) co_await socket.send(std::string(10'000, 'x'));
+    });
+    int received = 0;
+    world.talk([&](WebSocket& socket) -> Task<> {
+      co_await sleep_for(22s);
+      for (; co_await socket.receive(); ++received) co_await sleep_for(1s);
+    });
+    EXPECT_EQ(received, count);
+  }
+}
+
+TEST(WebSockets, DoNotPileUpCanceledSends) {
+  WebSocketWorld world({}, [](WebSocket& socket) -> Task<> {
+    for (int each = 0; each < 300; ++each)
+      co_await try_for(10ms, socket.send(std::string(100'000, 'x')));
+  });
+  world.talk([](WebSocket& socket) -> Task<> {
+    co_await sleep_for(5s);
+    int received = 0;
+    while (co_await socket.receive()) ++received;
+    EXPECT_LT(received, 100);
+  });
+}
+
+TEST(WebSockets, EndTheCallsOfOtherTasks) {
+  for (const bool compresses : {false, true}) {
+    WebSocketWorld world({.compresses = compresses}, only_wait);
+    int ended = 0;
+    const auto send = [&](WebSocket* socket) -> Task<> {
+      try {
+        for (;;) co_await socket->send(std::string(100'000, 'x'));
+      } catch (const Error&) {
+        ++ended;
+      }
+    };
+    const auto receive = [&](WebSocket* socket) -> Task<> {
+      co_await socket->receive();
+      ++ended;
+    };
+    world.run_client([&](HttpClient& client) {
+      return task_group([&](TaskGroup& others) -> Task<> {
+        co_await try_for(5ms, client.websocket(world.address,
+                                               [&](WebSocket& socket) {
+                                                 others.spawn("send", send, &socket);
+                                                 others.spawn("receive", receive, &socket);
+                                                 return only_wait(socket);
+                                               },
+                                               {.compresses = true}));
+      });
+    });
+    EXPECT_EQ(ended, 2);
+  }
+}
+
+TEST(WebSockets, KeepUnreadMessagesOnlyWhileMemoryIsPlenty) {
+  for (const std::size_t size : {100'000U, 900'000U}) {
+    WebSocketWorld world({}, only_wait, {.held_bytes_max = 1'000'000});
+    world.talk([&](WebSocket& socket) -> Task<> {
+      co_await socket.send(std::string(size, 'x'));
+      co_await sleep_for(15s);
+      EXPECT_EQ(world.handlers, size < 500'000 ? 1 : 0);
+    });
+  }
 }
 
 TEST(WebSockets, MakeSendersWaitAndThenDropAPeerThatDoesNotRead) {
@@ -167,7 +235,7 @@ TEST(WebSockets, BroadcastPastASlowClient) {
       members.post(WebSocketBroadcast(*message));
   });
   const auto slow = [](WebSocket& socket) -> Task<> {
-    co_await sleep_for(4s);
+    co_await sleep_for(20s);
     for (int next = 0; const auto message = co_await socket.receive(); ++next)
       EXPECT_EQ(std::stoi(message->data()), next);
     EXPECT_EQ(socket.close_code(), 1008);

@@ -2,6 +2,7 @@
 // code.
 #pragma once
 
+#include <coracle/net/http/deflate.h>
 #include "tests/net/http/http_world.h"
 
 namespace coracle::net {
@@ -40,6 +41,20 @@ inline std::string close_frame(int code = 1000, const std::string& reason = {},
                                bool is_masked = true) {
   return frame(0x88, std::string{static_cast<char>(code / 256), static_cast<char>(code)} + reason,
                is_masked);
+}
+
+inline std::string deflated(const std::string& text) {
+  std::string bytes;
+  Deflater(DeflateFormat::raw).append(bytes, text);
+  return bytes.erase(bytes.size() - 4);
+}
+
+// Only a window that reaches the first half can shorten the second.
+inline std::string noise_twice(std::size_t half) {
+  Random random(1);
+  std::string noise;
+  while (noise.size() < half) noise += static_cast<char>(random.next());
+  return noise + noise;
 }
 
 struct RawFrame {
