@@ -36,12 +36,14 @@ struct WebSocketOptions {
   // The connection is broken if the peer answers no ping, or reads nothing, for up to this long.
   // Pings are sent within half of this time. Duration::max(): no pings, and no limit.
   TimeSpan idle_max = std::chrono::seconds(60);
-  // How long the peer may take to answer a close frame, after it has got everything.
+  // How long the peer may take to answer a close frame, after it has got everything. While messages
+  // still arrive, a server waits for up to `idle_max`.
   TimeSpan closing_max = std::chrono::seconds(5);
   // How long a server's handler may work on each remaining message after the connection has ended;
   // then it is canceled. One that has never called receive() gets only `closing_max`.
   TimeSpan after_leaving_max = std::chrono::seconds(60);
-  // How many bytes of post() may wait for a slow peer. There is always room for one message.
+  // How many bytes of post() may wait for a slow peer. Each message counts 100 bytes more. There is
+  // always room for one burst.
   std::size_t backlog_bytes_max = std::size_t{4} << 20;
   // Whether to offer or accept compression. The size of a compressed message can betray a secret
   // that stands beside an attacker's text.
@@ -101,7 +103,7 @@ class WebSocket {
   [[nodiscard]] Task<std::optional<WebSocketMessage>> receive();
 
   // Sends text, or a binary message. Waits while the peer does not read.
-  //   Returns    once the stream has accepted it, which does not mean that the peer has it.
+  //   Returns    once it is on its way, which does not mean that the peer has it.
   //   Throws     Error if the connection is closing or broken, or the text is not UTF-8.
   //   Canceled   throws; the message is sent whole, or not at all.
   //   Borrows    its argument until it returns.

@@ -31,7 +31,7 @@ Task<> throw_refusal_of(HttpClientConnection& connection) {
 }  // namespace
 
 WebSocketRefused::WebSocketRefused(int status, HttpHeaders headers, std::string_view subject)
-    : Error(ECONNREFUSED, "open a WebSocket to", subject), status_(status) {
+    : Error(EPROTO, "open a WebSocket to", subject), status_(status) {
   for (const HttpHeader& header : headers) headers_.add(header.name, header.value);
 }
 

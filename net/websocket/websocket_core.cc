@@ -54,7 +54,7 @@ Task<> WebSocketCore::run(const WebSocketHandler& handler) {
     group_ = nullptr;
     for (const auto& [frame, bytes] : backlog_) write_now(*frame);
     close(kGoingAway, {});
-    thrown = std::current_exception();
+    if (!thrown || has_caused(thrown)) thrown = std::current_exception();
   }
   group_ = nullptr;
   if (senders_ + receivers_ > 0) co_await end_other_tasks();
@@ -143,9 +143,13 @@ void WebSocketCore::expired() {
   const bool has_read = unacknowledged_ < before + std::exchange(written_, 0);
   const bool is_behind = before > 0 && unacknowledged_ > 0;
   constexpr std::size_t kControlBytes = 256;
-  const bool is_alive =
-      is_closing_ ? unacknowledged_ > kControlBytes
-                  : std::exchange(has_heard_, false) || is_paused_ || (is_behind && has_read);
+  const bool has_heard = std::exchange(has_heard_, false);
+  // The answer to a close frame may be behind what either side has yet to read. A client does not
+  // wait for a server that just goes on sending.
+  const bool is_busy = (is_paused_ || (has_heard && !terms_.is_client)) &&
+                       now() - closed_at_ < Duration(options_.idle_max);
+  const bool is_alive = is_closing_ ? unacknowledged_ > kControlBytes || is_busy
+                                    : has_heard || is_paused_ || (is_behind && has_read);
   silent_looks_ = is_alive ? 0 : silent_looks_ + 1;
   if (!is_behind || has_read) read_at_ = now();
   const bool is_stuck = now() - read_at_ >= Duration(options_.idle_max) / kLooks * (kLooks - 1);

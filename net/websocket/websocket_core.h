@@ -115,6 +115,7 @@ class WebSocketCore final : private TimerNode {
   std::vector<MaskKey> masks_;
   std::uint64_t enqueued_ = 0;  // frames of the backlog
   std::uint64_t finished_ = 0;
+  std::uint64_t last_kept_ = UINT64_MAX;  // later ones were dropped
   int senders_ = 0;
   Condition advanced_;
 
@@ -125,6 +126,7 @@ class WebSocketCore final : private TimerNode {
   int silent_looks_ = 0;
   TimePoint read_at_ = now();  // when the peer was last seen reading, or had nothing to read
 
+  TimePoint closed_at_{};
   bool has_timed_out_ = false;
   bool has_handler_ended_ = false;
   int close_code_ = 0;  // of the peer; then nothing more arrives

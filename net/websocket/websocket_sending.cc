@@ -53,7 +53,7 @@ Task<> WebSocketCore::send_in_turn(std::string frame) {
     co_await advanced_.wait();
   if (is_closing_) refuse_to_send();
   enqueue(std::make_shared<std::string>(std::move(frame)), waits);
-  for (const std::uint64_t own = enqueued_; waits && finished_ < own;) {
+  for (const std::uint64_t own = enqueued_; waits && std::min(finished_, last_kept_) < own;) {
     if (!writes_backlog_) refuse_to_send();
     co_await advanced_.wait();
   }
@@ -71,7 +71,9 @@ void WebSocketCore::refuse_to_send() {
 bool WebSocketCore::post(const WebSocketBroadcast& message) {
   if (is_closing_) return false;
   WebSocketBroadcast::Frames& frames = *message.frames_;
-  if (writes_backlog_ && backlog_bytes_ > options_.backlog_bytes_max) {
+  if (writes_backlog_ && backlog_bytes_ > options_.backlog_bytes_max &&
+      stream_.unsent_bytes() > 0) {
+    last_kept_ = enqueued_ - backlog_.size();
     backlog_.clear();
     backlog_bytes_ = 0;
     close(kPolicyViolation, "too slow to keep up");
@@ -102,6 +104,8 @@ void WebSocketCore::close(int code, std::string_view reason) {
   enqueue(std::make_shared<std::string>(
       make_frame(Opcode::close, close_payload(code, reason), next_mask())));
   silent_looks_ = 0;
+  has_heard_ = false;
+  closed_at_ = now();
   look_again();
 }
 

@@ -157,6 +157,47 @@ TEST(WebSockets, DeliverEverythingToASlowClient) {
   }
 }
 
+TEST(WebSockets, WaitForTheAnswerToACloseFrameWhileEitherSideIsBusy) {
+  int received = 0;
+  const auto send_all = [](WebSocket& socket) -> Task<> {
+    for (int each = 0; each < 200; ++each) co_await socket.send(std::string(1000, 'x'));
+  };
+  WebSocketWorld closes({}, [&](WebSocket& socket) -> Task<> {
+    co_await sleep_for(1s);
+    socket.close();
+    for (; co_await socket.receive(); ++received) co_await sleep_for(200ms);
+  });
+  closes.talk(send_all);
+  closes.world.run_for(1min);
+  EXPECT_EQ(received, 200);
+  const HttpAnswer answer =
+      WebSocketWorld({}, send_all)
+          .send({handshake(), frame(0x81, ""), frame(0x81, ""), frame(0x81, ""), close_frame()},
+                3s);
+  EXPECT_GE(answer.ended, 12s);
+}
+
+TEST(WebSockets, GiveAFastClientABurstOfAnySize) {
+  WebSocketWorld world({.backlog_bytes_max = 1000}, [](WebSocket& socket) -> Task<> {
+    for (int each = 0; each < 1000; ++each) socket.post(WebSocketBroadcast("a"));
+    co_return;
+  });
+  EXPECT_EQ(count_of(world.reply_to(""), "81:a"), 1000);
+}
+
+TEST(WebSockets, LogAFailureEvenIfTheServerStopsMeanwhile) {
+  HttpWorld world([](HttpServer& server) {
+    server.websocket("/ws",
+                     [](HttpRequest&, WebSocket&) -> Task<> { throw std::out_of_range("a bug"); });
+  });
+  HttpAnswer answer;
+  world.a.start(send_parts, world.at_b, std::vector{handshake()}, 0s, std::ref(answer));
+  world.world.run_for(1s);
+  world.b.signal(SIGTERM);
+  run_to_the_end(world.world);
+  EXPECT_TRUE(world.has_logged("a bug"));
+}
+
 TEST(WebSockets, DoNotPileUpCanceledSends) {
   WebSocketWorld world({}, [](WebSocket& socket) -> Task<> {
     for (int each = 0; each < 300; ++each)
