@@ -10,6 +10,7 @@
 
 #include <coracle/net/message_limits.h>
 #include <coracle/net/rpc_server.h>
+#include <coracle/net/websocket.h>
 #include <coracle/raft/disk/disk_log.h>
 #include <coracle/raft/node/idempotency_keys.h>
 #include <coracle/raft/options.h>
@@ -41,6 +42,9 @@ const std::map<std::string, std::uint64_t> kLimits{
     {"RpcServerOptions::unread_bytes_max", net::RpcServerOptions().unread_bytes_max},
     {"RpcServerOptions::partial_bytes_max", net::RpcServerOptions().partial_bytes_max},
     {"RpcServerOptions::running_bytes_max", net::RpcServerOptions().running_bytes_max},
+    {"WebSocketOptions::message_bytes_max", net::WebSocketOptions().message_bytes_max},
+    {"WebSocketOptions::fragments_max", net::WebSocketOptions().fragments_max},
+    {"WebSocketOptions::backlog_bytes_max", net::WebSocketOptions().backlog_bytes_max},
     {"DiskLogOptions::segment_bytes", DiskLogOptions().segment_bytes},
     {"LogOutput::kKeptBytesMax", LogOutput::kKeptBytesMax},
 };
