@@ -277,9 +277,9 @@ endif()
 
 # The page that shows a cluster in the browser: its files become part of the program. Each module
 # comes after those that it imports.
-set(page_files elements.js words.js model.js release.js recording.js statistics.js paper.js
+set(page_files elements.js words.js model.js reasons.js release.js recording.js statistics.js paper.js
   election_model.js series.js frames.js flights.js pace.js ring.js server_panel.js latency.js logs.js
-  timeline.js view.js controls.js live.js lesson.js player.js main.js)
+  client.js timeline.js view.js controls.js lesson.js player.js past.js live.js main.js)
 set(page_document ${CMAKE_CURRENT_BINARY_DIR}/service/page/document.cc)
 list(TRANSFORM page_files PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/service/page/ OUTPUT_VARIABLE page_paths)
 list(JOIN page_files "," page_files)
@@ -287,6 +287,7 @@ add_custom_command(OUTPUT ${page_document}
   COMMAND ${CMAKE_COMMAND} -D FILES=${page_files} -D OUTPUT=${page_document} -P service/page/embed.cmake
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
   DEPENDS ${page_paths} service/page/embed.cmake service/page/index.html service/page/style.css
+    lessons/recorded.gz
   VERBATIM)
 set_source_files_properties(${page_document} PROPERTIES COMPILE_OPTIONS -Wno-overlength-strings)
 
@@ -324,6 +325,7 @@ coracle_library(program
     service/commands/tls_flag.cc
     service/commands/transfer_command.cc
     service/commands/whole_file.cc
+    service/demo/demo_client.cc
     service/demo/demo_cluster.cc
     service/demo/demo_command.cc
     service/demo/demo_console.cc
@@ -335,6 +337,7 @@ coracle_library(program
     service/demo/pipe_lines.cc
     service/page/json.cc
     service/page/leader_gaps.cc
+    service/page/lessons.cc
     service/page/page.cc
     service/page/page_index.cc
     service/page/records.cc
@@ -344,6 +347,7 @@ coracle_library(program
     service/server/run_server.cc
     service/server/status_pages.cc
     service/view/browser_feed.cc
+    service/view/data_texts.cc
     service/view/live_view.cc
     service/view/server_observer.cc
     service/view/server_status.cc

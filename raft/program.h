@@ -135,6 +135,10 @@ class Program {
       std::function<Task<std::string>(LocalCluster& cluster, std::vector<std::string> arguments)>;
   void add_demo_command(std::string_view usage, std::string_view about, DemoAction act);
 
+  // Says what a command in the log means, for the web UI of `demo`. Only a StateMachine with an
+  // encoding of its own needs it.
+  void describe_commands(std::function<std::string(const SharedBytes& command)> describe);
+
   // Replaces the simulator's clients and its verdict.
   void simulate_with(std::function<std::unique_ptr<sim::Workload>()> make);
 
@@ -152,6 +156,7 @@ class Program {
   void set_events(const service_detail::Type& type);
   void set_version(std::uint64_t version);
   void set_runs_on_thread();
+  void set_state_text(std::function<std::string(const StateMachine&)> describe);
   void set_draw(std::function<ServiceRequest(const StateMachine&, Random&)> draw);
   void add_invariant(
       std::string_view rule,

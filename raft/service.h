@@ -188,6 +188,15 @@ class Service : public Program {
         });
   }
 
+  // For the web UI of `demo` and `simulate`: `std::string describe(const Data&)` sums up the state
+  // in a few words. By default, a struct is shown as JSON.
+  template <class Describe>
+  void describe_state(Describe describe) {
+    set_state_text([describe](const StateMachine& machine) -> std::string {
+      return describe(state_in(machine));
+    });
+  }
+
   // Returns    the state in ServiceServer::machine(). Read it within Node::read_state().
   [[nodiscard]] static const Data& state_in(const StateMachine& machine) {
     if constexpr (kIsMachine) {

@@ -40,7 +40,7 @@ struct ServerSetup {
   const net::Encryption* http_encryption = nullptr;
   bool insecure = false;
   // Lets whoever reaches this server cut and slow down its links to others, and stall its disk and
-  // its state machine, as the demo does.
+  // its state machine, and see its latest commands and its state, as the demo does.
   bool breakable = false;
   std::uint64_t connections_max = 0;  // at each of its ports; 0: no limit
 };

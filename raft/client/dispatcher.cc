@@ -81,6 +81,7 @@ Task<bool> Dispatcher::send(Operation& operation, Attempt& attempt,
   const ScopeGuard at_end([&server] { --server.in_flight; });
   ++server.in_flight;
   has_sent_write_ = has_sent_write_ || operation.writes();
+  if (options_.on_attempt) options_.on_attempt(server.address, operation.writes());
   if (is_due_to_learn(server)) {
     co_await when_all(call.send(*client, once), learn_from(client, server.cluster_id()));
   } else {

@@ -77,6 +77,8 @@ struct Definition {
   std::vector<std::function<void(Flags&)>> add_flags;
   std::vector<std::function<void(Flags&)>> add_commands;
   std::vector<DemoCommand> demo_commands;
+  std::function<std::string(const raft::SharedBytes&)> describe_command;
+  std::function<std::string(const raft::StateMachine&)> describe_state;
 
   std::function<raft::ServiceRequest(const raft::StateMachine&, Random&)> draw;
   std::vector<Invariant> invariants;

@@ -145,6 +145,14 @@ void Program::on_start(std::function<void(ServiceServer&)> extend) {
   definition_->on_start.push_back(std::move(extend));
 }
 
+void Program::describe_commands(std::function<std::string(const SharedBytes&)> describe) {
+  definition_->describe_command = std::move(describe);
+}
+
+void Program::set_state_text(std::function<std::string(const StateMachine&)> describe) {
+  definition_->describe_state = std::move(describe);
+}
+
 void Program::configure_log(std::function<void(DiskLogOptions&)> change) {
   definition_->configure_log.push_back(std::move(change));
 }

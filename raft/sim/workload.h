@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <map>
 #include <memory>
 #include <span>
@@ -62,6 +63,23 @@ class Workload {
   //              explained.
   //   Requires   finish() before.
   [[nodiscard]] virtual std::string verdict() const = 0;
+
+  // ---- For the web UI ----
+
+  // Return     what a command in the log means, and the state of the server with this map; an empty
+  // text for those of the key-value store.
+  [[nodiscard]] virtual std::string describe_command(std::span<const std::byte> /*command*/) const {
+    return {};
+  }
+  [[nodiscard]] virtual std::string describe_state(const ReplicatedMap& /*map*/) const {
+    return {};
+  }
+
+  // Is set while a run is recorded: call it when a write has ended. Without an answer, it has
+  // failed.
+  std::function<void(std::span<const std::byte> command, const std::optional<std::string>& answer,
+                     Duration elapsed)>
+      on_write;
 };
 
 }  // namespace coracle::raft::sim

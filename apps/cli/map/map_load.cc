@@ -189,8 +189,11 @@ Task<> MapLoad::write_once(Life& life, MapCommand command) {
 
 Task<> MapLoad::do_write(Life& life, MapCommand command) {
   const std::size_t operation = history_.invoke(asked_by(life.setup.number, command), now());
+  const TimePoint began = now();
+  std::optional<std::string> answer;
   try {
     const raft::MapResult result = co_await life.client.apply(command);
+    answer = result.done ? "done" : "not done";
     history_.complete(operation, answer_to(command, result.done, result.found), now());
     life.seen[command.key] = result.found;
   } catch (const raft::OutcomeUnknown&) {
@@ -201,6 +204,7 @@ Task<> MapLoad::do_write(Life& life, MapCommand command) {
     if (refusal.fault().code != kDiskFull) throw;
     history_.fail(operation, now());
   }
+  if (on_write) on_write(encode(command), answer, now() - began);
 }
 
 // ---- In a simulation ----

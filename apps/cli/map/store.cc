@@ -118,6 +118,9 @@ raft::Program make_store() {
   store.command<Delete>("delete", encode_write<Write::remove, Delete>, decode_written)
       .describe("Deletes a key");
   store.events<Change>();
+  store.random_request([](const ReplicatedMap&, Random& random) {  // the load of the demo
+    return Set{.key = random.chance(0.5) ? "x" : "y", .value = std::to_string(random.below(100))};
+  });
   store.on_start(extend_server);
   return store;
 }

@@ -127,8 +127,8 @@ void add_serve(Flags& program, const raft::Program& service) {
             "this server a member of a running cluster. --members must name some of its servers"));
   command.add(
       "--breakable", flags->breakable,
-      named("Lets whoever reaches this server cut and slow down its links to the others, and "
-            "stall its disk and its state machine: for "
+      named("Lets whoever reaches this server cut and slow down its links to the others, "
+            "stall its disk and its state machine, and see its latest commands and its state: for "
             "experiments, as in `coracle demo`"));
   command.add("--data", flags->server.data, "This server's data directory").required();
   command.add("--cluster", flags->cluster, "Ignored: earlier releases needed it").hidden();

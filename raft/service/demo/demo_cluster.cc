@@ -4,6 +4,7 @@
 
 #include <coracle/net/rpc_client.h>
 #include <coracle/net/tcp.h>
+#include <coracle/runtime/combinators.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/random.h>
 #include <coracle/runtime/sleep.h>
@@ -18,20 +19,12 @@ using Answers = std::vector<std::optional<ServerStatus>>;
 // while the servers are being asked.
 constexpr Duration kAskAgain = std::chrono::milliseconds(5);
 
-constexpr Duration kClientTimeout = std::chrono::seconds(5);  // a person waits for the answer
 constexpr Duration kLinksTimeout = std::chrono::seconds(10);  // until a server has started
 
 // Below the ephemeral ports of Linux, which start at 32768: otherwise an outgoing connection might
 // take the port of a server while it is down.
 constexpr std::uint16_t kFirstPort = 20000;
 constexpr std::uint64_t kPorts = 12000;
-
-raft::ClientOptions client_options() {
-  raft::ClientOptions options;
-  options.timeout = kClientTimeout;
-  options.attempt_timeout = kClientTimeout / 10;
-  return options;
-}
 
 Task<> ask_into(DemoServer& server, std::optional<ServerStatus>& answer) {
   answer = co_await server.status();
@@ -81,7 +74,20 @@ void DemoCluster::make_server(std::uint64_t id, const std::vector<std::string>& 
                                                   std::move(arguments), log_, view_, news_));
   servers_.back()->set_timing(timing_.arguments());
   view_.follow(id, members_.at(id));
-  client_ = std::make_shared<raft::Client>(addresses(), client_options());
+}
+
+void DemoCluster::set_load(const Definition& service, bool is_on, TaskGroup& group) {
+  if (load_ends_) std::exchange(load_ends_, nullptr)->set();
+  view_.tell_load(is_on);
+  if (!is_on) return;
+  load_ends_ = std::make_shared<Event>();
+  group.spawn("load", [this, &service, ends = load_ends_]() -> Task<> {
+    DemoClient client(members_, view_);
+    const auto ended = co_await when_any(client.write_steadily(service), ends->wait());
+    if (ended.index() != 0) co_return;
+    view_.note("other", raft::kNobody, "There is no load: " + std::get<0>(ended) + ".");
+    view_.tell_load(false);
+  });
 }
 
 DemoServer& DemoCluster::prepare_server() {

@@ -12,6 +12,7 @@
 
 #include <coracle/raft/client.h>
 #include <coracle/raft/service/commands/members_flag.h>
+#include <coracle/raft/service/demo/demo_client.h>
 #include <coracle/raft/service/demo/demo_server.h>
 #include <coracle/raft/service/view/live_view.h>
 #include <coracle/raft/timing_flags.h>
@@ -50,8 +51,9 @@ class DemoCluster {
   // What the page shows; it learns everything that is done to the servers.
   [[nodiscard]] LiveView& view() { return view_; }
 
-  // Returns    a client of all servers that there are now.
-  [[nodiscard]] std::shared_ptr<raft::Client> client() const { return client_; }
+  [[nodiscard]] DemoClient& client() { return client_; }
+  // Starts or ends a second client, which writes steadily.
+  void set_load(const Definition& service, bool is_on, TaskGroup& group);
 
   // Cuts the link between two servers, delays their messages, or, with neither, mends it.
   //   Requires   two different servers of this cluster.
@@ -106,7 +108,8 @@ class DemoCluster {
   LiveView view_;
   std::map<std::pair<std::uint64_t, std::uint64_t>, LinkFault> broken_;  // the lower id first
   int trials_ = 0;
-  std::shared_ptr<raft::Client> client_;
+  DemoClient client_{members_, view_};
+  std::shared_ptr<Event> load_ends_;
   std::vector<std::unique_ptr<DemoServer>> servers_;
 };
 

@@ -367,25 +367,27 @@ Task<> DemoConsole::call(Arguments method_and_request) {
     if (request.starts_with('\'') && request.ends_with('\''))
       request = request.substr(1, request.size() - 2);
   }
-  const std::shared_ptr<raft::Client> client = cluster_.client();
-  try {
-    const std::string reply = co_await call_with_json(service_, *client, method, request);
-    answer_(reply);
-    cluster_.view().note("client", raft::kNobody, "A client has called " + method + ".");
-  } catch (const std::runtime_error& error) {
-    answer_(error.what());
-  }
+  const std::shared_ptr<raft::Client> client = cluster_.client().get();
+  const std::string answer = co_await cluster_.client().show(
+      method + " " + request, call_with_json(service_, *client, method, request));
+  answer_(answer);
 }
 
 Task<> DemoConsole::run_own(const DemoCommand& command, Arguments arguments) {
   raft::LocalCluster cluster(cluster_, group_);
   const std::vector<std::string> words(arguments.begin(), arguments.end());
-  try {
-    const std::string text = co_await command.act(cluster, words);
-    answer_(text);
-  } catch (const std::exception& error) {
-    answer_(error.what());
-  }
+  std::string line = command.usage.substr(0, command.usage.find(' '));
+  for (const std::string& word : words) line += " " + word;
+  const auto act = [&]() -> Task<std::string> { co_return co_await command.act(cluster, words); };
+  const std::string answer = co_await cluster_.client().show(line, act());
+  answer_(answer);
+}
+
+Task<> DemoConsole::set_load(Arguments on_or_off) {
+  if (on_or_off[0] != "on" && on_or_off[0] != "off") throw Misused();
+  if (!service_.draw) co_return answer_("a load needs random_request() of the service");
+  cluster_.set_load(service_, on_or_off[0] == "on", group_);
+  answer_(fmt::format("load={}", on_or_off[0]));
 }
 
 Task<> DemoConsole::set_log(Arguments detail) {
@@ -444,6 +446,7 @@ std::vector<DemoConsole::Command> DemoConsole::commands(const Definition& servic
       {"tasks", "N", "show what each task of a server is waiting for, with file and line",
        &DemoConsole::show_tasks},
       {"call", "METHOD [JSON...]", "call a command or query of the service", &DemoConsole::call},
+      {"load", "on|off", "send random commands, up to ten a second", &DemoConsole::set_load},
       {"log", "quiet|normal|all", "choose how many of the servers' events to show",
        &DemoConsole::set_log},
       {"help", "", "show this list", &DemoConsole::show_help},

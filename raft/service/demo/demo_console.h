@@ -64,6 +64,7 @@ class DemoConsole {
   [[nodiscard]] Task<> show_tasks(Arguments number);
   [[nodiscard]] Task<> call(Arguments method_and_request);
   [[nodiscard]] Task<> run_own(const DemoCommand& command, Arguments arguments);
+  [[nodiscard]] Task<> set_load(Arguments on_or_off);
   [[nodiscard]] Task<> set_log(Arguments detail);
   [[nodiscard]] Task<> show_help(Arguments none);
   [[nodiscard]] Task<> quit(Arguments none);

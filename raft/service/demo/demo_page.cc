@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <coracle/raft/service/demo/demo_cluster.h>
+#include <coracle/raft/service/page/page.h>
 #include <coracle/runtime/completion.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/process.h>
@@ -38,6 +39,11 @@ DemoPage::DemoPage(LiveView& view, TaskGroup& group, Execute execute)
       token_(make_token()),
       listener_(listen_on_free_port()) {
   view.add_to(server_, [this](const net::HttpRequest& request) { check_host(request); });
+  server_.get("/lessons/{file}", [](net::HttpRequest& request) {
+    const std::optional<std::string> page = lesson_page(request.parameter("file"));
+    if (!page) throw net::HttpError(404, "there is no such lesson");
+    return net::HttpResponse(*page).set_header("Content-Type", "text/html; charset=utf-8");
+  });
   server_.post("/command", [this](net::HttpRequest& request) { return carry_out(request); });
 }
 

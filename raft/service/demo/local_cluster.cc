@@ -52,7 +52,7 @@ bool LocalCluster::is_up(ServerId server) const {
   return server_in(cluster_, server).state() == DemoServer::State::up;
 }
 
-std::shared_ptr<Client> LocalCluster::client() const { return cluster_.client(); }
+std::shared_ptr<Client> LocalCluster::client() const { return cluster_.client().get(); }
 
 ServerId LocalCluster::prepare_server() { return cluster_.prepare_server().id(); }
 

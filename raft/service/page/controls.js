@@ -1,5 +1,5 @@
 // Buttons, sliders and a console for the demo. All of them send the commands that can also be typed
-// in its terminal, and the console shows them: so people learn the commands by the way.
+// in its terminal, and the page shows them: so people learn the commands by the way.
 import { byId, set, setText, show } from './elements.js';
 
 // Among these are the ranges of the Raft paper's Figure 16.
@@ -22,11 +22,14 @@ export class Controls {
   }
 
   async run(text) {
-    this.write(`> ${text}\n`);
     const answer = await this.send(text);
-    this.write(`${answer}\n`);
     show(byId('answer'), true);
     setText(byId('answer'), `${text}: ${answer}`);
+  }
+
+  async type(text) {
+    this.write(`> ${text}\n`);
+    this.write(`${await this.send(text)}\n`);
   }
 
   write(text) {
@@ -46,7 +49,7 @@ export class Controls {
       this.typed.push(text);
       this.place = this.typed.length;
       input.value = '';
-      this.run(text);
+      this.type(text);
     });
     input.addEventListener('keydown', (event) => {
       const step = { ArrowUp: -1, ArrowDown: 1 }[event.key];
@@ -95,6 +98,8 @@ export class Controls {
       for (const part of [this.box, byId('timeouts')]) show(part, allowed);
       for (const button of document.querySelectorAll('[data-command]')) show(button, allowed);
     }
+    set(byId('load'), 'data-command', cluster.hasLoad ? 'load off' : 'load on');
+    setText(byId('load'), cluster.hasLoad ? 'Stop the load' : 'Start a steady load');
     if (cluster.timing !== this.timing) {
       this.timing = cluster.timing;
       this.writeTimeouts([cluster.timing.shortest, cluster.timing.longest]);

@@ -7,4 +7,7 @@ namespace coracle::service_detail {
 
 extern const std::string_view kDocument;
 
+// raft/lessons/recorded.gz
+extern const std::string_view kRecordedLessons;
+
 }  // namespace coracle::service_detail

@@ -20,6 +20,12 @@ export function byId(id) {
   return document.getElementById(id);
 }
 
+export function download(name, text, type) {
+  const link = html('a', { href: URL.createObjectURL(new Blob([text], { type })), download: name });
+  link.click();
+  URL.revokeObjectURL(link.href);
+}
+
 // These functions leave an element alone if nothing changes: then the browser has nothing to draw.
 
 // `undefined`, `null` and `false` remove the attribute.
@@ -33,7 +39,10 @@ export function set(element, name, value) {
 }
 
 export function setText(element, text) {
-  if (element.textContent !== text) element.textContent = text;
+  if (element.textContent === text) return;
+  const only = element.firstChild === element.lastChild && element.firstChild;
+  if (only?.nodeType === Node.TEXT_NODE) only.data = text;
+  else element.textContent = text;
 }
 
 export function show(element, visible) {

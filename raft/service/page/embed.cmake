@@ -53,6 +53,10 @@ replace("<meta charset=\"utf-8\">" "<meta charset=\"utf-8\">
 replace("<link rel=\"stylesheet\" href=\"style.css\">" "<style>${style}</style>")
 replace("<script type=\"module\" src=\"main.js\"></script>" "<script type=\"module\">${script}</script>")
 
+file(SIZE ${folder}/../../lessons/recorded.gz lessons_size)
+file(READ ${folder}/../../lessons/recorded.gz lessons HEX)
+string(REGEX REPLACE "(..)" "\\\\x\\1" lessons ${lessons})
+
 file(WRITE ${OUTPUT} "// Made by raft/service/page/embed.cmake.
 #include <coracle/raft/service/page/document.h>
 #include <coracle/raft/service/page/page.h>
@@ -60,6 +64,7 @@ file(WRITE ${OUTPUT} "// Made by raft/service/page/embed.cmake.
 namespace coracle::service_detail {
 
 const std::string_view kDocument = R\"document(${document})document\";
+const std::string_view kRecordedLessons(\"${lessons}\", ${lessons_size});
 // Browsers ignore the last rule in the document itself.
 const std::string_view kPagePolicy = R\"policy(${policy}; frame-ancestors 'none')policy\";
 

@@ -2,6 +2,7 @@
 import { html, keep, set, setText, show, svg } from './elements.js';
 import { expectedMean } from './election_model.js';
 import { paperFigures, shareWithin } from './paper.js';
+import { phasesOf } from './reasons.js';
 import { GROUPS, rangeOf, timesOf } from './series.js';
 import { summarize } from './statistics.js';
 import { milliseconds, reasonOf } from './words.js';
@@ -21,7 +22,7 @@ export class Latency {
   }
 
   draw(cluster) {
-    const seen = [cluster.gaps, cluster.timing, cluster.members().length];
+    const seen = [cluster.gaps, cluster.commits, cluster.timing, cluster.members().length];
     if (this.seen?.every((value, i) => value === seen[i])) return;
     this.seen = seen;
     this.redraw = () => this.draw(cluster);
@@ -39,6 +40,12 @@ export class Latency {
     setText(value, gap ? milliseconds(gap.elapsed) : '');
     setText(unit, gap ? 'ms' : '');
     setText(why, gap ? reasonOf(cluster, gap) : 'No leader has been lost yet.');
+    const phases = phasesOf(cluster);
+    const box = this.box.querySelector('#phases');
+    show(box, phases.length > 0);
+    box.lastChild.replaceChildren(...phases.map(([name, ms]) => html('li', {}, `${name} ${ms === undefined ? 'not yet' : `${milliseconds(ms)} ms`}`)));
+    box.firstChild.replaceChildren(...phases.map(() => html('i')));
+    phases.forEach(([, ms = 0], i) => { box.firstChild.children[i].style.flexGrow = 1000 * ms; });
   }
 
   drawTable(groups, paper, model, range) {

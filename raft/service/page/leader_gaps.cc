@@ -58,6 +58,12 @@ void LeaderGaps::recovers(ServerId server) {
 }
 
 void LeaderGaps::happened(ServerId server, std::string_view event, Term term, PageTime at) {
+  const bool stands = event == "became_candidate";
+  if ((stands || event == "began_pre_vote") && servers_.contains(server)) {
+    Campaign& campaign = servers_[server].campaign;
+    if (!campaign.asked) campaign.asked = at;
+    if (!campaign.stood && stands) campaign.stood = at;
+  }
   if (event == "became_leader") return leads(server, term, at);
   if (event == "heard_leader") return follows(server, term, at);
   if (event == "accepted_transfer") return misses_leader(server, "transfer", at);
@@ -95,13 +101,15 @@ void LeaderGaps::leads(ServerId server, Term term, PageTime at) {
   Server& winner = found->second;
   if (!winner.misses_because.empty()) begin(winner.misses_because, winner.misses_since);
   winner.misses_because.clear();
-  leader_ = {.id = server, .term = term, .since = at};
+  leader_ = {
+      .id = server, .term = term, .since = at, .campaign = std::exchange(winner.campaign, {})};
 }
 
 void LeaderGaps::follows(ServerId server, Term term, PageTime at) {
   const auto found = servers_.find(server);
   if (found == servers_.end() || term < found->second.follows) return;
   found->second.misses_because.clear();
+  found->second.campaign = {};
   if (term == found->second.follows) return;
   found->second.follows = term;
   found->second.since = at;
@@ -138,6 +146,10 @@ std::optional<LeaderGap> LeaderGaps::take() {
                 .leader = leader_.id,
                 .term = leader_.term,
                 .failed_rounds = leader_.term - open_->term - 1};
+  gap.won = std::max(leader_.since - gap.began, 0.0);
+  gap.stood = std::clamp(leader_.campaign.stood.value_or(leader_.since) - gap.began, 0.0, gap.won);
+  gap.noticed =
+      std::clamp(leader_.campaign.asked.value_or(leader_.since) - gap.began, 0.0, gap.stood);
   open_.reset();
   return gap;
 }

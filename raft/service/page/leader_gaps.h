@@ -30,6 +30,10 @@ struct LeaderGap {
   raft::ServerId leader = raft::kNobody;
   raft::Term term = 0;              // of the new leader
   std::uint64_t failed_rounds = 0;  // terms without a leader in between: split votes
+  // After how many milliseconds the winner first asked the others, became a candidate, and led.
+  double noticed = 0;
+  double stood = 0;
+  double won = 0;
 };
 
 // Facts about different servers may come in any order; each has its own time.
@@ -73,6 +77,10 @@ class LeaderGaps {
   [[nodiscard]] std::optional<LeaderGap> take();
 
  private:
+  struct Campaign {
+    std::optional<PageTime> asked{};
+    std::optional<PageTime> stood{};
+  };
   struct Server {
     bool votes = true;
     std::string failure{};  // empty while it can be heard
@@ -80,11 +88,13 @@ class LeaderGaps {
     PageTime since = 0;
     std::string misses_because{};  // empty while it knows a leader
     PageTime misses_since = 0;
+    Campaign campaign{};
   };
   struct Leader {
     raft::ServerId id = raft::kNobody;
     raft::Term term = 0;
     PageTime since = 0;
+    Campaign campaign{};
   };
   struct Open {  // a time without a leader that has not ended
     raft::ServerId lost = raft::kNobody;

@@ -1,9 +1,11 @@
 // Shows a running cluster, and sends it commands.
 import { Controls } from './controls.js';
-import { byId, setText, show } from './elements.js';
+import { byId, download, setText, show } from './elements.js';
 import { Frames } from './frames.js';
 import { Cluster } from './model.js';
 import { Pace } from './pace.js';
+import { Past } from './past.js';
+import { Player } from './player.js';
 import { View } from './view.js';
 
 const RETRY_MS = 2000;
@@ -12,7 +14,9 @@ const RETRY_MS = 2000;
 const HIDDEN_MS = 60_000;
 
 export class Live {
-  constructor() {
+  // `blank` is the HTML of this page.
+  constructor(blank) {
+    this.past = new Past({});
     this.cluster = new Cluster();
     this.records = [];  // that are not applied yet
     this.token = new URLSearchParams(location.hash.slice(1)).get('token');
@@ -24,6 +28,10 @@ export class Live {
       changed: () => this.frames.request(true),
     });
     this.pace = new Pace(this.view.flights);
+    this.player = new Player(this.view, this.frames, {
+      past: () => ({ records: this.past.recorded(), time: this.pace.time || 0 }),
+      save: () => download('recording.html', this.past.page(blank), 'text/html'),
+    });
     this.connect();
     document.addEventListener('visibilitychange', () => this.restOrGoOn());
   }
@@ -41,7 +49,10 @@ export class Live {
     const events = this.events = new EventSource('events');
     events.addEventListener('open', () => this.tell(''));
     events.addEventListener('message', ({ data }) => {
-      for (const line of data.split('\n')) this.receive(JSON.parse(line));
+      const batch = data.split('\n').map((line) => JSON.parse(line));
+      for (const record of batch) this.receive(record);
+      if (batch[0].is === 'start') this.past = new Past(batch[0]);
+      else this.past.add(batch);
     });
     events.addEventListener('error', () => {
       this.tell('The server does not answer, so this picture is old. The page continues when the ' +
@@ -59,6 +70,7 @@ export class Live {
   receive(record) {
     const now = performance.now();
     if (record.is === 'start') {
+      for (const id of ['lessons', 'client']) show(byId(id), record.controls);
       record.controls &&= this.token !== null;  // only the complete link allows commands
       this.records = [];
       this.pace.clear(record.t);
@@ -68,12 +80,19 @@ export class Live {
     // best; the limit slowly rises, because no two clocks run at the same speed.
     this.offset = Math.min(now - record.t, this.offset + 0.05);
     this.records.push(record);
-    this.frames.request(!['message', 'server'].includes(record.is) || record.role !== undefined);
+    const known = record.is === 'server' && this.cluster.servers.get(record.id);
+    const isRoutine = record.is === 'message' || (known && ['role', 'state', 'leader'].every((field) => record[field] === known[field]));
+    this.frames.request(!isRoutine);
   }
 
   draw(now) {
     const { pace, records, cluster } = this;
     const present = performance.now() - this.offset;
+    if (this.player.recording) {
+      for (const record of records.splice(0)) cluster.apply(record);
+      pace.time = present;
+      return this.player.draw(now);
+    }
     records.splice(0, pace.advance(cluster, records, 0, records.length, present, now));
     this.controls.draw(cluster);
     return this.view.draw(cluster, pace.time, now, pace.waiting);
@@ -81,6 +100,7 @@ export class Live {
 
   // Returns the answer to a command, or why there is none.
   async send(text) {
+    if (this.player.recording) this.player.close();
     try {
       const answer = await fetch('command', { method: 'POST', body: text,
         headers: { Authorization: `Bearer ${this.token}` } });

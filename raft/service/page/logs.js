@@ -1,98 +1,79 @@
-// The end of each server's log, as a strip that is colored by term.
-import { keep, set, svg } from './elements.js';
-import { count, fullName, shortName } from './words.js';
+// The end of each server's log, entry by entry, and the state that it has led to.
+import { arrangeChildren, html, keep, set, setText } from './elements.js';
+import { briefly, count, fullName, plural, shortName } from './words.js';
 
-const STRIPS = { left: 30, top: 22, bottom: 24, distance: 28, height: 18 };
 const COLORS = 5;  // they repeat
+const CELLS_MAX = 8;  // kCommandsShown
 
-// The cells of a strip: [index, term] for each entry from `from` to `to`.
-export function cellsOf(log, last, from, to) {
-  const cells = [];
-  log.forEach(([first, term], i) => {
-    const end = Math.min(to, i + 1 < log.length ? log[i + 1][0] - 1 : last);
-    for (let index = Math.max(from, first); index <= end; index++) cells.push([index, term]);
-  });
-  return cells;
-}
-
-// How many entries a strip shows: more than usual if that makes the end of every log visible.
-export function cellsFor(width, behind) {
-  const usual = Math.max(8, Math.min(40, Math.floor(width / 17)));
-  const needed = behind + 5;
-  return needed > usual && needed <= width / 7 ? needed : usual;
+// What a server knows about one entry; undefined if it does not have it. One that is down has only its disk.
+export function cellOf(server, index) {
+  const runs = server.state !== 'down';
+  const stored = index <= (server.durable ?? server.last);
+  if (index > server.last || !(runs || stored)) return undefined;
+  const term = server.log.findLast(([first]) => first <= index)?.[1];
+  if (term === undefined) return { text: '(snapshot)', stored, stage: 'in a snapshot' };
+  const stage = runs && index <= server.applied ? 'applied' : runs && index <= server.commit ? 'committed'
+    : stored ? 'on disk' : 'in memory';
+  return { term, text: server.commands[server.last - index] ?? '', stored, stage };
 }
 
 export class Logs {
-  constructor(drawing) {
-    this.drawing = drawing;
+  constructor(box, changed) {
+    this.box = box;
+    this.list = box.querySelector('.rows');
     this.rows = new Map();
-    this.marks = drawing.appendChild(svg('g'));
-    new ResizeObserver(() => { this.width = drawing.clientWidth; this.seen = undefined; }).observe(drawing);
+    this.letters = 0;  // of the longest command so far
+    new ResizeObserver(([{ contentRect }]) => {
+      this.width = contentRect.width;
+      this.drawn = -Infinity;
+      changed();
+    }).observe(this.list);
   }
 
-  // At most four times a second: nobody reads faster, and under load every write changes all strips.
+  // Under load every write changes all cells, and nobody could read them: then they stay for a while.
   // Returns whether something is left to draw.
   draw(cluster, now) {
     const members = cluster.members();
-    const seen = members.map((server) => `${server.id} ${server.state} ${server.last} ${server.commit} ` +
-      `${server.snapshot} ${server.log.at(-1)}`).join();
+    const seen = this.width + members.map((server) => `${server.id} ${server.state} ${server.last} ${server.durable} ` +
+      `${server.commit} ${server.applied} ${server.first} ${server.log.at(-1)} ${server.holds} ${server.commands}`).join();
     if (seen === this.seen || !this.width) return false;
-    if (now - this.drawn < 250) return true;
-    this.seen = seen;
-    this.drawn = now;
-    const ends = members.map((server) => server.last);
-    const cells = cellsFor(this.width - STRIPS.left, Math.max(...ends) - Math.min(...ends));
-    const last = Math.max(cells, ...ends);
-    const from = last - cells + 1;
-    const x = (index) => STRIPS.left + (index - from) * (this.width - STRIPS.left) / cells;
-    set(this.drawing, 'height', STRIPS.top + members.length * STRIPS.distance + STRIPS.bottom);
-    keep(this.rows, members.map((server) => server.id), () => this.drawing.appendChild(svg('g')));
-    members.forEach((server, i) => this.drawRow(server, STRIPS.top + i * STRIPS.distance, from, last, x));
-    this.drawMarks(members, from, last, x);
+    const last = Math.max(0, ...members.map((server) => server.last));
+    if (now - this.drawn < (last - this.last > CELLS_MAX ? 1000 : last > this.last ? 250 : 0)) return true;
+    Object.assign(this, { seen, last, drawn: now });
+
+    this.hasState ||= members.some((server) => server.holds);
+    for (const { commands } of members) this.letters = Math.max(this.letters, briefly(commands[0] ?? '').length);
+    const narrow = this.width < 480;
+    const isLong = this.letters > 10;
+    const room = this.width * (this.hasState ? 0.8 : 1) - 24;
+    const least = Math.max(isLong ? 112 : narrow ? 72 : 92, 7 * `#${last} t${cluster.newestTerm()}`.length + 12);
+    const cells = Math.max(2, Math.min(CELLS_MAX, Math.floor(room / least)));
+    const label = room / cells >= 7.5 * `#${last} term ${cluster.newestTerm()}`.length + 16 ? 'term ' : 't';
+    set(this.box, 'class', this.hasState && 'with-state');
+    setText(this.box.querySelector('h2 span'), `Logs: #index, ${label === 't' ? 'term (t)' : 'term'}${this.letters ? ', command' : ''}`);
+    keep(this.rows, members.map((server) => server.id), () => html('div', { class: 'log', role: 'group' },
+      html('b', { 'aria-hidden': 'true' }), html('div', { class: 'cells' }), html('p', { class: 'holds' })));
+    arrangeChildren(this.list, members.map((server) => this.rows.get(server.id)));
+    for (const server of members) this.drawRow(server, Math.max(1, last - cells + 1), cells, label);
     return false;
   }
 
-  drawRow(server, y, from, to, x) {
+  drawRow(server, from, number, label) {
     const row = this.rows.get(server.id);
-    const paths = new Map();
-    const width = x(from + 1) - x(from) - 2;
-    for (const [index, term] of cellsOf(server.log, server.last, from, to)) {
-      // What the snapshot includes is no longer needed in the log: these cells are low.
-      const low = index <= server.snapshot;
-      const key = `t${term % COLORS}${index <= server.commit ? '' : ' uncommitted'}${low ? ' low' : ''}`;
-      const cell = `M${x(index).toFixed(1)} ${y + STRIPS.height / 2}h${width.toFixed(1)}`;
-      paths.set(key, (paths.get(key) ?? '') + cell);
-    }
-    set(row, 'class', server.state);
-    row.replaceChildren(svg('text', { x: 0, y: y + 14 }, shortName(server)),
-      ...[...paths].map(([key, d]) => svg('path', { class: key, d })));
-  }
-
-  // Where terms begin in the longest log, and how far the cluster has committed.
-  drawMarks(members, from, last, x) {
-    const longest = members.reduce((a, b) => (b.last > a.last ? b : a), members[0]);
-    const committed = Math.max(0, ...members.map((server) => server.commit));
-    const parts = [];
-    let [free, before] = [0, 0];
-    for (const [index, term] of cellsOf(longest?.log ?? [], last, from, last)) {
-      const at = x(index);
-      const begins = term !== before;
-      before = term;
-      const text = `term ${term}`;
-      const start = Math.min(at, this.width - text.length * 8);
-      if (!begins || start < free) continue;
-      parts.push(svg('text', { x: start, y: 13 }, text));
-      free = start + text.length * 7 + 8;
-    }
-    const bottom = STRIPS.top + members.length * STRIPS.distance;
-    if (committed >= from) {
-      const at = x(committed + 1) - 1;
-      parts.push(svg('line', { x1: at, x2: at, y1: STRIPS.top - 4, y2: bottom }),
-        svg('text', { x: at, y: bottom + 16, 'text-anchor': at > this.width / 2 ? 'end' : 'start' },
-          `committed up to ${count(committed)}`));
-    }
-    this.marks.replaceChildren(...parts);
-    set(this.drawing, 'aria-label', members.map((server) =>
-      `${fullName(server)}: ${count(server.last)} entries, ${count(server.commit)} committed`).join('; '));
+    const [name, cells, holds] = row.children;
+    set(row, 'aria-label', `${fullName(server)}: ${plural(server.last, 'entry', 'entries')}, ${count(server.commit)} committed`);
+    setText(name, shortName(server));
+    setText(holds, server.state === 'down' ? '–' : server.holds.replace(/"(\w+)":/g, '$1:'));
+    set(cells, 'data-behind', server.last < from - 1 && `ends at #${server.last}`);
+    while (cells.children.length > number) cells.lastChild.remove();
+    while (cells.children.length < number) cells.append(html('div', { class: 'cell' }));
+    [...cells.children].forEach((element, i) => {
+      const { term, text, stored, stage } = cellOf(server, from + i) ?? {};
+      set(element, 'class', stage ? `cell t${(term ?? 0) % COLORS}${stored ? '' : ' unstored'}` : 'cell');
+      set(element, 'data-stage', stage);
+      set(element, 'role', stage && 'img');
+      set(element, 'title', stage && `Entry ${from + i}${term ? ` of term ${term}` : ''}, ${stage}${text && `: ${text}`}`);
+      setText(element, stage ? `#${from + i}${term ? ` ${label}${term}` : ''}\n${briefly(text)}` : '');
+    });
   }
 }

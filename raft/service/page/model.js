@@ -33,7 +33,7 @@ function forgetOldest(items) {
 
 const PICTURE = { state: 'up', role: 'follower', term: 0, vote: 0, leader: 0, commit: 0, applied: 0,
   first: 1, last: 0, snapshot: 0, log: [], timeout: 0, deadline: 0, voters: [],
-  release: 0, knows: 0, accepts: 0, waits_for: [] };
+  release: 0, knows: 0, accepts: 0, waits_for: [], commands: [], holds: '' };
 
 // A live server is asked several times per second: in between, we do not know whether a heartbeat
 // has arrived.
@@ -41,7 +41,7 @@ export function missesLeaderSince(server, { about, timing }) {
   const follows = server.state === 'up' && server.role === 'follower' && server.leader;
   if (!follows || !server.timeout) return Infinity;
   const since = server.deadline - server.timeout + 2 * timing.heartbeat;
-  return about.live && server.t < since ? Infinity : since;
+  return (about.live || about.sampled) && server.t < since ? Infinity : since;
 }
 
 export class Cluster {
@@ -71,9 +71,12 @@ export class Cluster {
       case 'tasks': return this.changeTasks(record);
       // What follows describes everything completely.
       case 'anew': this.links = new Map(); this.tasks = new Map(); return;
-      case 'line': this.line = record.number; return;
+      case 'line': [this.done, this.line] = [this.line, record.number]; return;
+      case 'client': return this.addRequest(record);
+      case 'load': this.hasLoad = record.on; return;
+      case 'first_commit': return forgetOldest(this.commits = added(record, this.commits));
       case 'violation': return this.addViolation(record);
-      case 'end': this.end = record; return;
+      case 'end': this.end = record; this.done = this.line; return;
       default:  // messages change nothing here, and a newer server may send other records
     }
   }
@@ -97,6 +100,10 @@ export class Cluster {
     return since;
   }
 
+  newestTerm() {
+    return Math.max(0, ...this.members().map((server) => server.term));
+  }
+
   members() {
     return [...this.servers.values()].filter((server) => server.state !== 'removed')
       .sort((a, b) => a.id - b.id);
@@ -118,6 +125,11 @@ export class Cluster {
     this.gaps = undefined;
     this.violations = undefined;
     this.line = undefined;
+    this.done = undefined;  // the line before
+    this.request = undefined;
+    this.writes = undefined;
+    this.commits = undefined;
+    this.hasLoad = false;
     this.end = undefined;
   }
 
@@ -142,6 +154,13 @@ export class Cluster {
     forgetOldest(this.gaps);
     this.addNote({ t: record.t, about: 'election', server: record.leader,
       text: `All follow ${nameOf(this, record.leader)}, ${milliseconds(record.elapsed)} ms ${reasonOf(this, record)}.` });
+  }
+
+  // An answer is news before the next picture of its server is.
+  addRequest(record) {
+    const isDone = record.answer !== undefined && !record.failed;
+    this.request = { ...record, leader: (isDone && this.leader()?.id) || this.servers.get(record.server)?.leader };
+    if (record.writes && record.answer !== undefined) forgetOldest(this.writes = added(record, this.writes));
   }
 
   addViolation(record) {

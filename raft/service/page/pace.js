@@ -123,7 +123,7 @@ export class Pace {
     const key = `${kind} ${from} ${to}`;
     const last = this.shown.get(key) ?? -Infinity;
     let start = now;
-    if (lost || VOTING.has(kind)) {
+    if (lost || VOTING.has(kind) || kind === 'propose') {
       if (now - last < REPEATED_MS) return;
     } else if (kind === 'append_entries') {
       if (now - this.roundStart > (entries ? BUSY_ROUND_MS : QUIET_ROUND_MS)) this.roundStart = now;

@@ -1,6 +1,7 @@
 // The page as one HTML document (docs/internals/web-ui.md).
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -13,6 +14,9 @@ namespace coracle::service_detail {
 //            records are the end of the document, so that more of them can be appended, and the
 //            page still works if the recording ends early, because the recorded process died.
 [[nodiscard]] std::string replay_page(std::string_view title, std::string_view recording);
+
+// Returns    the page of a lesson, or their `index.html`; nothing if there is no such file.
+[[nodiscard]] std::optional<std::string> lesson_page(std::string_view file);
 
 // The header Content-Security-Policy that a server should send with these pages. It allows only
 // their own script and style sheet, and requests to that server.

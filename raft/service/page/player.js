@@ -9,34 +9,77 @@ import { clock } from './words.js';
 
 const LEAD_MS = 1500;  // how long before a failure its story begins
 
+// Starts the page of a recording.
+export function replay(text) {
+  const frames = new Frames((now) => player.draw(now));
+  const view = new View({ jump: (time) => player.seek(time), changed: () => frames.request(true) });
+  const player = new Player(view, frames);
+  const records = parseRecords(text);
+  const { next } = records.find((record) => record.is === 'start') ?? {};
+  if (next) {
+    set(byId('next'), 'href', `./${encodeURIComponent(next.path)}`);
+    setText(byId('next'), `Go on with ${next.title}`);
+  }
+  show(byId('latency'), records.some((record) => record.is === 'gap'));
+  show(byId('client'), records.some((record) => record.is === 'client'));
+  player.open(records);
+  player.drawResult();
+  addEventListener('hashchange', () => player.openLink());
+  player.openLink();
+}
+
 export class Player {
-  constructor(text) {
-    this.recording = new Recording(parseRecords(text));
-    this.speed = 1;
-    this.frames = new Frames((now) => this.draw(now));
-    const jump = (time) => this.seek(time);
-    this.view = new View({ jump, changed: () => this.frames.request(true) });
-    this.pace = new Pace(this.view.flights);
-    this.box = byId('player');
+  // A live page has no recording until somebody uses a control. Then `live.past()` returns one, and the time that
+  // the page shows; `live.save()` saves it.
+  constructor(view, frames, live) {
+    Object.assign(this, { view, frames, live, speed: 1, pace: new Pace(view.flights), box: byId('player') });
     this.slider = this.box.querySelector('input');
     this.output = this.box.querySelector('output');
-    show(this.box, true);
-    this.nextPage = byId('next');
-    const { next } = this.recording.records.find((record) => record.is === 'start') ?? {};
-    if (next) {
-      set(this.nextPage, 'href', `./${encodeURIComponent(next.path)}`);
-      setText(this.nextPage, `Go on with ${next.title}`);
-    }
-    show(byId('latency'), this.recording.records.some((record) => record.is === 'gap'));
-    set(this.slider, 'min', this.recording.beginning);
-    set(this.slider, 'max', this.recording.duration);
-    setText(this.box.querySelector('.duration'), `of ${clock(this.recording.duration)}`);
+    show(this.button(live ? 'save' : 'link'), true);
     this.listen();
+    new ResizeObserver(() => this.drawMarks()).observe(this.box.querySelector('svg'));
+    if (live) this.close();
+  }
+
+  button(action) {
+    return this.box.querySelector(`[data-action=${action}]`);
+  }
+
+  open(records) {
+    this.recording = new Recording(records);
+    this.lesson = new Lesson(this.recording, (time) => this.seek(time));
+    show(this.button('paragraph'), this.lesson.begins.length > 0);
+    this.drawRange(this.recording.beginning, this.recording.duration);
+  }
+
+  // Stops the picture of a live page; its cluster goes on.
+  freeze() {
+    if (this.recording) return;
+    const { records, time } = this.live.past();
+    this.open(records);
+    this.seek(time);
+    this.play(false);
+  }
+
+  close() {
+    if (document.activeElement === this.button('live')) this.button('play').focus();
+    this.recording = undefined;
+    this.playing = true;
+    this.drawRange(0, 1);
+    this.slider.value = 1;
+    set(this.slider, 'aria-valuetext', 'live');
+    setText(this.output, 'live');
+    setText(this.button('play'), 'Pause view');
+    this.view.jump();
+    this.frames.request(true);
+  }
+
+  drawRange(min, max) {
+    Object.assign(this.slider, { min, max });
+    setText(this.box.querySelector('.duration'), this.recording ? `of ${clock(max)}` : '');
+    show(this.button('live'), Boolean(this.live && this.recording));
+    this.box.querySelector('select').disabled = this.button('next').disabled = !this.recording;
     this.drawMarks();
-    this.lesson = new Lesson(this.recording, jump);
-    this.drawResult();
-    addEventListener('hashchange', () => this.openLink());
-    this.openLink();
   }
 
   // `#t=1234.5` is a link to that time. Without one, the recording plays from its beginning.
@@ -82,12 +125,14 @@ export class Player {
     this.frames.request(true);
   }
 
-  step(forward) {
+  step(forward, toParagraph = false) {
+    this.freeze();
     this.play(false);
     const { recording } = this;
-    const count = forward ? recording.stepAfter(this.count) : recording.stepBefore(this.count);
+    const paragraph = this.lesson.begins.find((index) => index >= this.count) ?? recording.records.length - 1;
+    const count = toParagraph ? paragraph + 1 : forward ? recording.stepAfter(this.count) : recording.stepBefore(this.count);
     if (count === undefined) return;
-    if (forward) {
+    if (forward && !toParagraph) {
       this.view.jump();
       this.pace.skip(this.cluster, recording.records, this.count, count, performance.now());
       this.count = count;
@@ -99,32 +144,36 @@ export class Player {
     this.saveLink();
   }
 
-  // Time stands still until people have read the explanation. `Next` goes on at once.
+  // Time stands still until people have read the explanation. `Continue` goes on at once.
   waitForReaders(now) {
+    this.view.jump();
     this.readUntil = now + this.lesson.readingTime(this.cluster) / this.speed;
   }
 
   play(playing) {
-    if (playing && this.count === this.recording.records.length) this.seek(0);
+    this.freeze();
+    if (playing && !this.live && this.count === this.recording.records.length) this.seek(0);
     this.playing = playing;
     this.lastFrame = undefined;
     this.readUntil = 0;
-    setText(this.box.querySelector('[data-action=play]'), playing ? 'Pause' : 'Play');
+    setText(this.button('play'), playing ? 'Pause' : 'Play');
     if (!playing) this.saveLink();
     this.frames.request(true);
   }
 
   saveLink() {
+    if (this.live) return;  // its link has the token
     history.replaceState(null, '', `#t=${this.time.toFixed(1)}`);
   }
 
   draw(now) {
     if (this.playing) this.advance(now);
+    if (!this.recording) return true;
     const moves = this.view.draw(this.cluster, this.time, now,
       this.playing && this.pace.waiting && now >= this.readUntil);
     this.lesson.draw(this.cluster);
-    show(this.nextPage, Boolean(this.nextPage.href) && this.count === this.recording.records.length);
-    if (this.slider !== document.activeElement || this.playing) this.slider.value = this.time;
+    show(byId('next'), Boolean(byId('next').href) && this.count === this.recording.records.length);
+    this.slider.value = this.time;
     setText(this.output, clock(this.time));
     set(this.slider, 'aria-valuetext', clock(this.time));
     return this.playing || moves;
@@ -141,16 +190,24 @@ export class Player {
     this.count = pace.advance(this.cluster, recording.records, this.count, to, until, now);
     this.time = pace.time;
     if (this.count > explained) this.waitForReaders(now);
-    if (this.count === recording.records.length) this.play(false);
+    if (this.count < recording.records.length) return;
+    if (this.live) this.close();
+    else this.play(false);
   }
 
   listen() {
     const actions = { play: () => this.play(!this.playing), next: () => this.step(true),
-      previous: () => this.step(false), link: () => this.copyLink() };
+      previous: () => this.step(false), link: () => this.copyLink(), paragraph: () => this.step(true, true),
+      live: () => this.close(), save: () => this.live.save() };
     for (const [name, action] of Object.entries(actions)) {
-      this.box.querySelector(`[data-action=${name}]`).addEventListener('click', action);
+      this.button(name).addEventListener('click', action);
     }
-    this.slider.addEventListener('input', () => this.seek(Number(this.slider.value)));
+    this.slider.addEventListener('input', () => {
+      const [value, wasLive] = [Number(this.slider.value), !this.recording];
+      this.freeze();
+      const { beginning, duration } = this.recording;
+      this.seek(this.slider.value = wasLive ? beginning + value * (duration - beginning) : value);
+    });
     this.slider.addEventListener('change', () => this.saveLink());
     this.box.querySelector('select').addEventListener('change', (event) => {
       this.speed = this.pace.speed = Number(event.target.value);
@@ -164,6 +221,7 @@ export class Player {
     const action = { ' ': (player) => player.play(!player.playing), ArrowLeft: (player) => player.step(false),
       ArrowRight: (player) => player.step(true) }[key];
     if (!action || typing || event.ctrlKey || event.altKey || event.metaKey) return;
+    if (!this.recording && !this.box.contains(target)) return;
     if (key === ' ' && target.matches('button, summary')) return;  // presses that button
     event.preventDefault();
     action(this);
@@ -171,7 +229,7 @@ export class Player {
 
   async copyLink() {
     this.saveLink();
-    const button = this.box.querySelector('[data-action=link]');
+    const button = this.button('link');
     try {
       await navigator.clipboard.writeText(location.href);
       setText(button, 'Copied');
@@ -185,15 +243,13 @@ export class Player {
   drawMarks() {
     const shapes = { fault: 'h-3l3 6l3-6z', election: 'v9', violation: 'l4 4l-4 4l-4-4z' };
     const drawing = this.box.querySelector('svg');
-    const draw = () => {
-      const width = drawing.clientWidth - 16;  // the slider's handle never reaches the edge
-      const { beginning, duration } = this.recording;
-      const x = (time) => (8 + width * (time - beginning) / (duration - beginning || 1)).toFixed(1);
-      drawing.replaceChildren(...Object.entries(shapes).map(([kind, shape]) => {
-        const marks = this.recording.marks.filter((mark) => mark.kind === kind);
-        return svg('path', { class: kind, d: marks.map(({ time }) => `M${x(time)} 1${shape}`).join('') });
-      }));
-    };
-    new ResizeObserver(draw).observe(drawing);
+    if (!this.recording) return drawing.replaceChildren();
+    const width = drawing.clientWidth - 16;  // the slider's handle never reaches the edge
+    const { beginning, duration } = this.recording;
+    const x = (time) => (8 + width * (time - beginning) / (duration - beginning || 1)).toFixed(1);
+    return drawing.replaceChildren(...Object.entries(shapes).map(([kind, shape]) => {
+      const marks = this.recording.marks.filter((mark) => mark.kind === kind);
+      return svg('path', { class: kind, d: marks.map(({ time }) => `M${x(time)} 1${shape}`).join('') });
+    }));
   }
 }

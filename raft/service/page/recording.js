@@ -73,13 +73,17 @@ export class Recording {
       time = Math.max(time, record.t ?? 0);
       this.times[index] = time;
       this.addMark(record, cluster, time);
-      if (['note', 'violation', 'end'].includes(record.is)) this.steps.push(index);
+      // A step includes the changes that its sentence is about. A recording may begin with older sentences.
+      const continues = this.steps.at(-1) === index - 1 && this.times[index - 1] === time;
+      if (continues && ['server', 'link'].includes(record.is)) this.steps[this.steps.length - 1] = index;
+      else if (['note', 'violation', 'end'].includes(record.is) && !(record.t < this.times[0])) this.steps.push(index);
       cluster.apply(record);
     });
     if (this.copies.length === 0) this.copies.push(cluster);
   }
 
   addMark(record, before, time) {
+    if (record.t < this.times[0]) return;
     const was = before.servers.get(record.id)?.role;
     if (record.is === 'violation') this.marks.push({ kind: 'violation', time });
     else if (record.about === 'fault') this.marks.push({ kind: 'fault', time });

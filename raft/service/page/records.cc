@@ -36,6 +36,9 @@ std::vector<Json::Field> changes(const ServerPicture* before, const ServerPictur
   compare("accepts", &ServerPicture::accepts);
   compare("waits_for", &ServerPicture::waits_for);
   compare("stalls", &ServerPicture::stalls);
+  compare("durable", &ServerPicture::durable);
+  compare("commands", &ServerPicture::commands);
+  compare("holds", &ServerPicture::holds);
   return fields;
 }
 
@@ -82,12 +85,24 @@ void Records::add(PageTime at, const raft::Timing& timing, bool is_adaptive) {
        {"adaptive", is_adaptive}});
 }
 
+void Records::add(PageTime at, const ClientPicture& client) {
+  Json fields{{"text", client.text}, {"server", client.server}, {"writes", client.writes}};
+  if (client.answer)
+    fields.update({{"answer", *client.answer},
+                   {"elapsed", in_milliseconds(client.elapsed)},
+                   {"failed", client.has_failed}});
+  add("client", at, fields);
+}
+
 void Records::add(const LeaderGap& gap, const raft::Timing& timing) {
   const auto whole = [](Duration span) {
     return std::to_string(std::chrono::round<std::chrono::milliseconds>(span).count());
   };
   add("gap", gap.began + gap.elapsed,
       {{"elapsed", rounded(gap.elapsed)},
+       {"noticed", rounded(gap.noticed)},
+       {"stood", rounded(gap.stood)},
+       {"won", rounded(gap.won)},
        {"cause", gap.cause},
        {"lost", gap.lost},
        {"leader", gap.leader},

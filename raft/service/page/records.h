@@ -48,6 +48,9 @@ struct ServerPicture {
   std::uint64_t accepts = 0;
   std::vector<raft::ServerId> waits_for{};
   std::vector<std::string> stalls{};
+  raft::LogIndex durable = 0;
+  std::vector<std::string> commands{};
+  std::string holds{};
 
   // Copies what a server says about itself: a raft::Status, or a ServerStatus (apps/cli).
   void take(const auto& status) {
@@ -69,6 +72,17 @@ struct ServerPicture {
 };
 
 inline constexpr raft::LogIndex kEntriesShown = 64;  // by ServerPicture::log, at most
+inline constexpr std::size_t kCommandsShown = 8;
+
+// A request of a client. The fields are those of the record `client`.
+struct ClientPicture {
+  std::string text{};
+  raft::ServerId server = raft::kNobody;
+  bool writes = false;
+  std::optional<std::string> answer{};
+  Duration elapsed{};
+  bool has_failed = false;
+};
 
 // Returns    the terms of the last entries, as in ServerPicture.
 [[nodiscard]] std::vector<std::pair<raft::LogIndex, raft::Term>> last_terms(const raft::Log& log);
@@ -83,6 +97,7 @@ class Records {
   void add(std::string_view kind, PageTime at, const Json& fields);
 
   void add(PageTime at, const raft::Timing& timing, bool is_adaptive);
+  void add(PageTime at, const ClientPicture& client);
   // Writes a time without a leader, as it was with this timing.
   void add(const LeaderGap& gap, const raft::Timing& timing);
 

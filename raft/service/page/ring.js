@@ -12,11 +12,11 @@ export function roleOf(cluster, server) {
   return leader ? `follows ${shortName(leader)}` : 'waits';
 }
 
-function voteOf(cluster, server) {
+function voteOf(cluster, server, narrow) {
   if (!server.term) return 'no term yet';
   const vote = cluster.servers.get(server.vote);
-  if (!vote) return `term ${server.term}`;
-  return `term ${server.term}, vote for ${shortName(vote)}`;
+  if (!vote || narrow) return `term ${server.term}`;
+  return `term ${server.term}, voted ${shortName(vote)}`;
 }
 
 // The place of server `i` of `count`, so that all of them together fill the box.
@@ -31,6 +31,13 @@ function spot(i, count, box) {
     return high - low < 0.01 ? 0.5 : (values[i] - low) / (high - low);
   };
   return { x: Math.round(box.left + box.width * along(0)), y: Math.round(box.top + box.height * along(1)) };
+}
+
+// Labels stand outside the ring, where no link is.
+function sideOf(i, count) {
+  if (i === 0 || count === 2) return 'above';
+  if (2 * i === count) return 'below';
+  return 2 * i < count ? 'right' : 'left';
 }
 
 export class Ring {
@@ -72,7 +79,8 @@ export class Ring {
 
   makeServer(id) {
     const button = html('button', { class: 'server', type: 'button', 'data-server': id },
-      html('span', { class: 'unseen' }, 'Server '), html('b'), html('span', { class: 'role' }), html('span', { class: 'vote' }));
+      html('span', { class: 'unseen' }, 'Server '), html('b'),
+      html('span', {}, html('span', { class: 'role' }), html('span', { class: 'vote' })));
     button.addEventListener('click', () => this.pick(id));
     return button;
   }
@@ -81,7 +89,7 @@ export class Ring {
   makeLink(pair, controls) {
     const [a, b] = pair.split('-').map(Number);
     const link = svg('g', { class: 'link', 'data-link': pair },
-      svg('line', { class: 'target' }), svg('line'), svg('line'), svg('text'));
+      svg('line', { class: 'target' }), svg('line'), svg('line'), svg('path'));
     if (controls) {
       link.append(svg('title', {}, 'Click to cut or heal this link'));
       link.addEventListener('click', () => this.toggle(a, b));
@@ -93,15 +101,18 @@ export class Ring {
   // Everything is drawn in CSS pixels, so text has the same size on every screen.
   arrange() {
     if (!this.ids) return;
+    const count = this.ids.length;
+    set(this.box, 'class', count > 5 && 'many');
     const { clientWidth: width, clientHeight: height } = this.box;
-    const narrow = width < 480;
-    const crowded = narrow && this.ids.length > 5;
-    const radius = crowded ? 17 : narrow ? 22 : 30;
-    set(this.box, 'class', crowded ? 'crowded' : this.ids.length > 5 ? 'many' : null);
+    this.narrow = width < 440;
+    const radius = this.radius = (this.narrow ? 17 : 26) - (count > 7 ? 4 : 0);
     this.box.style.setProperty('--radius', `${radius}px`);
-    const wide = Math.min(width - 100, height * 1.35);  // with room for the texts at both sides
-    const box = { left: (width - wide) / 2, top: radius + 8, width: wide, height: height - 2 * radius - 58 };
+    const top = radius + 40;
+    const high = height - top - (count % 2 === 0 ? top : radius + 8);
+    const wide = Math.min(width - 2 * (radius + (this.narrow ? 80 : 112)), high * 1.5);
+    const box = { left: (width - wide) / 2, top, width: wide, height: high };
     this.ids.forEach((id, i) => {
+      set(this.servers.get(id).lastChild, 'class', `label ${sideOf(i, count)}`);
       const { x, y } = spot(i, this.ids.length, box);
       this.places.set(id, { x, y });
       this.servers.get(id).style.transform = `translate(${x}px, ${y - radius}px) translate(-50%, 0)`;
@@ -115,12 +126,11 @@ export class Ring {
   arrangeLink(link, a, b) {
     const [from, to] = [this.places.get(a), this.places.get(b)];
     const middle = { x: (from.x + to.x) / 2, y: (from.y + to.y) / 2 };
-    const [target, nearFrom, nearTo, text] = link.children;
+    const [target, nearFrom, nearTo, cross] = link.children;
     place(target, from, to);
     place(nearFrom, from, middle);
     place(nearTo, to, middle);
-    set(text, 'x', middle.x);
-    set(text, 'y', middle.y + 4);
+    set(cross, 'd', `M${middle.x - 4} ${middle.y - 4}l8 8m0 -8l-8 8`);
   }
 
   drawLinks(cluster) {
@@ -128,25 +138,23 @@ export class Ring {
     for (const [pair, link] of this.links) {
       const [a, b] = pair.split('-').map(Number);
       const [toA, toB] = [cluster.link(b, a), cluster.link(a, b)];
-      const [, nearA, nearB, text] = link.children;
+      const [, nearA, nearB, cross] = link.children;
       set(nearA, 'class', toA.state);
       set(nearB, 'class', toB.state);
       set(link, 'class', leader?.id === a || leader?.id === b ? 'link leads' : 'link');
-      const slow = Math.max(toA.delay ?? 0, toB.delay ?? 0);
-      const cut = toA.state === 'cut' || toB.state === 'cut';
-      setText(text, cut ? '✕' : slow ? `+${slow} ms` : '');
+      set(cross, 'class', (toA.state === 'cut' || toB.state === 'cut') && 'cut');
     }
   }
 
   drawServer(cluster, server, chosen) {
     const button = this.servers.get(server.id);
-    const [, name, role, vote] = button.children;
+    const [, name, { children: [role, vote] }] = button.children;
     const state = server.state === 'up' ? server.role : server.state;
     set(button, 'data-state', state);
     set(button, 'aria-pressed', chosen ? 'true' : 'false');
     setText(name, shortName(server));
     setText(role, roleOf(cluster, server));
-    setText(vote, voteOf(cluster, server));
+    setText(vote, voteOf(cluster, server, this.narrow));
     set(button, 'title', fullName(server));
   }
 

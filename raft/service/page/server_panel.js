@@ -3,13 +3,15 @@ import { html, keep, set, setText, show } from './elements.js';
 import { releasesDiffer } from './release.js';
 import { count, fullName, shortName } from './words.js';
 
-// Which actions make sense for a server. The keys are the demo's commands.
-function actionsFor(server) {
+// Which actions make sense for a server. The keys are the demo's commands; with `-all`, for each of its links.
+function actionsFor(cluster, server) {
   if (server.state === 'down') return { start: 'Start' };
   if (server.state === 'paused') return { resume: 'Resume', kill: 'Kill' };
   const leads = server.role === 'leader';
   const transfer = leads ? 'Hand over' : 'Make it lead';
   const actions = { kill: leads ? 'Kill the leader' : 'Kill', pause: 'Pause', stop: 'Stop', transfer, remove: 'Remove' };
+  const isSlow = cluster.members().some(({ id }) => stateOfLink(cluster, server.id, id) === 'slow');
+  if (cluster.members().length > 1) actions[isSlow ? 'heal-all' : 'slow-all'] = isSlow ? 'Fast network' : 'Slow network';
   const stalls = server.stalls ?? [];
   if (!stalls.includes('disk')) actions['stall-disk'] = 'Stall disk';
   if (!stalls.includes('apply')) actions['stall-apply'] = 'Stall apply()';
@@ -28,7 +30,8 @@ function describe(cluster, server) {
   const knows = releasesDiffer(cluster) && server.knows ? ` Its program knows release ${server.knows}.` : '';
   const stalls = (server.state === 'up' ? server.stalls ?? [] : [])
     .map((part) => ` Its ${part === 'apply' ? 'apply()' : 'disk'} is stalled.`).join('');
-  return `${voted} in term ${server.term}. ${log}${committed}.${snapshot}${knows}${stalls}`;
+  const holds = server.state !== 'down' && server.holds.length > 16 ? ` Its state: ${server.holds}` : '';  // too long for its log's row
+  return `${voted} in term ${server.term}. ${log}${committed}.${snapshot}${knows}${stalls}${holds}`;
 }
 
 // `open`, or what is wrong with it in at least one direction.
@@ -61,14 +64,14 @@ export class ServerPanel {
     const state = server.state === 'up' ? server.role : server.state;
     setText(this.title, `${fullName(server)}, ${state}`);
     setText(this.text, describe(cluster, server));
-    this.drawActions(server, cluster.about.controls);
+    this.drawActions(cluster, server);
     this.drawLinks(cluster, server);
     this.drawTasks(cluster, server);
   }
 
-  drawActions(server, controls) {
-    const actions = controls ? actionsFor(server) : {};
-    if (this.showTasks && server.state === 'up') actions.tasks = 'Tasks';
+  drawActions(cluster, server) {
+    const actions = cluster.about.controls ? actionsFor(cluster, server) : {};
+    if (cluster.about.live && server.state === 'up') actions.tasks = 'Tasks';
     const keys = Object.keys(actions);
     const focused = this.actions.contains(document.activeElement);
     keep(this.buttons, keys, (action) => this.makeButton(action));
@@ -89,6 +92,7 @@ export class ServerPanel {
       const id = Number(button.dataset.target);
       if (action === 'tasks') this.showTasks(id);
       else if (action === 'transfer' && this.leads) this.command('transfer');
+      else if (action.endsWith('-all')) [...this.options.keys()].forEach((other) => this.changeLink(action.slice(0, 4), other));
       else this.command(`${action} ${id}`, id);
     });
     return button;
@@ -112,9 +116,9 @@ export class ServerPanel {
     }
   }
 
-  changeLink(action) {
+  changeLink(action, other = this.other.value) {
     const delay = action === 'slow' ? ' 50ms' : '';
-    this.command(`${action} ${this.id} ${this.other.value}${delay}`, this.id);
+    this.command(`${action} ${this.id} ${other}${delay}`, this.id);
   }
 
   // A recording contains the tasks at every moment; a live server is asked for them.

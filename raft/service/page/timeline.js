@@ -23,17 +23,20 @@ export class Timeline {
     this.more.addEventListener('click', () => { this.limit *= 4; this.redraw(); });
   }
 
-  draw(cluster) {
+  // `caption` is the note that stands beside the ring.
+  draw(cluster, caption) {
     this.drawServers(cluster);
-    if (cluster.notes === this.notes) return;
+    if (cluster.notes === this.notes && caption === this.caption) return;
+    this.caption = caption;
     this.notes = cluster.notes;
     this.redraw();
   }
 
   redraw() {
     const rows = [];
+    const filters = this.subject.value || this.server.value || this.text.value;
     for (const note of newestFirst(this.notes)) {
-      if (!this.matches(note)) continue;
+      if (!this.matches(note) || (note === this.caption && !filters)) continue;
       if (rows.length === this.limit) break;
       rows.push(this.rowOf(note));
     }
@@ -73,9 +76,9 @@ export class Announcer {
     this.region = region;
   }
 
-  draw(cluster, now) {
+  draw(cluster, reason, now) {
     const leader = cluster.leader();
-    const said = cluster.violations?.text ?? (leader ? `${fullName(leader)} leads term ${leader.term}.` : '');
+    const said = cluster.violations?.text ?? reason ?? (leader ? `${fullName(leader)} leads term ${leader.term}.` : '');
     if (!said || said === this.said || now - this.at < 3000) return;
     this.said = said;
     this.at = now;

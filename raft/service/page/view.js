@@ -1,9 +1,11 @@
 // All parts of the page that show a cluster, live or recorded.
-import { byId, html, set, setText, show } from './elements.js';
+import { ClientPanel } from './client.js';
+import { byId, download, html, set, setText, show } from './elements.js';
 import { Flights } from './flights.js';
 import { Latency } from './latency.js';
 import { Logs } from './logs.js';
 import { oldestFirst } from './model.js';
+import { brokenLinks, whyNoLeader } from './reasons.js';
 import { releaseOf, whyNotNext } from './release.js';
 import { Ring } from './ring.js';
 import { csvOf } from './series.js';
@@ -12,7 +14,7 @@ import { Announcer, Timeline } from './timeline.js';
 import { fullName, plural, setting } from './words.js';
 
 const READING_MS = 1500;
-const INVITATION = 'Everything is calm. What if the leader fails?';
+const INVITATION = 'One server leads, and the others copy its log. What if the leader fails?';
 
 export class View {
   // `changed()` asks for a new frame. Live: `command(text)` sends a command, and `showTasks(id)` asks
@@ -20,7 +22,8 @@ export class View {
   constructor({ command, showTasks, jump, changed }) {
     this.flights = new Flights(byId('messages'));
     this.latency = new Latency(byId('latency'));
-    this.logs = new Logs(byId('logs').querySelector('svg'));
+    this.logs = new Logs(byId('logs'), changed);
+    this.client = new ClientPanel(byId('client'), changed);
     this.timeline = new Timeline(byId('timeline'), jump);
     this.announcer = new Announcer(byId('announcements'));
     this.ring = new Ring(byId('ring'), (id) => { this.chosen = id; changed(); },
@@ -44,22 +47,21 @@ export class View {
     show(byId('slow'), slow);
     const runs = this.ring.draw(cluster, time, chosen) && time !== this.time;
     this.time = time;
-    const flies = this.flights.draw(this.ring.places, now);
+    const flies = this.flights.draw(this.ring, now);
     this.panel.draw(cluster, chosen);
     this.latency.draw(cluster);
     show(byId('latency').querySelector('[data-action=csv]'), Boolean(cluster.gaps));
     const waits = this.logs.draw(cluster, now);
-    this.timeline.draw(cluster);
-    this.announcer.draw(cluster, now);
-    return runs || flies || waits || reads || slow;
+    const writes = this.client.draw(cluster, now);
+    this.timeline.draw(cluster, this.caption);
+    this.announcer.draw(cluster, this.drawTrouble(cluster), now);
+    return runs || flies || waits || writes || reads || slow;
   }
 
   drawHeader(cluster, leader) {
     const members = cluster.members();
     const up = members.filter((server) => server.state === 'up').length;
-    const majority = Math.floor(members.length / 2) + 1;
-    const state = leader ? `${fullName(leader)} leads term ${leader.term}`
-      : up < majority ? `No leader: that takes ${majority} of ${members.length} servers` : 'No leader';
+    const state = leader ? `${fullName(leader)} leads term ${leader.term}` : 'No leader';
     const title = cluster.about.title ?? 'Coracle';
     const tab = cluster.about.live ? `${state} · ${title}` : title;
     if (document.title !== tab) document.title = tab;
@@ -75,12 +77,21 @@ export class View {
     show(byId('release'), held !== '');
   }
 
-  drawLinks({ links = [] }) {
+  // Returns what people have to act on.
+  drawTrouble(cluster) {
+    const { text = '', lasts } = whyNoLeader(cluster) ?? {};
+    setText(byId('reason'), text);
+    set(byId('reason'), 'class', lasts && 'lasts');
+    setText(byId('broken'), cluster.links.size > 0 ? brokenLinks(cluster) : '');
+    return lasts && text;
+  }
+
+  drawLinks({ links }) {
     if (links === this.links) return;
     this.links = links;
-    byId('links').replaceChildren(...links.map(({ path, content }) =>
+    byId('links').replaceChildren(...(links ?? []).map(({ path, content }) =>
       html('span', {}, html('a', { href: path.replace(/^\/+/, '') }, path), ` ${content}`)));
-    show(byId('links'), links.length > 0);
+    show(byId('links'), links?.length > 0);
   }
 
   // The newest sentence, as a subtitle; the header already says what went wrong. Under load there are
@@ -88,25 +99,21 @@ export class View {
   drawCaption(cluster, now) {
     if (cluster.notes === this.notes) return false;
     let newest = cluster.notes;
-    while (['client', 'violation'].includes(newest?.about)) newest = newest.before;
-    if (newest?.about === 'log' && now - this.captioned < READING_MS) return true;
+    while (newest?.about === 'violation') newest = newest.before;
+    if (['log', 'client'].includes(newest?.about) && now - this.captioned < READING_MS) return true;
     this.notes = cluster.notes;
     this.captioned = now;
+    this.caption = newest;
     setText(byId('caption'), newest?.text ?? (cluster.about.live ? INVITATION : ''));
     return false;
   }
 
   // Does not wait until people have read the last sentence: they have chosen another moment.
   jump() {
-    this.captioned = -Infinity;
+    this.captioned = this.logs.drawn = this.client.drawn = -Infinity;
   }
 
   save() {
-    const file = new Blob([csvOf(oldestFirst(this.cluster.gaps))], { type: 'text/csv' });
-    const link = document.createElement('a');
-    link.href = URL.createObjectURL(file);
-    link.download = 'election_trials.csv';
-    link.click();
-    URL.revokeObjectURL(link.href);
+    download('election_trials.csv', csvOf(oldestFirst(this.cluster.gaps)), 'text/csv');
   }
 }

@@ -64,3 +64,11 @@ const LOST = { kill: 'was killed', stop: 'was stopped', pause: 'was paused', cut
 export function reasonOf(cluster, { lost, cause }) {
   return `after ${lost ? nameOf(cluster, lost) : 'the leader'} ${LOST[cause] ?? 'no longer led'}`;
 }
+
+// `submit {"id":"a","tries":3}` becomes `submit a 3`.
+export function briefly(command) {
+  const [, name, fields] = /^([\w-]+) \{(.*?)\}?$/.exec(command) ?? [];
+  if (!name) return command;
+  const unquoted = (_, text, colon) => (colon ? '' : text ?? ' ');
+  return `${name} ${fields.replace(/"((?:[^"\\]|\\.)*)"(:)?|,/g, unquoted)}`.trim();
+}

@@ -53,9 +53,20 @@ ServerPicture picture_of_stopped(ServerPicture last) {
   last.state = "down";
   last.role = "follower";
   last.leader = raft::kNobody;
+  last.holds.clear();
   last.timeout = 0;
   last.deadline = 0;
   return last;
+}
+
+// Returns    no text for sessions and transfers.
+ClientPicture picture_of(ServerId server, const raft::sim::ClientRequest& request) {
+  if (const auto* read = std::get_if<raft::sim::AskedRead>(&request))
+    return {.text = for_page("get " + read->key), .server = server};
+  const auto* const asked = std::get_if<raft::sim::AskedCommand>(&request);
+  return {.text = asked == nullptr ? "" : for_page(text_of(asked->command)),
+          .server = server,
+          .writes = true};
 }
 
 // Leaves out `at 12s` and `try`.
@@ -79,9 +90,24 @@ void Recorder::write(std::string_view record) {
   write_(record);
 }
 
-void Recorder::follow(const raft::sim::ScenarioRun& run) {
+void Recorder::follow(const raft::sim::ScenarioRun& run, raft::sim::Workload* clients) {
   run_ = &run;
   notes_.follow(run);
+  clients_ = clients;
+  if (clients == nullptr) return;
+  clients->on_write = [this](std::span<const std::byte> command,
+                             const std::optional<std::string>& answer, Duration elapsed) {
+    records_.add(now(), ClientPicture{.text = for_page(describe_command(command)),
+                                      .writes = true,
+                                      .answer = for_page(answer.value_or("no answer")),
+                                      .elapsed = elapsed,
+                                      .has_failed = !answer});
+  };
+}
+
+std::string Recorder::describe_command(std::span<const std::byte> command) const {
+  const std::string own = clients_ == nullptr ? "" : clients_->describe_command(command);
+  return own.empty() ? text_of_map_command(command) : own;
 }
 
 PageTime Recorder::now() const { return run_->begun() ? page_time(cluster().now()) : 0; }
@@ -131,7 +157,9 @@ void Recorder::look_at(ServerId server) {
   const ServerPicture before = last;
   if (cluster().is_up(server)) {
     last = picture_of(cluster(), server);
+    add_data(last, before);
   } else {
+    asked_.erase(server);
     last.id = server;
     last.name = cluster().name(server);
     last = picture_of_stopped(std::move(last));
@@ -151,6 +179,17 @@ void Recorder::look_at(ServerId server) {
   busy_.insert(server);
   follow_leader(last);
   add_gap();
+}
+
+void Recorder::add_data(ServerPicture& picture, const ServerPicture& before) {
+  const raft::Log& log = cluster().state(picture.id).log();
+  picture.durable = log.durable().index;
+  picture.commands = texts_.of(log);
+  picture.holds = before.holds;
+  if (picture.applied == before.applied && !before.holds.empty()) return;
+  const raft::ReplicatedMap& map = cluster().map(picture.id);
+  const std::string own = clients_ == nullptr ? "" : clients_->describe_state(map);
+  picture.holds = own.empty() ? for_page(text_of(map)) : own;
 }
 
 void Recorder::note_state(const ServerPicture& before, const ServerPicture& now) {
@@ -305,16 +344,37 @@ void Recorder::loses(const Message& message) {
 }
 
 void Recorder::asked(ServerId server, const raft::sim::ClientRequest& request) {
+  const ClientPicture client = picture_of(server, request);
+  if (!client.text.empty()) {
+    asked_[server][client.text].push_back(cluster().now());
+    records_.add(now(), client);
+  }
   notes_.asked(server, request);
 }
 
 void Recorder::answered(ServerId server, const raft::sim::ClientRequest& request,
                         const raft::sim::ClientAnswer& answer) {
+  using Kind = raft::sim::ClientAnswer::Kind;
+  ClientPicture client = picture_of(server, request);
+  if (std::deque<TimePoint>& open = asked_[server][client.text]; !open.empty()) {
+    client.has_failed = answer.kind != Kind::done;
+    client.answer = client.writes ? "done" : for_page(answer.value.value_or("absent"));
+    if (client.has_failed)
+      client.answer = answer.kind == Kind::unknown ? "outcome unknown" : "not done";
+    client.elapsed = cluster().now() - open.front();
+    open.pop_front();
+    records_.add(now(), client);
+  }
   notes_.answered(server, request, answer);
 }
 
 void Recorder::commits(ServerId server, raft::LogIndex first, raft::LogIndex last) {
   look_at(server);
+  const ServerPicture& picture = pictures_[server];
+  if (picture.role == "leader" && picture.term > committed_in_) {
+    committed_in_ = picture.term;
+    records_.add("first_commit", now(), {{"term", picture.term}});
+  }
   notes_.commits(server, first, last);
 }
 

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstddef>
+#include <deque>
 #include <functional>
 #include <map>
 #include <set>
@@ -22,8 +23,10 @@
 #include <coracle/raft/service/page/records.h>
 #include <coracle/raft/service/recorder/cables.h>
 #include <coracle/raft/service/recorder/messages_in_flight.h>
+#include <coracle/raft/service/view/data_texts.h>
 #include <coracle/raft/sim/notes.h>
 #include <coracle/raft/sim/script/scenario_run.h>
+#include <coracle/raft/sim/workload.h>
 
 namespace coracle::service_detail {
 
@@ -36,7 +39,7 @@ class Recorder final : public raft::sim::ClusterObserver {
                     std::size_t bytes_between = 1'000'000);
 
   // Call it before the script begins.
-  void follow(const raft::sim::ScenarioRun& run);
+  void follow(const raft::sim::ScenarioRun& run, raft::sim::Workload* clients = nullptr);
 
   // The script goes on with this line.
   void line(std::size_t number, std::string_view text);
@@ -68,6 +71,8 @@ class Recorder final : public raft::sim::ClusterObserver {
   void add_timing(const raft::Timing& timing);
   void add_link(const Cable& cable);
   void look_at(raft::ServerId server);
+  void add_data(ServerPicture& picture, const ServerPicture& before);
+  [[nodiscard]] std::string describe_command(std::span<const std::byte> command) const;
   void look_at_tasks(raft::ServerId server);
   void look_at_cables();
   void follow_leader(const ServerPicture& server);
@@ -81,7 +86,11 @@ class Recorder final : public raft::sim::ClusterObserver {
   Records records_;
   std::size_t bytes_ = 0;  // written since everything was described
   const raft::sim::ScenarioRun* run_ = nullptr;
+  const raft::sim::Workload* clients_ = nullptr;
   Notes notes_;
+  EntryTexts texts_{std::bind_front(&Recorder::describe_command, this)};
+  std::map<raft::ServerId, std::map<std::string, std::deque<TimePoint>>> asked_;  // open requests
+  raft::Term committed_in_ = 0;
   LeaderGaps gaps_;
   raft::Term led_ = 0;  // the highest term that had a leader
   MessagesInFlight messages_;

@@ -15,6 +15,7 @@
 #include <coracle/raft/service/program_name.h>
 #include <coracle/raft/service/server/interfaces.h>
 #include <coracle/raft/service/server/status_pages.h>
+#include <coracle/raft/service/view/data_window.h>
 #include <coracle/raft/service/view/server_observer.h>
 #include <coracle/raft/service/view/server_status.h>
 #include <coracle/raft/transport/breakable_transport.h>
@@ -79,7 +80,7 @@ Task<> set_when_canceled(Event& stopping) {
 
 // Runs the node, the two ports for HTTP, and the tasks of the service.
 Task<> serve_all(const raft::ServerSetup& setup, raft::ServiceServer& server,
-                 std::size_t connections_max, Event& stopping) {
+                 ServerObserver& observer, std::size_t connections_max, Event& stopping) {
   std::optional<net::TcpListener> http;
   std::optional<StatusPages> pages;
   net::ServeOptions options{.drain = std::chrono::seconds(1),
@@ -87,6 +88,8 @@ Task<> serve_all(const raft::ServerSetup& setup, raft::ServiceServer& server,
                             .connections_max = connections_max};
   co_await task_group([&](TaskGroup& group) -> Task<> {
     server.start(group);
+    group.spawn("first_commits", &ServerObserver::watch_first_commits, &observer,
+                std::ref(server.node()));
     add_http_errors(server.api());  // after those of the service, which so come first
     if (setup.http) {
       http = net::TcpListener::listen(*setup.http);
@@ -145,10 +148,11 @@ Task<> run_server(const Definition& service, raft::ServerSetup setup) {
   add_rpc_methods(service, server);
   add_http_routes(service, setup.key_lifetime.value_or(service.key_lifetime), server);
   server.api().on_response(net::errors_as_json);
-  observer.serve(rpc.server(), node, transport, setup.breakable);
+  DataWindow window(service, stalling_storage, stalling_machine);
+  observer.serve(rpc.server(), node, transport, setup.breakable ? &window : nullptr);
   rpc.server().handle_reserved({.name = "tasks", .has_bare_name = true}, tasks_as_text);
   Event stopping;
-  Task<> serving = serve_all(setup, server, wire.connections_max, stopping);
+  Task<> serving = serve_all(setup, server, observer, wire.connections_max, stopping);
   if (!setup.api) co_return co_await std::move(serving);
   co_await task_group([&](TaskGroup& group) -> Task<> {
     group.spawn("await_stop", set_when_canceled, std::ref(stopping));

@@ -22,10 +22,6 @@ std::string shortened(std::string_view text) {
   return shown;
 }
 
-std::string text_of_bytes(std::span<const std::byte> bytes) {
-  return quote(raft::SharedBytes(bytes).text(), std::string::npos);
-}
-
 std::string text_of_state(const Definition& service, const SavedState& state) {
   std::string text;
   for (const auto& record : state.records) {
@@ -37,24 +33,8 @@ std::string text_of_state(const Definition& service, const SavedState& state) {
 
 }  // namespace
 
-std::string text_of(std::span<const std::byte> packed, const Type& type) try {
-  return to_text(Value(type, object_in(packed, type).get()).packed(), type.shape());
-} catch (const std::runtime_error&) {
-  return text_of_bytes(packed);
-}
-
 std::string text_of(const raft::Refused& refused) {
   return fmt::format("refused ({}) {}", refused.status(), refused.what());
-}
-
-std::string text_of(const Method& method, std::span<const std::byte> request) {
-  return method.name + " " + text_of(request, method.request);
-}
-
-std::string text_of_command(const Definition& service, std::span<const std::byte> command) {
-  net::Unpacker in(command);
-  const Method* const method = service.state == nullptr ? nullptr : take_method(service, in);
-  return method == nullptr ? text_of_bytes(command) : text_of(*method, in.rest());
 }
 
 std::string text_of_result(const Definition& service, const Logged& command,

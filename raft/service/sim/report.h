@@ -5,6 +5,7 @@
 #include <string>
 
 #include <coracle/raft/service/sim/replica.h>
+#include <coracle/raft/service/view/data_texts.h>
 
 namespace coracle::service_detail {
 
@@ -12,14 +13,7 @@ inline constexpr std::string_view kAdviceOnDeterminism =
     "\n  It must not depend on a clock (use log_time or steady_time), on random numbers, on "
     "addresses, on global variables, or on the order of an unordered container.";
 
-// Returns    the value as JSON, as this program reads it: with the defaults of fields that it
-// lacks.
-[[nodiscard]] std::string text_of(std::span<const std::byte> packed, const Type& type);
 [[nodiscard]] std::string text_of(const raft::Refused& refused);
-// Returns    `submit {"id":"a"}`.
-[[nodiscard]] std::string text_of(const Method& method, std::span<const std::byte> request);
-[[nodiscard]] std::string text_of_command(const Definition& service,
-                                          std::span<const std::byte> command);
 [[nodiscard]] std::string text_of_result(const Definition& service, const Logged& command,
                                          const raft::SharedBytes& result);
 [[nodiscard]] std::string text_of(const Definition& service, const raft::CommandEffects& effects);

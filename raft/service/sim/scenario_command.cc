@@ -79,7 +79,7 @@ bool play_scenario(const ScenarioFlags& flags, const std::string& path, const st
   if (flags.records) audience = &recorder;
   raft::sim::ScenarioRun stage(audience, clients.get());
   narrator.follow(stage);
-  recorder.follow(stage);
+  recorder.follow(stage, flags.records ? clients.get() : nullptr);
   const bool writes_trace = !flags.trace.empty() && flags.trace != kStandard;
   stage.when_begun([&](raft::sim::RaftCluster& cluster) {
     if (!writes_trace) cluster.world().trace().keep_last(kEventsShown);

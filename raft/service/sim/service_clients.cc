@@ -86,6 +86,7 @@ std::optional<Operation> ServiceLoad::draw() try {
 }
 
 Task<> ServiceLoad::operate(raft::Client& client, bool uses_keys, std::size_t operation) {
+  const TimePoint began = now();
   try {
     std::string reply = co_await reply_to(client, uses_keys, operation);
     if (!mistake_.empty()) co_return;
@@ -102,6 +103,9 @@ Task<> ServiceLoad::operate(raft::Client& client, bool uses_keys, std::size_t op
       note("the simulator's servers have the default limits: " + refusal.fault().text);
     run_.operations[operation].has_failed = true;
   }
+  const Operation& ended = run_.operations[operation];
+  if (on_write && ended.method->kind == Method::Kind::command)
+    on_write(marked(operation, {}), ended.reply, now() - began);
 }
 
 Task<std::string> ServiceLoad::reply_to(raft::Client& client, bool uses_keys,

@@ -214,6 +214,22 @@ const raft::StateMachine* ServiceLoad::any_machine() const {
   return idle.empty() ? nullptr : idle[rng().below(idle.size())];
 }
 
+std::string ServiceLoad::describe_command(std::span<const std::byte> command) const {
+  const raft::Command whole{.data = command};
+  if (!is_marked(whole)) return {};
+  const Operation& operation = run_.operations.at(operation_in(whole));
+  return text_of(*operation.method, operation.request);
+}
+
+std::string ServiceLoad::describe_state(const raft::ReplicatedMap& map) const {
+  const auto server = std::ranges::find(servers_, &map, &Server::map);
+  if (initial_ == nullptr && run_.operations.empty()) return {};
+  const raft::StateMachine* const machine =
+      server == servers_.end() ? nullptr : (*server)->idle_machine();
+  const std::string text = machine == nullptr ? "" : summary_of(service_, *machine);
+  return text.empty() ? "..." : text;
+}
+
 std::string ServiceLoad::history_lines() const {
   std::string lines;
   for (const Logged& each : log()) {

@@ -36,6 +36,8 @@ class ServiceLoad final : public raft::sim::Workload {
   [[nodiscard]] std::string history_lines() const override;
   // The service applies no further commands afterwards: a script may go on to restore the cluster.
   [[nodiscard]] std::string verdict() const override;
+  [[nodiscard]] std::string describe_command(std::span<const std::byte> command) const override;
+  [[nodiscard]] std::string describe_state(const raft::ReplicatedMap& map) const override;
 
   [[nodiscard]] const std::vector<Logged>& log() const { return verdict_ ? judged_.log : run_.log; }
 

@@ -7,6 +7,7 @@
 
 #include <coracle/net/rpc_client.h>
 #include <coracle/raft/service/page/page.h>
+#include <coracle/raft/service/program_name.h>
 #include <coracle/raft/service/view/server_status.h>
 #include <coracle/runtime/duration_text.h>
 #include <coracle/runtime/error.h>
@@ -119,9 +120,10 @@ Task<> LiveView::watch_once(Server& server) {
 }
 
 // During a rolling upgrade, some servers do not know `observe` yet.
-Task<Observation> LiveView::ask(net::RpcClient& client, const Server& server, Duration wait) {
+Task<Observation> LiveView::ask(net::RpcClient& client, const Server& server, Duration wait) const {
+  const char* const method = options_.has_controls ? "observe_data" : "observe";
   try {
-    co_return co_await client.call<Observation>("observe", server.life, server.seen, wait);
+    co_return co_await client.call<Observation>(method, server.life, server.seen, wait);
   } catch (const net::RpcError& error) {
     if (error.fault().code != net::kUnknownMethod) throw;
   }
@@ -165,6 +167,10 @@ void LiveView::take(Server& server, const Observation& seen) {
   picture.voters = voters_of(seen.members);
   picture.accepts = seen.accepts.number;
   picture.stalls = seen.stalls;
+  picture.durable = seen.durable.value_or(picture.commit);
+  picture.commands = seen.commands;
+  picture.holds = seen.holds;
+  texts_.complete(picture);
   feed_.changes();
 }
 
@@ -190,6 +196,7 @@ void LiveView::take(Server& server, const ObservedEvent& event) {
   if (at < 0) return;  // from before: that is history, and not measured
   feed_.tell(Worth::passing, "server", at,
              {{"id", server.id}, {"role", event.role}, {"term", event.term}});
+  if (event.kind == "first_commit") feed_.tell(Worth::fact, event.kind, at, {{"term", event.term}});
   open_gap_.happened(server.id, event.kind, event.term, at);
   add_gap();
 }
@@ -350,7 +357,9 @@ Task<std::string> LiveView::tasks(ServerId server) {
 
 Task<> LiveView::show(net::HttpResponseStream& browser) {
   std::string start;
-  Json fields{{"title", "Coracle"}, {"live", true}, {"controls", options_.has_controls}};
+  Json fields{{"title", raft::as_sentence(program_name())},
+              {"live", true},
+              {"controls", options_.has_controls}};
   std::vector<Json> links;
   links.reserve(options_.links.size());
   for (const PageLink& link : options_.links) {
@@ -358,9 +367,11 @@ Task<> LiveView::show(net::HttpResponseStream& browser) {
   }
   if (!links.empty()) fields.update({{"links", links}});
   Records([&](std::string_view record) { start = record; }).add("start", 0, fields);
-  const auto add_pictures = [this](BrowserFeed::Batch& batch) {
+  std::map<ServerId, PageTime> shown;
+  const auto add_pictures = [&](BrowserFeed::Batch& batch) {
     for (const auto& [id, server] : servers_) {
       const PageTime at = server->pictured;
+      if (std::exchange(shown.try_emplace(id, -1).first->second, at) == at) continue;
       Records([&](std::string_view record) { batch.emplace(at, record); }).add(at, server->picture);
     }
   };

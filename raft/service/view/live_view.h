@@ -21,6 +21,7 @@
 #include <coracle/raft/service/page/leader_gaps.h>
 #include <coracle/raft/service/page/records.h>
 #include <coracle/raft/service/view/browser_feed.h>
+#include <coracle/raft/service/view/data_texts.h>
 #include <coracle/raft/service/view/server_observer.h>
 #include <coracle/raft/types.h>
 #include <coracle/runtime/condition.h>
@@ -36,7 +37,7 @@ struct PageLink {
 };
 
 struct LiveViewOptions {
-  bool has_controls = false;     // whether the page may send commands
+  bool has_controls = false;     // whether the page may send commands, and shows data
   bool follows_members = false;  // whether to watch the members that the servers name, too
   std::vector<PageLink> links{};
   // Of the connections to the servers; must outlive the view. nullptr: none.
@@ -98,6 +99,11 @@ class LiveView {
   void ended(raft::ServerId server);
   // The link between two servers was cut, or delays messages, or neither.
   void breaks_link(raft::ServerId one, raft::ServerId other, bool cut, Duration delay);
+  // A client has sent a request, or has its answer; a steady load begins or ends.
+  void tell(const ClientPicture& client) {
+    feed_.at(Worth::passing, time_now()).add(time_now(), client);
+  }
+  void tell_load(bool is_on) { feed_.tell(Worth::fact, "load", time_now(), {{"on", is_on}}); }
   // Adds a sentence to the timeline.
   void note(std::string_view about, raft::ServerId server, std::string_view text);
 
@@ -129,8 +135,8 @@ class LiveView {
   [[nodiscard]] PageTime time_of(std::int64_t microseconds) const;
   Task<> watch(std::shared_ptr<Server> server);
   Task<> watch_once(Server& server);
-  [[nodiscard]] static Task<Observation> ask(net::RpcClient& client, const Server& server,
-                                             Duration wait);
+  [[nodiscard]] Task<Observation> ask(net::RpcClient& client, const Server& server,
+                                      Duration wait) const;
   void take(Server& server, const Observation& seen);
   void take(Server& server, const ObservedEvent& event);
   void take(Server& server, const ObservedVote& vote);
@@ -147,6 +153,7 @@ class LiveView {
   raft::Timing timing_{{}, {}, {}};  // none yet
   LeaderGaps open_gap_;
   std::vector<LeaderGap> gaps_;
+  EntryTexts texts_{nullptr};  // a server that has started again does not know them
   BrowserFeed feed_;
 };
 

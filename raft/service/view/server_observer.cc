@@ -7,6 +7,7 @@
 #include <variant>
 
 #include <coracle/raft/service/page/records.h>
+#include <coracle/raft/service/view/data_window.h>
 #include <coracle/runtime/random.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/wall_time.h>
@@ -58,7 +59,7 @@ void ServerObserver::take(const raft::Event& event) {
                      .text = explainer_.explain(event, setting),
                      .role = std::string(role_after(event)),
                      .term = event.own_term});
-  if (events_.size() > kEventsKept) events_.pop_front();
+  while (events_.size() > kEventsKept) events_.pop_front();
   happened_.notify_all();
 }
 
@@ -87,13 +88,20 @@ void ServerObserver::take(const raft::BreakableTransport::Exchange& exchange) {
 }
 
 void ServerObserver::serve(net::RpcServer& server, const raft::Node& node,
-                           raft::BreakableTransport& transport, bool lets_break) {
+                           raft::BreakableTransport& transport, DataWindow* window) {
   node_ = &node;
   transport_ = &transport;
   server.handle("observe", [this](std::uint64_t life, std::uint64_t after, Duration wait) {
     return observe(life, after, wait);
   });
-  if (!lets_break) return;
+  if (window == nullptr) return;
+  server.handle(
+      "observe_data",
+      [this, window](std::uint64_t life, std::uint64_t after, Duration wait) -> Task<Observation> {
+        Observation seen = co_await observe(life, after, wait);
+        window->add_to(seen, node_->state().log());
+        co_return seen;
+      });
   server.handle("break_link", [this](raft::ServerId peer, bool cut, Duration delay) {
     cut ? transport_->cut(peer) : transport_->mend(peer);
     transport_->slow_down(peer, std::clamp(delay, Duration::zero(), kLongestWait));
@@ -104,6 +112,18 @@ void ServerObserver::serve(net::RpcServer& server, const raft::Node& node,
   });
   server.handle("silence", [this] { return silence(); });
   server.handle("speak", [this] { transport_->speak(); });
+}
+
+Task<> ServerObserver::watch_first_commits(raft::Node& node) {
+  return node.while_leading([this](raft::Leadership /*leadership*/) -> Task<> {
+    events_.push_back({.number = ++told_,
+                       .at = microseconds_now(),
+                       .kind = "first_commit",
+                       .role = "leader",
+                       .term = node_->state().term()});
+    happened_.notify_all();
+    co_return;
+  });
 }
 
 // Waits until there are newer events than `after`, but at most for `wait`.
@@ -124,6 +144,7 @@ Task<Observation> ServerObserver::observe(std::uint64_t life, std::uint64_t afte
     seen.until_election = std::max(state.election_deadline() - now(), Duration::zero());
   }
   seen.log = last_terms(state.log());
+  seen.durable = state.log().durable().index;
   seen.members = members_of(state.members());
   seen.accepts = state.accepts();
   for (const auto& [peer, link] : transport_->links()) {

@@ -1,6 +1,7 @@
 // What a server tells the page that shows its cluster: the RPC method `observe`. `break_link`,
 // `silence` and `speak` let the demo break the server's links, and `stall` its disk and its
-// state machine.
+// state machine. `observe_data` is `observe` with its commands and its state, also only for the
+// demo.
 #pragma once
 
 #include <cstdint>
@@ -78,17 +79,23 @@ struct Observation {
   raft::Release accepts = raft::kUnnamedRelease;
   bool adaptive_timeouts = false;
   std::vector<std::string> stalls{};  // "disk", "apply"
+  std::optional<raft::LogIndex> durable{};
+  std::vector<std::string> commands{};  // these two only from `observe_data`
+  std::string holds{};
 
   static constexpr std::size_t kRequiredFields = 11;  // new fields go last (codec.h)
   static auto fields(auto& self) {
     return std::tie(self.life, self.now, self.status, self.timing, self.timeout,
                     self.until_election, self.log, self.members, self.links, self.events,
-                    self.votes, self.accepts, self.adaptive_timeouts, self.stalls);
+                    self.votes, self.accepts, self.adaptive_timeouts, self.stalls, self.durable,
+                    self.commands, self.holds);
   }
 };
 
 // Returns    now(), in microseconds: nobody can set this clock, but each machine has its own.
 [[nodiscard]] std::int64_t microseconds_now();
+
+class DataWindow;
 
 class ServerObserver {
  public:
@@ -105,10 +112,14 @@ class ServerObserver {
 
   [[nodiscard]] Stalls& stalls() { return stalls_; }
 
-  // Registers the methods. Only `lets_break` offers those that break something.
+  // Registers the methods. Only with a window does it offer those of the demo.
   //   Borrows    everything as long as `server` serves.
   void serve(net::RpcServer& server, const raft::Node& node, raft::BreakableTransport& transport,
-             bool lets_break);
+             DataWindow* window);
+
+  // Reports when the node, as a new leader, has committed and applied its first entry.
+  //   Returns    when the node has ended.
+  [[nodiscard]] Task<> watch_first_commits(raft::Node& node);
 
  private:
   void take(const raft::Event& event);

@@ -1,11 +1,14 @@
-// A disk and a state machine that the demo can stall.
+// A disk and a state machine that the demo can stall, and look into.
 #pragma once
 
+#include <deque>
 #include <memory>
 #include <span>
 #include <string>
 #include <vector>
 
+#include <coracle/raft/service/page/records.h>
+#include <coracle/raft/service/view/counted.h>
 #include <coracle/raft/state_machine.h>
 #include <coracle/raft/storage.h>
 #include <coracle/runtime/event.h>
@@ -38,9 +41,16 @@ class StallingStorage final : public raft::Storage {
   StallingStorage(raft::Storage& inner, Stall& stall) : inner_(inner), stall_(stall) {}
 
   [[nodiscard]] Task<> write(std::span<const raft::Change> changes) override {
+    for (const raft::Change& change : changes) {
+      if (const auto* appended = std::get_if<raft::AppendedEntry>(&change.what))
+        latest_.push_back(*appended);
+      if (latest_.size() > kCommandsShown) latest_.pop_front();
+    }
     co_await stall_.passed();
     co_await inner_.write(changes);
   }
+  // Returns    the entries that it was given last: a leader does not keep them in memory.
+  [[nodiscard]] const std::deque<raft::AppendedEntry>& latest() const { return latest_; }
 
   [[nodiscard]] std::string name() const override { return inner_.name(); }
   [[nodiscard]] raft::Identity identity() const override { return inner_.identity(); }
@@ -59,6 +69,7 @@ class StallingStorage final : public raft::Storage {
  private:
   raft::Storage& inner_;
   Stall& stall_;
+  std::deque<raft::AppendedEntry> latest_;
 };
 
 // Holds up apply().
@@ -69,11 +80,15 @@ class StallingMachine final : public raft::StateMachine {
 
   Task<std::vector<raft::SharedBytes>> apply(std::span<const raft::Command> commands) override {
     co_await stall_.passed();
+    const Counted changing(changes_);
     co_return co_await inner_.apply(commands);
   }
 
   Task<std::unique_ptr<raft::StateImage>> image() override { return inner_.image(); }
-  Task<> restore(raft::SnapshotReader& in) override { return inner_.restore(in); }
+  Task<> restore(raft::SnapshotReader& in) override {
+    const Counted changing(changes_);
+    co_await inner_.restore(in);
+  }
   [[nodiscard]] std::uint64_t newest_behaviour() const override {
     return inner_.newest_behaviour();
   }
@@ -82,9 +97,13 @@ class StallingMachine final : public raft::StateMachine {
   }
   [[nodiscard]] raft::DurableStateMachine* as_durable() override { return inner_.as_durable(); }
 
+  [[nodiscard]] const raft::StateMachine& inner() const { return inner_; }
+  [[nodiscard]] bool is_changing() const { return changes_ > 0; }
+
  private:
   raft::StateMachine& inner_;
   Stall& stall_;
+  int changes_ = 0;
 };
 
 }  // namespace coracle::service_detail

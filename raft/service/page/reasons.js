@@ -1,0 +1,84 @@
+// Why a cluster has no leader, and what helps; and where the time of a failover went.
+import { newestFirst } from './model.js';
+import { fullName, list, nameOf, namesOf, shortName } from './words.js';
+
+const NUMBERS = ['no', 'one', 'two', 'three', 'four', 'five'];
+
+function votersOf(cluster) {
+  const members = cluster.members();
+  const informed = cluster.leader() ?? members.reduce((a, b) => (b.commit > a.commit ? b : a), members[0]);
+  return informed?.voters.length ? members.filter(({ id }) => informed.voters.includes(id)) : members;
+}
+
+const isCut = (cluster, a, b) => cluster.link(a.id, b.id).state === 'cut' || cluster.link(b.id, a.id).state === 'cut';
+
+// The command of the demo that lets a server take part again.
+function cureFor({ state, stalls }) {
+  return { down: 'start', paused: 'resume' }[state] ?? (stalls?.includes('disk') ? 'unstall' : undefined);
+}
+
+// The fewest steps after which some server reaches a majority.
+function adviceFor(cluster, voters, majority) {
+  const sick = voters.filter(cureFor);
+  const well = voters.filter((server) => !cureFor(server));
+  const works = (some) => some.some((a) => some.filter((b) => !isCut(cluster, a, b)).length >= majority);
+  if (works(well)) return '';
+  const healAmong = (some) => (some.flatMap((a) => some.filter((b) => isCut(cluster, a, b))).length > 2 ? 'heal the links' : 'heal the link');
+  const cure = (server) => `${cureFor(server)} ${nameOf(cluster, server.id)}`;
+  const enough = [...(well.length >= majority ? [healAmong(well)] : []), ...sick.filter((one) => works([...well, one])).map(cure)];
+  if (enough.length > 0) return enough.slice(0, 3).join(' or ');
+  const needed = sick.slice(0, majority - well.length);
+  return list([...needed.map(cure), ...(works([...well, ...needed]) ? [] : [healAmong([...well, ...needed])])]);
+}
+
+// Returns a sentence, and whether it stays true until somebody acts; nothing while a leader can commit.
+export function whyNoLeader(cluster) {
+  const voters = votersOf(cluster);
+  const leader = cluster.leader();
+  const majority = Math.floor(voters.length / 2) + 1;
+  const reached = voters.filter((server) => leader && !cureFor(server) && !isCut(cluster, leader, server));
+  const isNew = cluster.newestTerm() === 0;
+  if (reached.length >= majority || voters.length === 0) return undefined;
+  const missing = voters.filter((server) => server.state !== 'up').map(({ id }) => id);
+  if (isNew && cluster.about.live && missing.length > 0) {
+    return { text: `A new cluster begins when all its servers have met: it waits for ${namesOf(cluster, missing)}.`, lasts: true };
+  }
+  if (isNew && missing.length === voters.length) return { text: 'No server has started yet.' };
+  const advice = adviceFor(cluster, voters, majority);
+  const needs = majority === 1 ? 'a server' : `${NUMBERS[majority] ?? majority} connected servers`;
+  if (advice) return { text: `${leader ? 'A commit' : 'A leader'} needs ${needs}: ${advice}.`, lasts: true };
+  if (leader) return { text: `${fullName(leader)} reaches no majority, so it cannot commit.` };
+  const isSlow = [...cluster.links.values()].some(({ delay }) => 2 * delay >= cluster.timing.shortest);
+  if (isSlow) return { text: 'Votes on slow links take longer than the election timeout: heal the links.' };
+  if (!voters.some(({ state, role }) => state === 'up' && role !== 'follower')) {
+    return { text: 'The servers wait until an election timeout runs out.' };
+  }
+  const knowsLinks = !cluster.about.live || cluster.about.controls;
+  return { text: `A candidate needs ${majority} of ${voters.length} votes.${knowsLinks ? '' : ' If this lasts, check the network and the disks.'}` };
+}
+
+// `cut: A–B, A–C · +50 ms: B–C`
+export function brokenLinks(cluster) {
+  const members = cluster.members();
+  const kinds = new Map();
+  for (const a of members) {
+    for (const b of members.filter(({ id }) => id > a.id)) {
+      const delay = Math.max(cluster.link(a.id, b.id).delay ?? 0, cluster.link(b.id, a.id).delay ?? 0);
+      const kind = isCut(cluster, a, b) ? 'cut' : delay && `+${delay} ms`;
+      if (kind) kinds.set(kind, [...kinds.get(kind) ?? [], `${shortName(a)}–${shortName(b)}`]);
+    }
+  }
+  return [...kinds].map(([kind, pairs]) => `${kind}: ${pairs.length > 4 ? `${pairs.length} links` : pairs.join(', ')}`).join(' · ');
+}
+
+// The steps of the last failover, as [name, milliseconds]. The last one has no time until it has ended.
+export function phasesOf({ gaps, commits }) {
+  if (gaps?.won === undefined) return [];
+  const { t, elapsed, noticed, stood, won, term } = gaps;
+  let committed;
+  for (const commit of newestFirst(commits)) {
+    if (commit.term === term) committed = Math.max(0, commit.t - (t - elapsed) - won);
+    if (commit.term <= term) break;
+  }
+  return [['noticing', noticed], ['pre-vote', stood - noticed], ['vote', won - stood], ['first commit', committed]];
+}
