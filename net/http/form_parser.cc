@@ -1,6 +1,7 @@
 #include <coracle/net/http/form_parser.h>
 
 #include <algorithm>
+#include <utility>
 
 #include <coracle/net/http/http_fields.h>
 #include <coracle/net/http/http_grammar.h>

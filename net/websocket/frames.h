@@ -7,6 +7,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include <coracle/net/http/deflate.h>
 #include <coracle/net/websocket/payload.h>

@@ -10,10 +10,10 @@ add_test(NAME page:modules
   COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/page_test.py
     ${PROJECT_BINARY_DIR}/raft/service/page/document.cc)
 set_tests_properties(page:modules PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 120)
-coracle_test_part(long:browser PROGRAMS coracle TESTS page:modules)
+coracle_test_part(long:browser PROGRAMS coracle jobs bank TESTS page:modules)
 
 # The page in headless Chromium, with real clusters.
-foreach(name IN ITEMS control people replay serve trials)
+foreach(name IN ITEMS control people replay serve story trials)
   add_test(NAME page:${name}
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/browser/run $<TARGET_FILE:coracle> ${name})
   set_tests_properties(page:${name} PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 1800)

@@ -67,7 +67,7 @@ test('a violation is part of the timeline', () => {
 test('a time without a leader is part of the timeline', () => {
   const cluster = clusterOf(server(1, 2, { name: '2' }), server(1, 3, { name: 'C' }),
     { is: 'gap', t: 9, elapsed: 5.83, cause: 'kill', lost: 2, leader: 3 });
-  assert.deepEqual(texts(cluster.notes), ['All follow C, 5.83 ms after server 2 was killed.']);
+  assert.deepEqual(texts(cluster.notes), ['All follow C: the failover has taken 5.83 ms.']);
 });
 
 test('elections that a server repeats are one item', () => {

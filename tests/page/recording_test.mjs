@@ -65,10 +65,11 @@ test('the comment above a line explains it', () => {
   assert.equal(explanationOf([], 1), '');
 });
 
-test('the recording waits where another explanation begins', () => {
+test('an explanation begins when its first statement has ended', () => {
   const lines = ['# One.', 'cluster 3', 'start', '# Two.', 'run 1s', 'run 2s'];
   const records = [{ is: 'start' }, { is: 'line', number: 2 }, { is: 'line', number: 3 }, { is: 'note' },
     { is: 'line', number: 5 }, { is: 'line', number: 6 }];
-  assert.deepEqual(newExplanations(records, lines), [1, 4]);
+  assert.deepEqual(newExplanations(records, lines), [5]);
+  assert.deepEqual(newExplanations([...records.slice(0, 5), { is: 'end' }], lines), [5]);
   assert.deepEqual(newExplanations([{ is: 'note' }], []), []);
 });

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 
-import { cellsFor, cellsOf } from '../../raft/service/page/logs.js';
 import { Cluster, oldestFirst } from '../../raft/service/page/model.js';
 import { GROUPS, csvOf, timesOf } from '../../raft/service/page/series.js';
 
@@ -37,16 +36,4 @@ test('the CSV has the columns of the benchmark', () => {
     { elapsed: 5, cause: 'kill' }]);
   assert.equal(csvOf(oldestFirst(gaps)),
     'servers,timeout,elapsed_ms,failed_rounds,cause\n3,150-300,160.25,1,silence\n3,,5,,kill\n');
-});
-
-test('a strip shows the part of the log that fits', () => {
-  assert.deepEqual(cellsOf([[10, 3], [12, 5]], 13, 11, 20), [[11, 3], [12, 5], [13, 5]]);
-  assert.deepEqual(cellsOf([[10, 3], [12, 5]], 13, 1, 10), [[10, 3]]);
-  assert.deepEqual(cellsOf([], 0, 1, 10), []);
-});
-
-test('a strip shows more entries if one log ends before the others', () => {
-  assert.equal(cellsFor(400, 0), 23);
-  assert.equal(cellsFor(400, 31), 36);
-  assert.equal(cellsFor(400, 500), 23);  // too many
 });

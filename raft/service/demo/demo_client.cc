@@ -66,7 +66,7 @@ Task<std::string> DemoClient::write_steadily(const Definition& service) try {
     if (method == nullptr || method->kind != Method::Kind::command) continue;
     queries = 0;
     co_await show(text_of(*method, request.packed), reply_as_text(get(), *method, request.packed));
-    co_await sleep_for(std::chrono::milliseconds(100));
+    co_await sleep_for(std::chrono::milliseconds(50));
   }
   co_return "random_request() makes no commands";
 } catch (const std::exception& thrown) {

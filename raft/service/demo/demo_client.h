@@ -24,7 +24,7 @@ class DemoClient {
   //   Returns    that answer, or the message of what it throws.
   [[nodiscard]] Task<std::string> show(std::string text, Task<std::string> answering);
 
-  // Sends random commands, one after the other, ten a second at most.
+  // Sends random commands, one after the other, 20 a second at most.
   //   Returns    why it cannot.
   //   Canceled   throws.
   //   Requires   a service with random_request().

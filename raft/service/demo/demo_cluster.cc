@@ -83,10 +83,12 @@ void DemoCluster::set_load(const Definition& service, bool is_on, TaskGroup& gro
   load_ends_ = std::make_shared<Event>();
   group.spawn("load", [this, &service, ends = load_ends_]() -> Task<> {
     DemoClient client(members_, view_);
-    const auto ended = co_await when_any(client.write_steadily(service), ends->wait());
-    if (ended.index() != 0) co_return;
-    view_.note("other", raft::kNobody, "There is no load: " + std::get<0>(ended) + ".");
-    view_.tell_load(false);
+    const auto write = [&]() -> Task<> {
+      const std::string why = co_await client.write_steadily(service);
+      view_.note("other", raft::kNobody, "There is no load: " + why + ".");
+      view_.tell_load(false);
+    };
+    co_await when_any(write(), ends->wait());
   });
 }
 

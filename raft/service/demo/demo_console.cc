@@ -446,7 +446,7 @@ std::vector<DemoConsole::Command> DemoConsole::commands(const Definition& servic
       {"tasks", "N", "show what each task of a server is waiting for, with file and line",
        &DemoConsole::show_tasks},
       {"call", "METHOD [JSON...]", "call a command or query of the service", &DemoConsole::call},
-      {"load", "on|off", "send random commands, up to ten a second", &DemoConsole::set_load},
+      {"load", "on|off", "send random commands, up to 20 a second", &DemoConsole::set_load},
       {"log", "quiet|normal|all", "choose how many of the servers' events to show",
        &DemoConsole::set_log},
       {"help", "", "show this list", &DemoConsole::show_help},

@@ -17,6 +17,7 @@ export function wayOf(cluster, { server, leader, writes }) {
 
 export class ClientPanel {
   constructor(box, changed) {
+    this.box = box;
     [this.sends, this.way, this.answer] = box.querySelectorAll('dd');
     this.summary = box.querySelector('.hint');
     this.drawing = box.querySelector('svg');
@@ -43,6 +44,7 @@ export class ClientPanel {
     setText(this.way, request ? wayOf(cluster, request) : '–');
     setText(this.answer, !request ? '–' : request.answer === undefined ? 'None yet'
       : `after ${milliseconds(request.elapsed)} ms: ${request.answer === 'null' ? 'done' : request.answer}`);
+    set(this.box, 'class', !cluster.writes && 'unused');
     this.drawStrip(cluster);
     return false;
   }

@@ -5,15 +5,15 @@
 namespace coracle::service_detail {
 namespace {
 
-using Value = nlohmann::ordered_json;
+using JsonValue = nlohmann::ordered_json;
 
-std::shared_ptr<const Value> hold(Value value) {
-  return std::make_shared<const Value>(std::move(value));
+std::shared_ptr<const JsonValue> hold(JsonValue value) {
+  return std::make_shared<const JsonValue>(std::move(value));
 }
 
 }  // namespace
 
-Json::Json() : value_(hold(Value::object())) {}
+Json::Json() : value_(hold(JsonValue::object())) {}
 Json::Json(std::nullptr_t) : value_(hold(nullptr)) {}
 Json::Json(bool value) : value_(hold(value)) {}
 Json::Json(int value) : value_(hold(value)) {}
@@ -28,7 +28,7 @@ Json::Json(const std::vector<std::pair<std::uint64_t, std::uint64_t>>& values)
     : value_(hold(values)) {}
 
 Json::Json(const std::vector<Json>& values) {
-  Value array = Value::array();
+  JsonValue array = JsonValue::array();
   for (const Json& value : values) array.push_back(*value.value_);
   value_ = hold(std::move(array));
 }
@@ -36,19 +36,19 @@ Json::Json(const std::vector<Json>& values) {
 Json::Json(std::initializer_list<Field> fields) : Json(std::vector(fields)) {}
 
 Json::Json(const std::vector<Field>& fields) {
-  Value object = Value::object();
+  JsonValue object = JsonValue::object();
   for (const Field& field : fields) object[std::string(field.name)] = *field.value.value_;
   value_ = hold(std::move(object));
 }
 
 void Json::update(const Json& fields) {
-  Value changed = *value_;
+  JsonValue changed = *value_;
   changed.update(*fields.value_);
   value_ = hold(std::move(changed));
 }
 
 std::string Json::print(int indentation) const {
-  return value_->dump(indentation, ' ', false, Value::error_handler_t::replace);
+  return value_->dump(indentation, ' ', false, JsonValue::error_handler_t::replace);
 }
 
 }  // namespace coracle::service_detail

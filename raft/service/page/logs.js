@@ -3,7 +3,7 @@ import { arrangeChildren, html, keep, set, setText } from './elements.js';
 import { briefly, count, fullName, plural, shortName } from './words.js';
 
 const COLORS = 5;  // they repeat
-const CELLS_MAX = 8;  // kCommandsShown
+const CELLS_MAX = 8;  // kCommandsPictured
 
 // What a server knows about one entry; undefined if it does not have it. One that is down has only its disk.
 export function cellOf(server, index) {

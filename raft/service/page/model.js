@@ -1,7 +1,7 @@
 // What the page knows about a cluster: the result of all records up to some moment.
 // docs/internals/web-ui.md lists the records.
 
-import { milliseconds, nameOf, reasonOf } from './words.js';
+import { milliseconds, nameOf } from './words.js';
 
 // Lists only grow at their newest end, and `copy` is called thousands of times for a recording. So
 // each item points to the one before it, and copies share them.
@@ -141,7 +141,7 @@ export class Cluster {
   // A server that cannot win asks for votes again and again: the newest time is enough.
   addNote(record) {
     const last = this.notes;
-    const repeated = last && record.about === 'election' && last.server === record.server &&
+    const repeated = last && (record.about === 'election' || last.text === record.text) && last.server === record.server &&
       withoutTimes(last.text) === withoutTimes(record.text);
     this.notes = repeated ? added({ ...record, times: (last.times ?? 1) + 1 }, last.before)
       : added(record, last);
@@ -153,7 +153,7 @@ export class Cluster {
     this.gaps = added({ ...record, servers }, this.gaps);
     forgetOldest(this.gaps);
     this.addNote({ t: record.t, about: 'election', server: record.leader,
-      text: `All follow ${nameOf(this, record.leader)}, ${milliseconds(record.elapsed)} ms ${reasonOf(this, record)}.` });
+      text: `All follow ${nameOf(this, record.leader)}: the failover has taken ${milliseconds(record.elapsed)} ms.` });
   }
 
   // An answer is news before the next picture of its server is.

@@ -20,8 +20,6 @@ export function replay(text) {
     set(byId('next'), 'href', `./${encodeURIComponent(next.path)}`);
     setText(byId('next'), `Go on with ${next.title}`);
   }
-  show(byId('latency'), records.some((record) => record.is === 'gap'));
-  show(byId('client'), records.some((record) => record.is === 'client'));
   player.open(records);
   player.drawResult();
   addEventListener('hashchange', () => player.openLink());
@@ -169,10 +167,14 @@ export class Player {
   draw(now) {
     if (this.playing) this.advance(now);
     if (!this.recording) return true;
+    if (!this.live) {
+      show(byId('latency'), Boolean(this.cluster.gaps));
+      show(byId('client'), Boolean(this.cluster.request));
+    }
     const moves = this.view.draw(this.cluster, this.time, now,
       this.playing && this.pace.waiting && now >= this.readUntil);
     this.lesson.draw(this.cluster);
-    show(byId('next'), Boolean(byId('next').href) && this.count === this.recording.records.length);
+    show(byId('next'), Boolean(byId('next').href) && this.count > (this.lesson.begins.at(-1) ?? this.recording.records.length - 1));
     this.slider.value = this.time;
     setText(this.output, clock(this.time));
     set(this.slider, 'aria-valuetext', clock(this.time));

@@ -72,7 +72,7 @@ struct ServerPicture {
 };
 
 inline constexpr raft::LogIndex kEntriesShown = 64;  // by ServerPicture::log, at most
-inline constexpr std::size_t kCommandsShown = 8;
+inline constexpr std::size_t kCommandsPictured = 8;
 
 // A request of a client. The fields are those of the record `client`.
 struct ClientPicture {

@@ -108,9 +108,10 @@ export class Ring {
     const radius = this.radius = (this.narrow ? 17 : 26) - (count > 7 ? 4 : 0);
     this.box.style.setProperty('--radius', `${radius}px`);
     const top = radius + 40;
-    const high = height - top - (count % 2 === 0 ? top : radius + 8);
-    const wide = Math.min(width - 2 * (radius + (this.narrow ? 80 : 112)), high * 1.5);
-    const box = { left: (width - wide) / 2, top, width: wide, height: high };
+    const room = height - top - (count % 2 === 0 ? top : radius + 8);
+    const wide = Math.min(width - 2 * (radius + (this.narrow ? 80 : 112)), room * 1.5);
+    const high = Math.min(room, wide * (count > 5 ? 2 : 1.05));
+    const box = { left: (width - wide) / 2, top: top + (room - high) / 2, width: wide, height: high };
     this.ids.forEach((id, i) => {
       set(this.servers.get(id).lastChild, 'class', `label ${sideOf(i, count)}`);
       const { x, y } = spot(i, this.ids.length, box);

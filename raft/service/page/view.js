@@ -14,6 +14,7 @@ import { Announcer, Timeline } from './timeline.js';
 import { fullName, plural, setting } from './words.js';
 
 const READING_MS = 1500;
+const ASIDE = /^(\(|The script: )/;  // single messages that are lost, and statements
 const INVITATION = 'One server leads, and the others copy its log. What if the leader fails?';
 
 export class View {
@@ -99,7 +100,7 @@ export class View {
   drawCaption(cluster, now) {
     if (cluster.notes === this.notes) return false;
     let newest = cluster.notes;
-    while (newest?.about === 'violation') newest = newest.before;
+    while (newest && (newest.about === 'violation' || ASIDE.test(newest.text))) newest = newest.before;
     if (['log', 'client'].includes(newest?.about) && now - this.captioned < READING_MS) return true;
     this.notes = cluster.notes;
     this.captioned = now;

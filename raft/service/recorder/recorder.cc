@@ -346,7 +346,9 @@ void Recorder::loses(const Message& message) {
 void Recorder::asked(ServerId server, const raft::sim::ClientRequest& request) {
   const ClientPicture client = picture_of(server, request);
   if (!client.text.empty()) {
-    asked_[server][client.text].push_back(cluster().now());
+    const auto* const command = std::get_if<raft::sim::AskedCommand>(&request);
+    asked_[server][client.text].push_back(cluster().now() +
+                                          (command == nullptr ? Duration() : command->after));
     records_.add(now(), client);
   }
   notes_.asked(server, request);

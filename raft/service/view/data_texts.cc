@@ -138,7 +138,7 @@ void EntryTexts::add(raft::LogIndex index, const raft::Entry& entry) {
 std::vector<std::string> EntryTexts::of(const raft::Log& log) {
   std::vector<std::string> texts;
   for (raft::LogIndex index = log.last().index;
-       index > log.beginning().index && texts.size() < kCommandsShown; --index) {
+       index > log.beginning().index && texts.size() < kCommandsPictured; --index) {
     if (index >= log.first_cached()) add(index, log.entry(index));
     const auto known = texts_.find(log.at(index));
     texts.push_back(known == texts_.end() ? "" : known->second.first);

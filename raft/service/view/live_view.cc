@@ -1,6 +1,7 @@
 #include <coracle/raft/service/view/live_view.h>
 
 #include <algorithm>
+#include <cctype>
 #include <charconv>
 #include <optional>
 #include <utility>
@@ -357,9 +358,9 @@ Task<std::string> LiveView::tasks(ServerId server) {
 
 Task<> LiveView::show(net::HttpResponseStream& browser) {
   std::string start;
-  Json fields{{"title", raft::as_sentence(program_name())},
-              {"live", true},
-              {"controls", options_.has_controls}};
+  std::string title = program_name();
+  title[0] = static_cast<char>(std::toupper(title[0]));
+  Json fields{{"title", title}, {"live", true}, {"controls", options_.has_controls}};
   std::vector<Json> links;
   links.reserve(options_.links.size());
   for (const PageLink& link : options_.links) {

@@ -44,7 +44,7 @@ class StallingStorage final : public raft::Storage {
     for (const raft::Change& change : changes) {
       if (const auto* appended = std::get_if<raft::AppendedEntry>(&change.what))
         latest_.push_back(*appended);
-      if (latest_.size() > kCommandsShown) latest_.pop_front();
+      if (latest_.size() > kCommandsPictured) latest_.pop_front();
     }
     co_await stall_.passed();
     co_await inner_.write(changes);

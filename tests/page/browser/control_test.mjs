@@ -112,10 +112,10 @@ demoTest('a link is slowed down, and healed', async (page) => {
   const other = follower(leader);
   await page.selectOption('#server select', String(other));
   await press(page, 'Slow down');
-  await see(page, '.link text', '+50 ms');
+  await see(page, '#broken', '+50 ms');
   await press(page, 'Heal');
   await see(page, '#answer', `heal ${leader.id} ${other}`);
-  await seeNo(page, '.link text', '+50 ms');
+  await seeNo(page, '#broken', '+50 ms');
 });
 
 demoTest('servers are added and removed', async (page, demo) => {
@@ -150,7 +150,7 @@ demoTest('the console writes and reads keys', async (page) => {
   await write(page, 'get color');
   await see(page, '#console pre', /> get color\s+color=blue\s*$/);
   // The leader's first entry, one for the client's session, and the key.
-  await see(page, '#logs svg[aria-label*="Server 1: 3 entries, 3 committed"]');
+  await see(page, '#logs [aria-label*="Server 1: 3 entries, 3 committed"]');
 });
 
 demoTest('a server shows its tasks', async (page) => {

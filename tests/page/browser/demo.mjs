@@ -9,9 +9,13 @@ export function coracle(...args) {
 
 // A `coracle demo`. Its `link` opens the page; `addresses` are those of its servers.
 export class Demo {
-  static async start(...options) {
+  static start(...options) {
+    return Demo.of(process.env.CORACLE, ...options);
+  }
+
+  static async of(program, ...options) {
     const demo = new Demo();
-    demo.process = spawn(process.env.CORACLE, ['demo', ...options], { stdio: ['pipe', 'pipe', 'inherit'] });
+    demo.process = spawn(program, ['demo', ...options], { stdio: ['pipe', 'pipe', 'inherit'] });
     let text = '';
     for await (const line of createInterface({ input: demo.process.stdout })) {
       text += `${line}\n`;

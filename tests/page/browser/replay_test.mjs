@@ -62,14 +62,14 @@ test('steps go forward and back', async () => {
     const times = [];
     for (let step = 0; step < 8; step++) {
       await page.click(action('next'));
-      await page.waitForFunction((before) => document.querySelectorAll('#timeline li').length > before, step);
-      sentences.push(await page.locator('#timeline li span').first().textContent());
+      await page.waitForFunction((before) => document.querySelectorAll('#timeline li').length >= before && document.getElementById('caption').textContent, step);
+      sentences.push(await page.locator('#caption').textContent());
       times.push(await timeOf(page));
     }
     assert.deepEqual(times, times.toSorted((a, b) => a - b));
     for (let step = 6; step >= 0; step--) {
       await page.click(action('previous'));
-      await see(page, '#timeline li:first-child span', sentences[step]);
+      await see(page, '#caption', sentences[step]);
       assert.equal(await timeOf(page), times[step]);
     }
   });

@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
+import { coracle } from './demo.mjs';
 import { see, seeLeader, visit } from './visit.mjs';
 
 // Three servers. Each has its own loopback address, so that the ports are free.
@@ -31,6 +32,9 @@ test('the page of a server shows its cluster, without controls', async () => {
       await see(page, '[data-action=tasks]');
       const controls = '#console, #timeouts, [data-command], [data-action=kill], [data-action=cut]';
       assert.equal(await page.locator(controls).locator('visible=true').count(), 0);
+      coracle('set', '--servers', `${new URL(links[0]).hostname}:7101`, 'secret', 'secret');
+      await see(page, '.cell[title^="Entry 3 "][data-stage=applied]');
+      assert.doesNotMatch(await page.content(), /secret/);
       const answer = await fetch(new URL('command', links[0]), { method: 'POST', body: 'kill 1' });
       assert.equal(answer.ok, false);
 
@@ -60,7 +64,7 @@ test('the page says whom the next release waits for', async () => {
       servers[2] = start(3);
       await see(page, '#timing', 'release 3');
       await see(page, '#release[hidden]');
-      await see(page, '#timeline li[data-about=members]',
+      await see(page, '#caption, #timeline li[data-about=members]',
         'From the next entry on, server 1 works by the rules of release 3.');
     });
   } finally {

@@ -5,6 +5,7 @@
 // that effect before the next step, and name elements by what they are: `locator.all()` returns
 // positions in a list, which mean other elements once the list has changed.
 import assert from 'node:assert/strict';
+import { resolve } from 'node:path';
 import { after, test } from 'node:test';
 
 import { PATIENCE_MS, startChromium } from './chromium.mjs';
@@ -34,9 +35,9 @@ export async function visit(url, use, options = {}) {
 const TIMEOUTS = '500-1000ms';
 
 // A test with a demo of its own.
-export function demoTest(title, use, { servers = 3, ...options } = {}) {
+export function demoTest(title, use, { servers = 3, program = 'coracle', ...options } = {}) {
   test(title, async () => {
-    const demo = await Demo.start('--nodes', String(servers), '--election-timeout', TIMEOUTS);
+    const demo = await Demo.of(resolve(process.env.CORACLE, '..', program), '--nodes', String(servers), '--election-timeout', TIMEOUTS);
     try {
       await visit(demo.link, (page) => use(page, demo), options);
     } finally {

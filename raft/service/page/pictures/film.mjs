@@ -16,11 +16,12 @@ const DENSITY = 1.8;  // 900 points of the README are 1800 pixels
 // Leaves out what the film does not need, and keeps everything in its place.
 const STYLE = `
   :root { font-family: Inter; }
-  #introduction, #server p, .links, #answer, #timeouts, #latency .actions, [data-action=tasks],
-  #logs, #timeline, #console { display: none !important; }
-  main { padding-bottom: 0; grid-template-areas: "header header" "cluster latency"; }
-  #ring { height: 340px; }
-  #caption { font-size: 16px; }
+  #player, #server p, .links, #timeouts, #latency .actions, #latency table, #timeline, #console, #load,
+  #server h2, [data-action=tasks] { display: none !important; }
+  #server { flex-basis: 100%; padding: 0; border: 0; background: none; }
+  #latency svg { flex-basis: 110px; height: 110px; }
+  #ring { height: 250px; }
+  #caption { font-size: 16px; min-height: 2.8em; }
 `;
 
 const [folder, colorScheme] = process.argv.slice(2);
@@ -66,12 +67,16 @@ async function film(page, link) {
   await page.addStyleTag({ content: STYLE });
   await page.waitForSelector('#summary.led');
   await page.waitForSelector('.dots.newest', { state: 'attached' });
+  for (let value = 1; value <= 40; value++) {
+    await demo.command(`set ${'xy'[value % 2]} ${value}`);
+    await sleep(60);
+  }
   await page.evaluate(addPointer);
   await page.clock.pauseAt(60_000);
 
   const button = await page.locator('[data-action=kill]').boundingBox();
   const target = { x: button.x + button.width * 0.7, y: button.y + button.height * 0.6 };
-  const card = await page.locator('#cluster').boundingBox();
+  const card = await page.locator('#latency').boundingBox();
   const clip = { x: 0, y: 0, width: SIZE.width, height: Math.ceil(card.y + card.height + 16) };
   let count = 0;
   const shoot = async () => {
@@ -87,6 +92,8 @@ async function film(page, link) {
   }
   await page.evaluate(() => { window.film.clicked = performance.now(); });
   await page.mouse.click(target.x, target.y);
+  await sleep(100);
+  await demo.command('set x 41');
   await sleep(2000);  // the election is over, but the page does not show it yet
   if (await page.evaluate(() => window.film.candidates.size) > 2) return undefined;
 
@@ -95,7 +102,7 @@ async function film(page, link) {
   for (let after = 0; after < 45;) {
     const picture = await shoot();
     if (count === 40) await page.evaluate(() => window.film.hidePointer());
-    const vote = page.locator('.flight:not([style*="opacity: 0"])', { hasText: 'vote for me' });
+    const vote = page.locator('.flight:not(.small):not([style*="opacity: 0"])', { hasText: 'vote for me' });
     if (await vote.count()) votes.push(picture);
     if (await page.locator('#latency .number').textContent() !== lastTime) after++;
   }
@@ -121,7 +128,6 @@ for (let i = 0; i < 7; i++) await replaceLeader(demo);
 const trials = await demo.command('trials 20');
 if (!trials.startsWith('trials=20')) throw new Error(trials);
 await sleep(7000);  // the page would first show an election that has just happened
-await demo.command('set color blue');  // the film begins with this
 const browser = await startChromium();
 let best;
 while (!best) {
