@@ -56,6 +56,7 @@ Messages read_with_wslay(std::string_view bytes, bool is_server) {
   };
   callbacks.on_msg_recv_callback = [](wslay_event_context_ptr,
                                       const wslay_event_on_msg_recv_arg* got, void* own) {
+    if (got->opcode == 8 && got->msg_length == 1) return;  // wslay accepts half a close code
     static_cast<State*>(own)->all.emplace_back(got->opcode,
                                                std::string(got->msg, got->msg + got->msg_length));
   };

@@ -51,11 +51,12 @@ export class Ring {
     this.links = new Map();
     this.arcs = new Map();
     this.places = new Map();
-    new ResizeObserver(() => this.arrange()).observe(box);
+    new ResizeObserver(() => { this.arrange(); this.redraw?.(); }).observe(box);
   }
 
   // Returns whether an arc is running down.
   draw(cluster, time, chosen) {
+    this.redraw = () => this.draw(cluster, time, chosen);
     const members = cluster.members();
     const ids = members.map((server) => server.id);
     if (ids.join() !== this.ids?.join()) this.change(ids, cluster.about.controls);
