@@ -116,6 +116,8 @@ class Stream {
   [[nodiscard]] const std::string& peer_name() const { return core().name(); }
 
   [[nodiscard]] bool is_encrypted() const { return &core().transport() != core_; }
+  // Returns    what both sides have chosen from TlsOptions::protocols (ALPN); empty if nothing.
+  [[nodiscard]] std::string protocol() const { return core().protocol(); }
 
   // Returns    whether the peer has proved with a certificate that it may use this DNS name. Always
   //            false without encryption, and if nobody asked for its certificate.

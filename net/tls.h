@@ -137,8 +137,6 @@ class TlsStream final : public Stream {
   //   Requires   an encrypted stream.
   explicit TlsStream(Stream&& stream);
 
-  // Returns    the protocol that both sides chose from `protocols`; empty if there is none.
-  [[nodiscard]] std::string protocol() const;
   // Returns    `TLSv1.3` or `TLSv1.2`.
   [[nodiscard]] std::string version() const;
 

@@ -40,6 +40,10 @@ template <Work W>
   return timeout_detail::Scoped<W>::await_within(deadline_after(now(), span), std::move(work));
 }
 
+// Returns    the earliest deadline around the running task, up to the next shield; kNever if there
+// is none. For telling another service how long it has.
+[[nodiscard]] inline TimePoint current_deadline() { return DeadlineScope::earliest(); }
+
 // Earlier name: use try_for().
 template <Work W>
 [[nodiscard]] Task<typename timeout_detail::TryFor<Awaited<W>>::type> within(TimeSpan span,

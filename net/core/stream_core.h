@@ -122,6 +122,7 @@ class StreamCore {
   [[nodiscard]] virtual bool proves_name(std::string_view /*name*/) const { return false; }
   // As in Stream.
   [[nodiscard]] virtual std::string peer_subject() const { return {}; }
+  [[nodiscard]] virtual std::string protocol() const { return {}; }
   virtual void accept_end_without_mark() {}
   void report_end_to(Event* event);
   [[nodiscard]] Task<std::size_t> write_file(File& file, std::uint64_t offset, std::uint64_t bytes);

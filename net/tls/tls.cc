@@ -149,13 +149,6 @@ const TlsCore& TlsStream::tls() const {
   return *tls;
 }
 
-std::string TlsStream::protocol() const {
-  const unsigned char* name = nullptr;
-  unsigned int bytes = 0;
-  SSL_get0_alpn_selected(tls().ssl(), &name, &bytes);
-  return {reinterpret_cast<const char*>(name), bytes};
-}
-
 std::string TlsStream::version() const { return SSL_get_version(tls().ssl()); }
 
 }  // namespace coracle::net

@@ -173,6 +173,13 @@ bool TlsCore::proves_name(std::string_view name) const {
          X509_check_host(certificate, name.data(), name.size(), kExactly, nullptr) == 1;
 }
 
+std::string TlsCore::protocol() const {
+  const unsigned char* name = nullptr;
+  unsigned int bytes = 0;
+  SSL_get0_alpn_selected(ssl_.get(), &name, &bytes);
+  return {reinterpret_cast<const char*>(name), bytes};
+}
+
 std::string TlsCore::peer_subject() const {
   const X509* certificate = SSL_get0_peer_certificate(ssl_.get());
   return certificate == nullptr ? std::string() : subject_of(certificate);

@@ -42,6 +42,7 @@ class TlsCore final : public StreamCore, private StreamLayer {
   [[nodiscard]] SSL* ssl() const { return ssl_.get(); }
   [[nodiscard]] bool proves_name(std::string_view name) const override;
   [[nodiscard]] std::string peer_subject() const override;
+  [[nodiscard]] std::string protocol() const override;
   void accept_end_without_mark() override { needs_end_mark_ = false; }
   [[nodiscard]] StreamCore& transport() override { return below().transport(); }
   void set_user_timeout(Duration span) override { below().set_user_timeout(span); }

@@ -59,6 +59,7 @@ class Scope {
   [[noreturn]] static void pass_on();
 
  private:
+  friend class DeadlineScope;
   friend class FiberGroup;
 
   void enter();
@@ -79,7 +80,7 @@ class Scope {
 };
 
 // A scope that is canceled at a deadline.
-class DeadlineScope final : private TimerNode {
+class DeadlineScope final : private TimerNode, private Scope {
  public:
   DeadlineScope(TimePoint deadline, Scope::Kind kind);
   DeadlineScope(const DeadlineScope&) = delete;
@@ -87,14 +88,15 @@ class DeadlineScope final : private TimerNode {
   ~DeadlineScope();
 
   // The verdict on a Canceled that has reached the end of this scope.
-  [[nodiscard]] Scope::Verdict settle() const { return scope_.settle(fired_); }
+  [[nodiscard]] Scope::Verdict settle() const { return Scope::settle(fired_); }
+  // See current_deadline() in timeout.h.
+  [[nodiscard]] static TimePoint earliest();
   // Returns    what the fiber was waiting for when the deadline passed: "bytes to read".
   [[nodiscard]] const char* waited_for() const { return waited_for_; }
 
  private:
   void expired() override;
 
-  Scope scope_;
   bool fired_ = false;
   const char* waited_for_ = "";
 };

@@ -301,5 +301,22 @@ TEST(Timeouts, SurviveCancellationAndCrashAnywhere) {
   sweep::crash_while_canceling_everywhere(many_timeouts);
 }
 
+TEST(CurrentDeadline, IsTheEarliestUpToAShield) {
+  in_simulation([]() -> Task<> {
+    const TimePoint begin = now();
+    const auto left = [&]() -> Task<Duration> { co_return current_deadline() - begin; };
+    EXPECT_EQ(current_deadline(), kNever);
+    co_await with_timeout(2s, task_group([&](TaskGroup& group) -> Task<> {
+                            group.spawn("child", [&]() -> Task<> {
+                              const Duration outer = co_await with_timeout(5s, left());
+                              const Duration own = co_await shielded(9s, left());
+                              EXPECT_EQ(outer, 2s);
+                              EXPECT_GE(own, 9s);
+                            });
+                            co_return;
+                          }));
+  });
+}
+
 }  // namespace
 }  // namespace coracle
