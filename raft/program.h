@@ -70,8 +70,9 @@ struct SimulationOptions {
 // Describe it completely before you run it. It must outlive its servers and clients.
 class Program {
  public:
-  // `directory` is the server's data directory, which exists. In the simulator it is empty: then
-  // each call must return a new, empty state machine that shares nothing with any other.
+  // `directory` is the server's data directory, which exists. In the simulator, and for the demo's
+  // load, it is empty: then each call must return a new, empty state machine that shares nothing
+  // with any other.
   using MakeMachine = std::function<std::unique_ptr<StateMachine>(const std::string& directory)>;
 
   Program(Program&& other) noexcept;

@@ -189,7 +189,7 @@ class Service : public Program {
   }
 
   // For the web UI of `demo` and `simulate`: `std::string describe(const Data&)` sums up the state
-  // in a few words. By default, a struct is shown as JSON.
+  // in a few words. It runs on the loop, after apply(). By default, a struct is shown as JSON.
   template <class Describe>
   void describe_state(Describe describe) {
     set_state_text([describe](const StateMachine& machine) -> std::string {

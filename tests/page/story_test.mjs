@@ -36,15 +36,20 @@ test('without a leader, the page says what helps', () => {
   assert.match(why(leads, cut(1, 2), cut(3, 1)), /^Server 1 reaches no majority/);
   assert.match(why(down(3)), /election timeout runs out/);
   assert.match(why(server(2, { role: 'candidate' })), /2 of 3 votes/);
+  const slow = [[1, 2], [2, 1]].map(([from, to]) => ({ is: 'link', from, to, state: 'slow', delay: 100 }));
+  assert.match(why(...slow, down(3)), /slow links/);
+  assert.doesNotMatch(why(...slow), /slow links/);
+  assert.match(why({ ...leads, stalls: ['apply'] }), /apply\(\) hangs/);
   assert.equal(why(leads, down(3)), undefined);
   assert.equal(why(leads, server(1, { voters: [1] }), down(2), down(3)), undefined);
 });
 
 test('a failover has four steps, in whichever order its records come', () => {
-  const gap = { is: 'gap', t: 170, elapsed: 160, noticed: 150, stood: 151, won: 154, term: 2 };
+  const gap = { is: 'gap', t: 170, elapsed: 160, noticed: 150, asked: 150, stood: 151, won: 154, term: 2 };
   const commit = { is: 'first_commit', t: 169, term: 2 };
   const times = (...records) => phasesOf(three(...records)).map(([, ms]) => ms);
   assert.deepEqual(times(gap, commit), [150, 1, 3, 5]);
+  assert.deepEqual(times({ ...gap, noticed: 10 }, commit), [10, 140, 1, 3, 5]);
   assert.deepEqual(times(commit, gap), [150, 1, 3, 5]);
   assert.deepEqual(times({ ...commit, term: 1 }, gap), [150, 1, 3, undefined]);
 });
@@ -57,12 +62,15 @@ test('a follower forwards writes', () => {
 test('a step shows what its sentence says', () => {
   const recording = new Recording([server(1), { is: 'note', t: 1 }, { ...down(1), t: 1 }, server(1, { t: 2 })]);
   assert.equal(recording.stepAfter(0), 3);
+  assert.equal(new Recording([{ is: 'start', sampled: true }, server(1), server(1, { last: 1 })]).stepAfter(0), 3);
 });
 
 test('the past is bounded, and still describes the whole cluster when it is saved', () => {
   const past = new Past({ controls: true }, 10);
   past.add([server(1, { holds: '</script><!--' }), down(2), cut(1, 2)]);
   for (let t = 1; t <= 100; t++) past.add([server(1, { t, last: t })]);
+  past.resume();
+  past.add([server(1, { t: 50, last: 50 })]);
   const [, saved] = past.page('<body></body>').split('id="recording">');
   assert(!saved.includes('<') && parseRecords(saved).length < 20);
   const cluster = atEnd(parseRecords(saved));

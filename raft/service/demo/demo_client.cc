@@ -44,6 +44,11 @@ Task<std::string> DemoClient::show(std::string text, Task<std::string> answering
   const TimePoint began = now();
   try {
     text = co_await std::move(answering);
+  } catch (const Canceled&) {
+    view_.tell({.text = request->text,
+                .answer = "none: it has stopped waiting",
+                .elapsed = now() - began});
+    throw;
   } catch (const std::exception& thrown) {
     text = thrown.what();
     request->has_failed = dynamic_cast<const raft::Refused*>(&thrown) == nullptr;

@@ -370,6 +370,8 @@ Task<> DemoConsole::call(Arguments method_and_request) {
   const std::shared_ptr<raft::Client> client = cluster_.client().get();
   const std::string answer = co_await cluster_.client().show(
       method + " " + request, call_with_json(service_, *client, method, request));
+  if (service_.find(method) != nullptr)
+    cluster_.view().note("client", raft::kNobody, "A client has called " + method + ".");
   answer_(answer);
 }
 

@@ -39,7 +39,8 @@ DemoPage::DemoPage(LiveView& view, TaskGroup& group, Execute execute)
       token_(make_token()),
       listener_(listen_on_free_port()) {
   view.add_to(server_, [this](const net::HttpRequest& request) { check_host(request); });
-  server_.get("/lessons/{file}", [](net::HttpRequest& request) {
+  server_.get("/lessons/{file}", [this](net::HttpRequest& request) {
+    check_host(request);
     const std::optional<std::string> page = lesson_page(request.parameter("file"));
     if (!page) throw net::HttpError(404, "there is no such lesson");
     return net::HttpResponse(*page).set_header("Content-Type", "text/html; charset=utf-8");

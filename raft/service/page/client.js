@@ -1,15 +1,16 @@
 // The way of a client's latest request, and how long each write has taken.
 import { set, setText, svg } from './elements.js';
 import { newestFirst } from './model.js';
-import { fullName, milliseconds, nameOf, plural, setting } from './words.js';
+import { ASIDE, fullName, milliseconds, nameOf, plural, setting } from './words.js';
 
 const STRIP = { left: 48, top: 8, base: 98, spanMin: 1000, spanMax: 30_000 };
 const DECADES = ['1 ms', '10 ms', '100 ms', '1 s', '10 s'];
 
 // Who gets a request, and what it does with it.
-export function wayOf(cluster, { server, leader, writes }) {
+export function wayOf(cluster, { server, leader, writes, failed }) {
   const asked = cluster.servers.get(server);
   if (!asked) return 'The cluster';
+  if (failed) return fullName(asked);
   if (leader === server) return `${fullName(asked)}, the leader`;
   if (!leader) return `${fullName(asked)}, which knows no leader`;
   return `${fullName(asked)}, which ${writes ? 'forwards it to' : 'first checks with'} ${nameOf(cluster, leader)}`;
@@ -66,12 +67,12 @@ export class ClientPanel {
     const bar = ({ t, elapsed }) => `M${x(t - elapsed)} ${STRIP.base}V${heightOf(elapsed)}H${x(t)}h${shown.length < 50 ? 4 : 1.2}V${STRIP.base}z`;
     set(this.bars.done, 'd', shown.filter(({ failed }) => !failed).map(bar).join(''));
     set(this.bars.failed, 'd', shown.filter(({ failed }) => failed).map(bar).join(''));
-    const faults = recent(notes).filter(({ about, t }) => about === 'fault' && t >= begin && t <= begin + span);
+    const faults = recent(notes).filter(({ about, t, text }) => about === 'fault' && !ASIDE.test(text) && t >= begin && t <= begin + span);
     set(this.bars.fault, 'd', faults.map(({ t }) => `M${x(t)} ${STRIP.base + 2}l4 7h-8z`).join(''));
     const times = shown.map(({ elapsed }) => elapsed).sort((a, b) => a - b);
     const failed = shown.filter((write) => write.failed).length;
     setText(this.summary, !writes ? 'Each write gets a bar: how long its client has waited.'
-      : `${plural(shown.length, 'write')} in ${setting(Math.ceil(span / 1000))} s${failed ? `, ${failed} failed (red)` : ''}: ` +
+      : `A bar for each wait. ${plural(shown.length, 'write')} in ${setting(Math.ceil(span / 1000))} s${failed ? `, ${failed} unconfirmed (red)` : ''}: ` +
         `median ${milliseconds(times[(times.length - 1) >> 1])} ms, slowest ${milliseconds(times.at(-1))} ms.${faults.length ? ' ▲ a fault, or its end' : ''}`);
   }
 }

@@ -44,8 +44,8 @@ export class Latency {
     const box = this.box.querySelector('#phases');
     show(box, phases.length > 0);
     box.lastChild.replaceChildren(...phases.map(([name, ms]) => html('li', {}, `${name} ${ms === undefined ? 'not yet' : `${milliseconds(ms)} ms`}`)));
-    box.firstChild.replaceChildren(...phases.map(() => html('i')));
-    phases.forEach(([, ms = 0], i) => { box.firstChild.children[i].style.flexGrow = 1000 * ms; });
+    box.children[1].replaceChildren(...phases.map(() => html('i')));
+    phases.forEach(([, ms = 0], i) => { box.children[1].children[i].style.flexGrow = 1000 * ms; });
   }
 
   drawTable(groups, paper, model, range) {

@@ -61,8 +61,9 @@ void LeaderGaps::happened(ServerId server, std::string_view event, Term term, Pa
   const bool stands = event == "became_candidate";
   if ((stands || event == "began_pre_vote") && servers_.contains(server)) {
     Campaign& campaign = servers_[server].campaign;
-    if (!campaign.asked) campaign.asked = at;
-    if (!campaign.stood && stands) campaign.stood = at;
+    if (!campaign.first) campaign.first = at;
+    if (!stands || campaign.stood || !campaign.asked) campaign.asked = at;
+    campaign.stood = stands ? std::optional(at) : std::nullopt;
   }
   if (event == "became_leader") return leads(server, term, at);
   if (event == "heard_leader") return follows(server, term, at);
@@ -148,8 +149,10 @@ std::optional<LeaderGap> LeaderGaps::take() {
                 .failed_rounds = leader_.term - open_->term - 1};
   gap.won = std::max(leader_.since - gap.began, 0.0);
   gap.stood = std::clamp(leader_.campaign.stood.value_or(leader_.since) - gap.began, 0.0, gap.won);
-  gap.noticed =
+  gap.asked =
       std::clamp(leader_.campaign.asked.value_or(leader_.since) - gap.began, 0.0, gap.stood);
+  gap.noticed =
+      std::clamp(leader_.campaign.first.value_or(leader_.since) - gap.began, 0.0, gap.asked);
   open_.reset();
   return gap;
 }

@@ -30,8 +30,10 @@ struct LeaderGap {
   raft::ServerId leader = raft::kNobody;
   raft::Term term = 0;              // of the new leader
   std::uint64_t failed_rounds = 0;  // terms without a leader in between: split votes
-  // After how many milliseconds the winner first asked the others, became a candidate, and led.
+  // After how many milliseconds the winner first asked the others; and, in its last round, asked
+  // them, became a candidate, and led.
   double noticed = 0;
+  double asked = 0;
   double stood = 0;
   double won = 0;
 };
@@ -78,6 +80,7 @@ class LeaderGaps {
 
  private:
   struct Campaign {
+    std::optional<PageTime> first{};
     std::optional<PageTime> asked{};
     std::optional<PageTime> stood{};
   };

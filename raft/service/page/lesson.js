@@ -75,6 +75,6 @@ export class Lesson {
     if (!row) return;
     set(row, 'aria-current', 'step');
     const middle = row.offsetTop - (this.box.clientHeight - row.offsetHeight) / 2;
-    this.box.scrollTop = middle;
+    this.box.scrollTop = this.rows.find((each) => each?.offsetTop >= middle).offsetTop;
   }
 }

@@ -30,7 +30,7 @@ export class Live {
     this.pace = new Pace(this.view.flights);
     this.player = new Player(this.view, this.frames, {
       past: () => ({ records: this.past.recorded(), time: this.pace.time || 0 }),
-      save: () => download('recording.html', this.past.page(blank), 'text/html'),
+      save: () => download('recording.html', this.past.page(blank, this.player.recording?.records), 'text/html'),
     });
     this.connect();
     document.addEventListener('visibilitychange', () => this.restOrGoOn());
@@ -51,8 +51,10 @@ export class Live {
     events.addEventListener('message', ({ data }) => {
       const batch = data.split('\n').map((line) => JSON.parse(line));
       for (const record of batch) this.receive(record);
-      if (batch[0].is === 'start') this.past = new Past(batch[0]);
-      else this.past.add(batch);
+      // The clock of a demo goes on; that of `serve` may begin again.
+      if (batch[0].is !== 'start') this.past.add(batch);
+      else if (this.past.start.controls) this.past.resume();
+      else this.past = new Past(batch[0]);
     });
     events.addEventListener('error', () => {
       this.tell('The server does not answer, so this picture is old. The page continues when the ' +

@@ -35,7 +35,7 @@ export class Logs {
   draw(cluster, now) {
     const members = cluster.members();
     const seen = this.width + members.map((server) => `${server.id} ${server.state} ${server.last} ${server.durable} ` +
-      `${server.commit} ${server.applied} ${server.first} ${server.log.at(-1)} ${server.holds} ${server.commands}`).join();
+      `${server.commit} ${server.applied} ${server.first} ${server.snapshot} ${server.log.at(-1)} ${server.holds} ${server.commands}`).join();
     if (seen === this.seen || !this.width) return false;
     const last = Math.max(0, ...members.map((server) => server.last));
     if (now - this.drawn < (last - this.last > CELLS_MAX ? 1000 : last > this.last ? 250 : 0)) return true;
@@ -64,7 +64,8 @@ export class Logs {
     set(row, 'aria-label', `${fullName(server)}: ${plural(server.last, 'entry', 'entries')}, ${count(server.commit)} committed`);
     setText(name, shortName(server));
     setText(holds, server.state === 'down' ? '–' : server.holds.replace(/"(\w+)":/g, '$1:'));
-    set(cells, 'data-behind', server.last < from - 1 && `ends at #${server.last}`);
+    set(holds, 'data-snapshot', server.snapshot > 0 && server.holds.length < 14 && `snapshot #${server.snapshot}`);
+    set(cells, 'data-behind', server.last < from && from > 1 && `ends at #${server.last}`);
     while (cells.children.length > number) cells.lastChild.remove();
     while (cells.children.length < number) cells.append(html('div', { class: 'cell' }));
     [...cells.children].forEach((element, i) => {
@@ -72,7 +73,7 @@ export class Logs {
       set(element, 'class', stage ? `cell t${(term ?? 0) % COLORS}${stored ? '' : ' unstored'}` : 'cell');
       set(element, 'data-stage', stage);
       set(element, 'role', stage && 'img');
-      set(element, 'title', stage && `Entry ${from + i}${term ? ` of term ${term}` : ''}, ${stage}${text && `: ${text}`}`);
+      set(element, 'title', stage && `Entry ${from + i}${term ? ` of term ${term}` : ''}, ${stage}${term && text ? `: ${text}` : ''}`);
       setText(element, stage ? `#${from + i}${term ? ` ${label}${term}` : ''}\n${briefly(text)}` : '');
     });
   }

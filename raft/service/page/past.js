@@ -12,9 +12,16 @@ export class Past {
 
   // The first batch also tells what happened before the page was opened.
   add(batch) {
-    this.records.push(...batch);
+    const known = this.repeats ? this.records.at(-1)?.t ?? this.beginning : -Infinity;
+    this.repeats = false;
+    this.records.push(...batch.filter(({ t }) => !(t <= known)));
     if (this.beginning === undefined) this.forget(batch.length);
     else if (this.records.length > this.limit) this.forget(this.limit / 2);
+  }
+
+  // The page has connected again, and hears some of it once more.
+  resume() {
+    this.repeats = true;
   }
 
   forget(count) {
@@ -37,13 +44,13 @@ export class Past {
   }
 
   // A page that replays it, like those of replay_page(). `blank` is this one, before it has shown anything.
-  page(blank) {
+  page(blank, records = this.recorded()) {
     const known = new Map();
     const changes = (record) => Object.fromEntries(Object.entries(record).filter(([name, value]) => {
       const [key, text] = [`${record.id} ${name}`, JSON.stringify(value)];
       return ['is', 't', 'id'].includes(name) || (known.get(key) !== text && known.set(key, text));
     }));
-    const lines = this.recorded().map((record) => JSON.stringify(record.is === 'server' ? changes(record) : record));
+    const lines = records.map((record) => JSON.stringify(record.is === 'server' ? changes(record) : record));
     return `<!doctype html>\n${blank.slice(0, blank.lastIndexOf('</body>'))}<script type="application/json" id="recording">\n` +
       `${lines.join('\n').replaceAll('<', '\\u003c')}\n`;
   }

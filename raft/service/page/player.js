@@ -59,6 +59,15 @@ export class Player {
     this.play(false);
   }
 
+  // Adds what a live page has seen meanwhile. Returns false if that is only a moment.
+  catchUp() {
+    const { records, time } = this.live?.past() ?? {};
+    if (!(time > this.time + LEAD_MS)) return false;
+    this.open(records);
+    this.seek(this.time);
+    return true;
+  }
+
   close() {
     if (document.activeElement === this.button('live')) this.button('play').focus();
     this.recording = undefined;
@@ -75,15 +84,18 @@ export class Player {
   drawRange(min, max) {
     Object.assign(this.slider, { min, max });
     setText(this.box.querySelector('.duration'), this.recording ? `of ${clock(max)}` : '');
-    show(this.button('live'), Boolean(this.live && this.recording));
-    this.box.querySelector('select').disabled = this.button('next').disabled = !this.recording;
+    show(this.button('live'), Boolean(this.live));
+    this.box.querySelector('select').disabled = this.button('next').disabled = this.button('live').disabled = !this.recording;
     this.drawMarks();
   }
 
-  // `#t=1234.5` is a link to that time. Without one, the recording plays from its beginning.
+  // `#t=1234.5` is a link to that time; `n` counts records, where the time is not enough.
+  // Without one, the recording plays from its beginning.
   openLink() {
-    const time = new URLSearchParams(location.hash.slice(1)).get('t');
-    this.seek(Number(time) || 0);
+    const link = new URLSearchParams(location.hash.slice(1));
+    const [time, count] = [link.get('t'), Number(link.get('n'))];
+    if (this.recording.records[count - 1]) this.show(count);
+    else this.seek(Number(time) || 0);
     if (time !== null || matchMedia('(prefers-reduced-motion: reduce)').matches) return;
     this.play(true);
     this.waitForReaders(performance.now());
@@ -126,9 +138,11 @@ export class Player {
   step(forward, toParagraph = false) {
     this.freeze();
     this.play(false);
+    if (forward && !(this.recording.stepAfter(this.count) < this.recording.records.length)) this.catchUp();
     const { recording } = this;
     const paragraph = this.lesson.begins.find((index) => index >= this.count) ?? recording.records.length - 1;
-    const count = toParagraph ? paragraph + 1 : forward ? recording.stepAfter(this.count) : recording.stepBefore(this.count);
+    const count = toParagraph ? paragraph + 1 : forward ? recording.stepAfter(this.count) : recording.stepBefore(this.count) ??
+      Math.min(this.count, recording.countAt(recording.beginning));
     if (count === undefined) return;
     if (forward && !toParagraph) {
       this.view.jump();
@@ -161,7 +175,8 @@ export class Player {
 
   saveLink() {
     if (this.live) return;  // its link has the token
-    history.replaceState(null, '', `#t=${this.time.toFixed(1)}`);
+    const time = this.time.toFixed(1);
+    history.replaceState(null, '', `#t=${time}${this.recording.countAt(Number(time)) === this.count ? '' : `&n=${this.count}`}`);
   }
 
   draw(now) {
@@ -175,6 +190,7 @@ export class Player {
       this.playing && this.pace.waiting && now >= this.readUntil);
     this.lesson.draw(this.cluster);
     show(byId('next'), Boolean(byId('next').href) && this.count > (this.lesson.begins.at(-1) ?? this.recording.records.length - 1));
+    this.button('paragraph').disabled = byId('next').hidden && this.count > this.lesson.begins.at(-1);
     this.slider.value = this.time;
     setText(this.output, clock(this.time));
     set(this.slider, 'aria-valuetext', clock(this.time));
@@ -192,14 +208,15 @@ export class Player {
     this.count = pace.advance(this.cluster, recording.records, this.count, to, until, now);
     this.time = pace.time;
     if (this.count > explained) this.waitForReaders(now);
-    if (this.count < recording.records.length) return;
+    if (this.count < recording.records.length || this.catchUp()) return;
     if (this.live) this.close();
     else this.play(false);
   }
 
   listen() {
     const actions = { play: () => this.play(!this.playing), next: () => this.step(true),
-      previous: () => this.step(false), link: () => this.copyLink(), paragraph: () => this.step(true, true),
+      previous: () => this.step(false), link: () => this.copyLink(),
+      paragraph: () => (byId('next').hidden ? this.step(true, true) : byId('next').click()),
       live: () => this.close(), save: () => this.live.save() };
     for (const [name, action] of Object.entries(actions)) {
       this.button(name).addEventListener('click', action);

@@ -38,33 +38,38 @@ export function whyNoLeader(cluster) {
   const majority = Math.floor(voters.length / 2) + 1;
   const reached = voters.filter((server) => leader && !cureFor(server) && !isCut(cluster, leader, server));
   const isNew = cluster.newestTerm() === 0;
+  if (reached.length >= majority && leader.stalls?.includes('apply')) {
+    return { text: `The leader's apply() hangs, so clients get no answer: unstall ${nameOf(cluster, leader.id)}, or hand over.`, lasts: true };
+  }
   if (reached.length >= majority || voters.length === 0) return undefined;
   const missing = voters.filter((server) => server.state !== 'up').map(({ id }) => id);
+  if (isNew && missing.length === voters.length) return undefined;  // none has answered yet
   if (isNew && cluster.about.live && missing.length > 0) {
     return { text: `A new cluster begins when all its servers have met: it waits for ${namesOf(cluster, missing)}.`, lasts: true };
   }
-  if (isNew && missing.length === voters.length) return { text: 'No server has started yet.' };
-  const advice = adviceFor(cluster, voters, majority);
+  const knowsLinks = !cluster.about.live || cluster.about.controls;
+  const cure = adviceFor(cluster, voters, majority);
+  const advice = cure && !knowsLinks && missing.length > 0 ? `find out why there is no answer from ${namesOf(cluster, missing)}` : cure;
   const needs = majority === 1 ? 'a server' : `${NUMBERS[majority] ?? majority} connected servers`;
   if (advice) return { text: `${leader ? 'A commit' : 'A leader'} needs ${needs}: ${advice}.`, lasts: true };
   if (leader) return { text: `${fullName(leader)} reaches no majority, so it cannot commit.` };
-  const isSlow = [...cluster.links.values()].some(({ delay }) => 2 * delay >= cluster.timing.shortest);
+  const isFast = (a, b) => !cureFor(a) && !cureFor(b) && !isCut(cluster, a, b) && !(2 * cluster.link(a.id, b.id).delay >= cluster.timing.shortest);
+  const isSlow = !voters.some((a) => voters.filter((b) => isFast(a, b)).length >= majority);
   if (isSlow) return { text: 'Votes on slow links take longer than the election timeout: heal the links.' };
   if (!voters.some(({ state, role }) => state === 'up' && role !== 'follower')) {
     return { text: 'The servers wait until an election timeout runs out.' };
   }
-  const knowsLinks = !cluster.about.live || cluster.about.controls;
   return { text: `A candidate needs ${majority} of ${voters.length} votes.${knowsLinks ? '' : ' If this lasts, check the network and the disks.'}` };
 }
 
-// `cut: A–B, A–C · +50 ms: B–C`
+// `Cut: A–B, A–C · +50 ms: B–C`
 export function brokenLinks(cluster) {
   const members = cluster.members();
   const kinds = new Map();
   for (const a of members) {
     for (const b of members.filter(({ id }) => id > a.id)) {
       const delay = Math.max(cluster.link(a.id, b.id).delay ?? 0, cluster.link(b.id, a.id).delay ?? 0);
-      const kind = isCut(cluster, a, b) ? 'cut' : delay && `+${delay} ms`;
+      const kind = isCut(cluster, a, b) ? 'Cut' : delay && `+${delay} ms`;
       if (kind) kinds.set(kind, [...kinds.get(kind) ?? [], `${shortName(a)}–${shortName(b)}`]);
     }
   }
@@ -74,11 +79,12 @@ export function brokenLinks(cluster) {
 // The steps of the last failover, as [name, milliseconds]. The last one has no time until it has ended.
 export function phasesOf({ gaps, commits }) {
   if (gaps?.won === undefined) return [];
-  const { t, elapsed, noticed, stood, won, term } = gaps;
+  const { t, elapsed, noticed, asked, stood, won, term } = gaps;
   let committed;
   for (const commit of newestFirst(commits)) {
     if (commit.term === term) committed = Math.max(0, commit.t - (t - elapsed) - won);
     if (commit.term <= term) break;
   }
-  return [['noticing', noticed], ['pre-vote', stood - noticed], ['vote', won - stood], ['first commit', committed]];
+  return [['noticing', noticed], ...(asked > noticed ? [['failed rounds', asked - noticed]] : []),
+    ['pre-vote', stood - asked], ['vote', won - stood], ['first commit', committed]];
 }

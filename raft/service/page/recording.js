@@ -23,6 +23,12 @@ export function parseRecords(text) {
   return records;
 }
 
+// Live servers have no sentences about their logs.
+function isStep({ is, id, last, applied }, { about, servers }) {
+  const before = is === 'server' && servers.get(id);
+  return ['note', 'violation', 'end'].includes(is) || (about.sampled && (is === 'client' || last > before?.last || applied > before?.applied));
+}
+
 export class Recording {
   constructor(records) {
     this.records = records;
@@ -76,7 +82,7 @@ export class Recording {
       // A step includes the changes that its sentence is about. A recording may begin with older sentences.
       const continues = this.steps.at(-1) === index - 1 && this.times[index - 1] === time;
       if (continues && ['server', 'link'].includes(record.is)) this.steps[this.steps.length - 1] = index;
-      else if (['note', 'violation', 'end'].includes(record.is) && !(record.t < this.times[0])) this.steps.push(index);
+      else if (isStep(record, cluster) && !(record.t < this.times[0])) this.steps.push(index);
       cluster.apply(record);
     });
     if (this.copies.length === 0) this.copies.push(cluster);

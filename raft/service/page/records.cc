@@ -101,6 +101,7 @@ void Records::add(const LeaderGap& gap, const raft::Timing& timing) {
   add("gap", gap.began + gap.elapsed,
       {{"elapsed", rounded(gap.elapsed)},
        {"noticed", rounded(gap.noticed)},
+       {"asked", rounded(gap.asked)},
        {"stood", rounded(gap.stood)},
        {"won", rounded(gap.won)},
        {"cause", gap.cause},

@@ -12,11 +12,10 @@ export function roleOf(cluster, server) {
   return leader ? `follows ${shortName(leader)}` : 'waits';
 }
 
-function voteOf(cluster, server, narrow) {
-  if (!server.term) return 'no term yet';
+function voteOf(cluster, server, separator) {
   const vote = cluster.servers.get(server.vote);
-  if (!vote || narrow) return `term ${server.term}`;
-  return `term ${server.term}, voted ${shortName(vote)}`;
+  if (!vote || !separator) return `term ${server.term}`;
+  return `term ${server.term}${separator}voted ${shortName(vote)}`;
 }
 
 // The place of server `i` of `count`, so that all of them together fill the box.
@@ -156,7 +155,9 @@ export class Ring {
     set(button, 'aria-pressed', chosen ? 'true' : 'false');
     setText(name, shortName(server));
     setText(role, roleOf(cluster, server));
-    setText(vote, voteOf(cluster, server, this.narrow));
+    const isBeside = vote.parentNode.matches('.left, .right');
+    const separator = this.narrow && (isBeside || this.ids.length === 2) ? isBeside && this.ids.length <= 5 && '\n' : ', ';
+    setText(vote, voteOf(cluster, server, separator));
     set(button, 'title', fullName(server));
   }
 

@@ -11,10 +11,9 @@ import { Ring } from './ring.js';
 import { csvOf } from './series.js';
 import { ServerPanel } from './server_panel.js';
 import { Announcer, Timeline } from './timeline.js';
-import { fullName, plural, setting } from './words.js';
+import { ASIDE, fullName, plural, setting } from './words.js';
 
 const READING_MS = 1500;
-const ASIDE = /^(\(|The script: )/;  // single messages that are lost, and statements
 const INVITATION = 'One server leads, and the others copy its log. What if the leader fails?';
 
 export class View {

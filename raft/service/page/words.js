@@ -2,6 +2,8 @@
 
 const WHOLE = new Intl.NumberFormat('en-US', { maximumFractionDigits: 0 });  // slow to create
 
+export const ASIDE = /^(\(|The script: )/;  // single messages that are lost, and statements
+
 // Three significant digits, like the tables of the benchmarks.
 export function milliseconds(ms) {
   if (!Number.isFinite(ms)) return '–';

@@ -159,7 +159,15 @@ void Recorder::look_at(ServerId server) {
     last = picture_of(cluster(), server);
     add_data(last, before);
   } else {
-    asked_.erase(server);
+    for (const auto& [text, open] : std::exchange(asked_[server], {})) {
+      if (open.empty() || open.front() > cluster().now()) continue;
+      records_.add(now(), ClientPicture{.text = text,
+                                        .server = server,
+                                        .writes = !text.starts_with("get "),
+                                        .answer = "none: the server has ended",
+                                        .elapsed = cluster().now() - open.front(),
+                                        .has_failed = true});
+    }
     last.id = server;
     last.name = cluster().name(server);
     last = picture_of_stopped(std::move(last));
@@ -186,7 +194,7 @@ void Recorder::add_data(ServerPicture& picture, const ServerPicture& before) {
   picture.durable = log.durable().index;
   picture.commands = texts_.of(log);
   picture.holds = before.holds;
-  if (picture.applied == before.applied && !before.holds.empty()) return;
+  if (picture.applied == before.applied && !before.holds.empty() && before.holds != "...") return;
   const raft::ReplicatedMap& map = cluster().map(picture.id);
   const std::string own = clients_ == nullptr ? "" : clients_->describe_state(map);
   picture.holds = own.empty() ? for_page(text_of(map)) : own;

@@ -148,8 +148,9 @@ Task<> run_server(const Definition& service, raft::ServerSetup setup) {
   add_rpc_methods(service, server);
   add_http_routes(service, setup.key_lifetime.value_or(service.key_lifetime), server);
   server.api().on_response(net::errors_as_json);
-  DataWindow window(service, stalling_storage, stalling_machine);
-  observer.serve(rpc.server(), node, transport, setup.breakable ? &window : nullptr);
+  std::optional<DataWindow> window;
+  if (setup.breakable) window.emplace(service, stalling_storage, stalling_machine);
+  observer.serve(rpc.server(), node, transport, window ? &*window : nullptr);
   rpc.server().handle_reserved({.name = "tasks", .has_bare_name = true}, tasks_as_text);
   Event stopping;
   Task<> serving = serve_all(setup, server, observer, wire.connections_max, stopping);

@@ -23,7 +23,7 @@ bool is_request_of(const Method& method, std::span<const std::byte> command) {
   try {
     return method.encode && method.request.unpack(in, request.get()) &&
            std::ranges::equal(std::span<const std::byte>(method.encode(request.get())), command);
-  } catch (const raft::Refused&) {
+  } catch (const std::exception&) {
     return false;
   }
 }
@@ -71,10 +71,9 @@ std::string text_of_command(const Definition& service, std::span<const std::byte
   net::Unpacker in(command);
   if (const Method* method = service.state == nullptr ? nullptr : take_method(service, in))
     return text_of(*method, in.rest());
-  for (const Method& method : service.methods) {
-    if (is_request_of(method, command)) return text_of(method, command);
-  }
-  return text_of_bytes(command);
+  const auto fits = [command](const Method& method) { return is_request_of(method, command); };
+  if (std::ranges::count_if(service.methods, fits) != 1) return text_of_bytes(command);
+  return text_of(*std::ranges::find_if(service.methods, fits), command);
 }
 
 std::string text_of(const raft::MapCommand& command) {
@@ -109,7 +108,7 @@ std::string summary_of(const Definition& service, const raft::StateMachine& mach
     return for_page(text_of(*map));
   if (service.state == nullptr) return {};
   const raft::SharedBytes packed = Value(*service.state, struct_in(machine)).packed();
-  if (packed.size() > kDecodedBytesMax) return fmt::format("({} KB)", packed.size() / 1000);
+  if (packed.size() > kDecodedBytesMax / 8) return std::string(kTooLargeToShow);
   return for_page(to_text(packed, service.state->shape()));
 } catch (const std::exception& thrown) {
   return for_page(thrown.what());

@@ -28,7 +28,10 @@ namespace coracle::service_detail {
 [[nodiscard]] std::string text_of(const raft::ReplicatedMap& map);
 [[nodiscard]] std::string text_of_map_command(std::span<const std::byte> command);
 
-// Returns    the beginning of the state; an empty text if the service does not say how.
+inline constexpr std::string_view kTooLargeToShow = "(too large)";
+
+// Returns    the beginning of the state, or kTooLargeToShow; an empty text if the service does not
+// say how.
 //   Requires   that nothing changes the state machine meanwhile.
 [[nodiscard]] std::string summary_of(const Definition& service, const raft::StateMachine& machine);
 

@@ -9,8 +9,7 @@ namespace coracle::service_detail {
 class DataWindow {
  public:
   //   Borrows    everything for its lifetime.
-  DataWindow(const Definition& service, const StallingStorage& storage,
-             const StallingMachine& machine)
+  DataWindow(const Definition& service, const StallingStorage& storage, StallingMachine& machine)
       : service_(service),
         storage_(storage),
         machine_(machine),
@@ -19,18 +18,16 @@ class DataWindow {
               !service_.describe_command &&
               dynamic_cast<const raft::ReplicatedMap*>(&machine_.inner()) != nullptr;
           return is_map ? text_of_map_command(command) : text_of_command(service_, command);
-        }) {}
+        }) {
+    machine.on_change = [this] {
+      if (holds_ != kTooLargeToShow) holds_ = summary_of(service_, machine_.inner());
+    };
+    if (machine.as_durable() == nullptr) machine.on_change();
+  }
 
   void add_to(Observation& seen, const raft::Log& log) {
     for (const raft::AppendedEntry& each : storage_.latest()) texts_.add(each.index, each.entry);
     seen.commands = texts_.of(log);
-    if (!machine_.is_changing() && described_ != seen.status.applied_index && now() >= next_) {
-      constexpr int kRest = 50;  // a large state is described less often
-      const auto began = std::chrono::steady_clock::now();
-      holds_ = summary_of(service_, machine_.inner());
-      described_ = seen.status.applied_index;
-      next_ = deadline_after(now(), kRest * (std::chrono::steady_clock::now() - began));
-    }
     seen.holds = holds_;
   }
 
@@ -40,8 +37,6 @@ class DataWindow {
   const StallingMachine& machine_;
   EntryTexts texts_;
   std::string holds_;
-  raft::LogIndex described_ = 0;
-  TimePoint next_{};
 };
 
 }  // namespace coracle::service_detail

@@ -206,6 +206,7 @@ void LiveView::take(Server& server, const ObservedEvent& event) {
 void LiveView::take(Server& server, const ObservedVote& vote) {
   server.seen = std::max(server.seen, vote.number);
   const PageTime sent = time_of(vote.sent + server.clock);
+  if (sent < 0) return;  // before anybody was looking
   const PageTime answered = time_of(vote.answered + server.clock);
   const PageTime arrived = vote.answered == 0 ? time_now() : (sent + answered) / 2;
   Json request{{"kind", vote.kind}, {"from", server.id}, {"to", vote.to}, {"sent", sent}};

@@ -2,13 +2,13 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
 #include <vector>
 
 #include <coracle/raft/service/page/records.h>
-#include <coracle/raft/service/view/counted.h>
 #include <coracle/raft/state_machine.h>
 #include <coracle/raft/storage.h>
 #include <coracle/runtime/event.h>
@@ -80,14 +80,15 @@ class StallingMachine final : public raft::StateMachine {
 
   Task<std::vector<raft::SharedBytes>> apply(std::span<const raft::Command> commands) override {
     co_await stall_.passed();
-    const Counted changing(changes_);
-    co_return co_await inner_.apply(commands);
+    std::vector<raft::SharedBytes> results = co_await inner_.apply(commands);
+    if (on_change) on_change();
+    co_return results;
   }
 
   Task<std::unique_ptr<raft::StateImage>> image() override { return inner_.image(); }
   Task<> restore(raft::SnapshotReader& in) override {
-    const Counted changing(changes_);
     co_await inner_.restore(in);
+    if (on_change) on_change();
   }
   [[nodiscard]] std::uint64_t newest_behaviour() const override {
     return inner_.newest_behaviour();
@@ -98,12 +99,13 @@ class StallingMachine final : public raft::StateMachine {
   [[nodiscard]] raft::DurableStateMachine* as_durable() override { return inner_.as_durable(); }
 
   [[nodiscard]] const raft::StateMachine& inner() const { return inner_; }
-  [[nodiscard]] bool is_changing() const { return changes_ > 0; }
+
+  // Is called while nothing else uses the state machine.
+  std::function<void()> on_change;
 
  private:
   raft::StateMachine& inner_;
   Stall& stall_;
-  int changes_ = 0;
 };
 
 }  // namespace coracle::service_detail

@@ -39,7 +39,7 @@ demoTest('a load shows what a hung leader costs; the page is rewound and saved',
   await see(page, '#client .hint', /\d writes/);
   await demo.command(`pause ${first.id}`);
   await see(page, '#client .hint', /slowest [\d,]{3,} ms/);
-  await see(page, '#phases ol', /^noticing [\d,]{3,} mspre-vote [\d.,]+ msvote [\d.,]+ msfirst commit [\d.,]+ ms$/);
+  await see(page, '#phases ol', /^noticing [\d,]{3,} ms.*pre-vote [\d.,]+ msvote [\d.,]+ msfirst commit [\d.,]+ ms$/);
   await page.click('text="Stop the load"');
   await demo.command('set x </script>');
   await see(page, '.holds', '</script>');
@@ -101,10 +101,11 @@ demoTest('the first screen has the ring and the logs, also in a lesson', async (
     await see(page, `.server[data-server="${servers}"] .role`, 'follows');
     await expectOrder(page);
   }
-  await page.click('text="Lessons"');
+  await page.goto(await page.locator('#lessons:visible').evaluate((link) => link.href));
   await page.click('text=Entries of earlier terms');
   await page.goto(`${page.url()}#t=0`);
   for (let paragraph = 0; paragraph < 4; paragraph++) await page.click('text="Continue"');
+  await page.reload();
   await see(page, '#explanation', 'A has copied x=1 to C');
   await see(page, `${row(3)} [title="Entry 2 of term 1, on disk: x=1"]`);
   await see(page, `${row(5)} [title^="Entry 2 of term 2"]`);
