@@ -119,7 +119,8 @@ raft::Program make_store() {
       .describe("Deletes a key");
   store.events<Change>();
   store.random_request([](const ReplicatedMap&, Random& random) {  // the load of the demo
-    return Set{.key = random.chance(0.5) ? "x" : "y", .value = std::to_string(random.below(100))};
+    const char* const key = random.chance(0.5) ? "x" : "y";
+    return Set{.key = key, .value = std::to_string(random.below(100))};
   });
   store.on_start(extend_server);
   return store;
