@@ -78,6 +78,13 @@ test('the past is bounded, and still describes the whole cluster when it is save
     ['</script><!--', 100, 'down', 'cut', undefined]);
 });
 
+test('the past begins when the page is opened, and keeps earlier failovers', () => {
+  const past = new Past({});
+  past.add([{ is: 'gap', t: 1 }, { is: 'gap', t: 2 }, server(1, { t: 900 })]);
+  assert.equal(past.recorded()[0].t, 900);
+  assert.equal(past.recorded().filter(({ is }) => is === 'gap').length, 2);
+});
+
 test('the demo has the current lessons: run raft/lessons/record', () => {
   const folder = new URL('../../raft/lessons/', import.meta.url);
   const read = (name) => readFileSync(new URL(name, folder));

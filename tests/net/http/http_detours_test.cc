@@ -48,6 +48,14 @@ TEST(Redirects, KeepCredentialsFromOtherHostsAndNeverLeaveHttps) {
                Error);
 }
 
+TEST(Redirects, DoNotSendAStreamedBodyAgain) {
+  HttpClientRequest request("PUT", "http://a/");
+  request.set_body([](std::span<std::byte>) -> Task<std::size_t> { co_return 0; });
+  const HttpHeaders headers("Location: /b\r\n");
+  EXPECT_FALSE(redirected(request, 307, headers));
+  EXPECT_TRUE(redirected(request, 303, headers));
+}
+
 TEST(Redirects, AreFollowedOnlyAsFarAsAsked) {
   HttpWorld world([](HttpServer& server) {
     server.get("/{n}", [](HttpRequest& request) {

@@ -289,6 +289,13 @@ TEST(Rfc7692Server, S6_1_RefusesTheBitOnOtherFramesAndChecksTheResult) {
   expect_failure(
       {frame(0xc1, deflated("\xff")), frame(0xc2, "\xff\xff"), frame(0xc2, "\0\x09\0\xf6\xff"s)},
       1007, kOffersDeflate);
+  expect_failure({frame(0xc1, deflated("a\xff in the middle"))}, 1007, kOffersDeflate);
+}
+
+TEST(Rfc7692Server, LimitsFinalBlocks) {
+  std::string blocks;
+  for (int count = 0; count < 20; ++count) blocks += "\x03\0"s;  // final and empty
+  expect_failure({frame(0xc2, blocks)}, 1009, kOffersDeflate);
 }
 
 TEST(Rfc7692Server, S7_2_1_KeepsToItsWindowAndForgetsEachMessage) {
