@@ -50,7 +50,8 @@ function(coracle_package)
   write_basic_package_version_file(${PROJECT_BINARY_DIR}/CoracleConfigVersion.cmake
     COMPATIBILITY AnyNewerVersion)
   install(FILES ${PROJECT_BINARY_DIR}/CoracleConfigVersion.cmake
-    ${PROJECT_SOURCE_DIR}/cmake/CoracleConfig.cmake DESTINATION ${folder})
+    ${PROJECT_SOURCE_DIR}/cmake/CoracleConfig.cmake ${PROJECT_SOURCE_DIR}/cmake/CoracleGrpc.cmake
+    DESTINATION ${folder})
   install(EXPORT CoracleTargets NAMESPACE Coracle:: DESTINATION ${folder})
   install(DIRECTORY ${coracle_earlier_include}/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
   install(FILES ${PROJECT_SOURCE_DIR}/LICENSE
@@ -75,7 +76,8 @@ macro(coracle_debian_package)
   foreach(package IN LISTS CORACLE_DEBIAN_DEPENDS)
     string(APPEND CPACK_DEBIAN_PACKAGE_DEPENDS ", ${package}")
   endforeach()
-  set(CPACK_DEBIAN_PACKAGE_SUGGESTS "cmake (>= 3.25), libssl-dev, prometheus-cpp-dev, libpq-dev, libhiredis-dev")
+  set(CPACK_DEBIAN_PACKAGE_SUGGESTS "cmake (>= 3.25), libssl-dev, prometheus-cpp-dev, libpq-dev, libhiredis-dev, \
+libnghttp2-dev, libprotobuf-dev, protobuf-compiler")
   set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "coroutines for networked services, and Raft")
   set(libraries_description "Networked services in C++20, written as straight-line coroutines
 on libuv: tasks with structured concurrency, timers, sockets and

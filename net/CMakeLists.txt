@@ -166,6 +166,8 @@ if(DEFINED CORACLE_DEPENDENCY_llhttp AND DEFINED CORACLE_DEPENDENCY_zlib)
       http/http_connection_upgrade.cc
       http/http_cookies.cc
       http/http_date.cc
+      http/http_exchange.cc
+      http/http_exchange_sending.cc
       http/http_fields.cc
       http/http_form.cc
       http/http_grammar.cc
@@ -207,10 +209,54 @@ if(DEFINED CORACLE_DEPENDENCY_llhttp AND DEFINED CORACLE_DEPENDENCY_zlib)
       http_message.h
       http_request.h
       http_server.h
+      http_version.h
       json.h
       json/shape.h
       websocket.h
     USES net llhttp zlib spdlog json)
+endif()
+
+if(TARGET coracle_http AND DEFINED CORACLE_DEPENDENCY_nghttp2)
+  coracle_library(http2
+    SOURCES
+      http2/client_session.cc
+      http2/http2.cc
+      http2/server_exchange.cc
+      http2/server_session.cc
+      http2/session.cc
+      http2/stream.cc
+    HEADERS
+      http2.h
+    USES http nghttp2)
+endif()
+
+if(TARGET coracle_http2 AND DEFINED CORACLE_DEPENDENCY_protobuf)
+  coracle_library(grpc
+    SOURCES
+      grpc/built_in_services.cc
+      grpc/client_call.cc
+      grpc/grpc_channel.cc
+      grpc/grpc_server.cc
+      grpc/grpc_status.cc
+      grpc/wire.cc
+    HEADERS
+      grpc_client.h
+      grpc_server.h
+      grpc_status.h
+    USES http2 protobuf)
+  target_link_libraries(coracle_grpc INTERFACE ${CORACLE_DEPENDENCY_protobuf})
+  add_executable(protoc-gen-coracle grpc/plugin.cc)
+  add_executable(Coracle::grpc_plugin ALIAS protoc-gen-coracle)
+  target_compile_features(protoc-gen-coracle PRIVATE cxx_std_20)
+  target_compile_options(protoc-gen-coracle PRIVATE -O0 -g0)
+  target_link_libraries(protoc-gen-coracle PRIVATE ${PROTOC_LIBRARY} ${CORACLE_DEPENDENCY_protobuf})
+  set_target_properties(protoc-gen-coracle PROPERTIES EXPORT_NAME grpc_plugin)
+  add_dependencies(coracle_libraries protoc-gen-coracle)
+  if(CORACLE_INSTALL)
+    install(TARGETS protoc-gen-coracle EXPORT CoracleTargets)
+  elseif(NOT PROJECT_IS_TOP_LEVEL)
+    set_target_properties(coracle_http2 coracle_grpc protoc-gen-coracle PROPERTIES EXCLUDE_FROM_ALL ON)
+  endif()
 endif()
 
 # The same numbers as text for Prometheus, and those of services.

@@ -1,4 +1,4 @@
-// Sends HTTP/1.1 requests.
+// Sends HTTP requests.
 //
 //   net::HttpClient client;
 //   const net::HttpResponse response = co_await client.get("http://127.0.0.1:8080/hello/ann");
@@ -31,6 +31,9 @@ class GzipBody;
 class HttpClient;
 class HttpClientConnection;
 class HttpProxies;
+class HttpResponseSource;
+class HttpSharedConnections;
+class HttpVersion;
 struct HttpUrl;
 
 struct HttpClientOptions {
@@ -74,6 +77,8 @@ struct HttpClientOptions {
   // Without `proxy`: whether to obey `http_proxy`, `https_proxy`, `all_proxy` and `no_proxy` of the
   // environment, in lower or upper case. They do not apply to loopback addresses.
   bool uses_proxy_variables = false;
+  // An Http2 (http2.h), to speak HTTP/2 where the server does. It must outlive the client.
+  const HttpVersion* http2 = nullptr;
 };
 
 // The server has answered the handshake of a WebSocket with another status than 101.
@@ -150,7 +155,8 @@ class HttpDownload {
   [[nodiscard]] std::optional<std::string_view> header(std::string_view name) const {
     return headers().find(name);
   }
-  // As in HttpResponse.
+  // As in HttpResponse; trailers once the body has been read to its end.
+  [[nodiscard]] HttpHeaders trailers() const;
   [[nodiscard]] const std::string& redirected_to() const { return redirected_to_; }
 
   // Reads the next part of the body, as soon as it arrives.
@@ -165,18 +171,19 @@ class HttpDownload {
  private:
   friend class HttpClient;
 
-  HttpDownload(HttpClient& client, std::unique_ptr<HttpClientConnection> connection);
+  HttpDownload(HttpClient& client, std::unique_ptr<HttpResponseSource> source);
   [[nodiscard]] Task<HttpResponse> read_all(std::size_t bytes_max);
   [[nodiscard]] Task<std::size_t> read_decoded(std::span<std::byte> into);
 
   HttpClient* client_;
-  std::unique_ptr<HttpClientConnection> connection_;
+  std::unique_ptr<HttpResponseSource> source_;
   std::unique_ptr<GzipBody> gzip_;
   std::string redirected_to_;
 };
 
-// Any number of tasks may share a client; each request has a connection of its own while it lasts.
-// Connections are used again for later requests to the same server. Belongs to one loop.
+// Any number of tasks may share a client; in HTTP/1.1, each request has a connection of its own
+// while it lasts. Connections are used again for later requests to the same server. Belongs to one
+// loop.
 //
 // It keeps no cookies.
 //
@@ -243,11 +250,15 @@ class HttpClient {
   [[nodiscard]] Task<std::unique_ptr<HttpClientConnection>> connect(const HttpUrl& url,
                                                                     bool needs_tunnel);
   [[nodiscard]] Task<std::unique_ptr<HttpClientConnection>> take_idle(const HttpUrl& url);
+  [[nodiscard]] Task<Stream> open_stream(const HttpUrl& url, bool needs_tunnel);
+  [[nodiscard]] Task<std::unique_ptr<HttpResponseSource>> begin_shared(
+      std::shared_ptr<const HttpClientRequest> request, const HttpUrl& url, bool may_repeat);
   void keep(std::unique_ptr<HttpClientConnection> connection);
 
   HttpClientOptions options_;
   std::unique_ptr<const HttpProxies> proxies_;
-  std::map<std::string, std::weak_ptr<Mutex>> handshakes_;   // of WebSockets, by server
+  std::unique_ptr<HttpSharedConnections> shared_;
+  std::map<std::string, std::weak_ptr<Mutex>> handshakes_;   // by server
   std::vector<std::unique_ptr<HttpClientConnection>> idle_;  // the last one was used last
 };
 

@@ -160,6 +160,8 @@ class HttpResponse {
 
   // Returns    the URL that a client has followed redirects to; empty if there were none.
   [[nodiscard]] const std::string& redirected_to() const { return redirected_to_; }
+  // Returns    the headers that a client has received after the body.
+  [[nodiscard]] HttpHeaders trailers() const { return trailers_.view(); }
 
  private:
   friend class HttpConnection;
@@ -169,6 +171,7 @@ class HttpResponse {
   HttpHeaderList headers_;
   std::string body_;
   std::string redirected_to_;
+  HttpHeaderList trailers_;
 };
 
 // The request is answered with an error status. A handler throws it instead of returning a

@@ -21,7 +21,7 @@
 
 namespace coracle::net {
 
-class HttpConnection;
+class HttpExchange;
 
 // One request. Exists, with everything that it returns as a view, until the handler has ended.
 class HttpRequest {
@@ -37,6 +37,8 @@ class HttpRequest {
   // Returns    the path of its route as it was registered, `/hello/{name}`; empty if it has none.
   //            Decide about permissions by this: the same target can be written in many ways.
   [[nodiscard]] std::string_view route() const { return route_; }
+  // Returns    `1.0`, `1.1` or `2`.
+  [[nodiscard]] std::string_view version() const;
   // Returns    when its headers had arrived.
   [[nodiscard]] TimePoint arrived() const { return arrived_; }
 
@@ -102,15 +104,17 @@ class HttpRequest {
   //   Borrows    `into` and this request until it returns.
   //   Requires   a non-empty buffer; no other read in progress.
   [[nodiscard]] Task<std::size_t> read(std::span<std::byte> into);
+  // Returns    the headers after the body, once that has been read to its end.
+  [[nodiscard]] HttpHeaders trailers() const;
 
  private:
-  friend class HttpConnection;
+  friend class HttpExchange;
   friend class HttpFiles;
   friend class HttpRoutes;
 
-  explicit HttpRequest(HttpConnection& connection) : connection_(connection) {}
+  explicit HttpRequest(HttpExchange& exchange) : exchange_(exchange) {}
 
-  HttpConnection& connection_;
+  HttpExchange& exchange_;
   std::string_view method_;
   std::string_view target_;
   std::string_view route_;
@@ -143,6 +147,9 @@ class HttpResponseStream {
   void set_header(std::string_view name, std::string_view value);
   void add_header(std::string_view name, std::string_view value);
   void set_cookie(std::string_view name, std::string_view value, const CookieOptions& options = {});
+  // Adds a header that follows the body, at any time. HTTP/1.0 has none, nor has HTTP/1.1 with a
+  // Content-Length.
+  void add_trailer(std::string_view name, std::string_view value);
 
   // Sends a part of the body. Waits while the client does not read, so that memory stays bounded.
   //   Returns    once the stream has accepted all of it.
@@ -180,12 +187,12 @@ class HttpResponseStream {
   }
 
  private:
-  friend class HttpConnection;
+  friend class HttpExchange;
 
-  explicit HttpResponseStream(HttpConnection& connection) : connection_(connection) {}
+  explicit HttpResponseStream(HttpExchange& exchange) : exchange_(exchange) {}
   [[nodiscard]] Task<> upgrade(WebSocketHandler handler, const WebSocketOptions& options);
 
-  HttpConnection& connection_;
+  HttpExchange& exchange_;
   HttpResponse head_;
 };
 

@@ -1,4 +1,4 @@
-// Answers HTTP/1.1 requests.
+// Answers HTTP requests.
 //
 //   net::HttpServer server;
 //   server.get("/hello/{name}", [](net::HttpRequest& request) -> net::HttpResponse {
@@ -34,6 +34,7 @@
 namespace coracle::net {
 
 class HttpRoutes;
+class HttpVersion;
 
 struct HttpServerOptions {
   // The longest request line with its headers: 414 if the line is longer, 431 if all of it is.
@@ -63,6 +64,8 @@ struct HttpServerOptions {
   // Whether to compress text, JSON and XML of at least 1 KiB with gzip, for clients that accept it.
   // The size of a compressed response can betray a secret that stands beside an attacker's text.
   bool compresses = false;
+  // An Http2 (http2.h), to speak HTTP/2 as well. It must outlive the server.
+  const HttpVersion* http2 = nullptr;
 };
 
 // What a handler may return: an HttpResponse; a text; or, as JSON, a struct with CORACLE_FIELDS, a
@@ -108,8 +111,8 @@ using HttpResponseHook = std::function<void(const HttpRequest& request, HttpResp
 // The routes of a service. Owns no connections: each call of serve() handles one, and any number
 // may run at the same time. Belongs to one loop.
 //
-// The requests of one connection are answered one after the other, those of different connections
-// at the same time. What the server answers itself:
+// In HTTP/1.1, the requests of one connection are answered one after the other, those of different
+// connections at the same time. What the server answers itself:
 //   400  the request is malformed, or ambiguous: see "Bad input" in docs/guide/http.md
 //   204  OPTIONS, for a route without a handler for it: Allow lists the methods that it has
 //   404  there is no such route           405  there is, but not with this method (see Allow)
@@ -209,6 +212,7 @@ class HttpServer : public ConnectionServer {
 
  private:
   friend class HttpConnection;
+  friend class HttpExchange;
   friend class HttpRoutes;
 
   // One of the two functions is set.

@@ -106,6 +106,7 @@ std::size_t StreamCore::take_buffered(std::span<std::byte> into) {
 }
 
 std::span<std::byte> StreamCore::waiting_buffer() const {
+  if (layer_ != nullptr) return layer_->buffer_for_below();
   return reader_ != nullptr ? reader_->buffer_ : std::span<std::byte>();
 }
 
@@ -154,6 +155,7 @@ std::span<std::byte> StreamCore::waiting_buffer() const {
 }
 
 [[gnu::hot]] void StreamCore::complete_read(std::size_t bytes) {
+  if (layer_ != nullptr) return layer_->arrived(bytes);
   ReadOperation& reader = *std::exchange(reader_, nullptr);
   reader.buffer_ = reader.buffer_.first(bytes);
   reader.complete();

@@ -14,9 +14,9 @@ GzipBody::GzipBody(HttpHeaders received) {
 }
 
 // Like gzip itself, it reads several members, and ignores anything else after one.
-Task<std::size_t> GzipBody::read(HttpClientConnection& connection, std::span<std::byte> into) {
+Task<std::size_t> GzipBody::read(HttpResponseSource& source, std::span<std::byte> into) {
   const auto demand = [&](bool holds) {
-    if (!holds) throw Error(EBADMSG, "decompress the response of", connection.url().authority);
+    if (!holds) throw Error(EBADMSG, "decompress the response of", source.url().authority);
   };
   for (std::string text;;) {
     if (inflater_.has_ended() && !input_.empty()) {
@@ -27,7 +27,7 @@ Task<std::size_t> GzipBody::read(HttpClientConnection& connection, std::span<std
     demand(inflater_.append(text, input_, std::min(into.size(), kDeflatedOnLoopBytesMax)));
     if (!text.empty()) co_return text.copy(reinterpret_cast<char*>(into.data()), text.size());
     if (!input_.empty()) continue;
-    const std::size_t bytes = co_await connection.read(std::as_writable_bytes(std::span(buffer_)));
+    const std::size_t bytes = co_await source.read(std::as_writable_bytes(std::span(buffer_)));
     demand(bytes > 0 || inflater_.has_ended() || !has_begun_);
     if (bytes == 0) co_return 0;
     has_begun_ = true;

@@ -5,7 +5,7 @@
 #include <string>
 
 #include <coracle/net/http/deflate.h>
-#include <coracle/net/http/http_client_connection.h>
+#include <coracle/net/http/http_response_source.h>
 
 namespace coracle::net {
 
@@ -17,7 +17,7 @@ class GzipBody {
   [[nodiscard]] HttpHeaders headers() const { return headers_.view(); }
 
   // See HttpDownload::read().
-  [[nodiscard]] Task<std::size_t> read(HttpClientConnection& connection, std::span<std::byte> into);
+  [[nodiscard]] Task<std::size_t> read(HttpResponseSource& source, std::span<std::byte> into);
 
  private:
   HttpHeaderList headers_;

@@ -10,6 +10,7 @@
 #include <coracle/net/http/http_grammar.h>
 #include <coracle/net/http/http_proxies.h>
 #include <coracle/net/http/http_redirects.h>
+#include <coracle/net/http/http_shared_connections.h>
 #include <coracle/net/http/http_url.h>
 #include <coracle/net/tcp.h>
 #include <coracle/net/unix.h>
@@ -37,22 +38,26 @@ bool has_gzip(HttpHeaders response) {
 
 // --- HttpDownload --------------------------------------------------------------------------------
 
-HttpDownload::HttpDownload(HttpClient& client, std::unique_ptr<HttpClientConnection> connection)
-    : client_(&client), connection_(std::move(connection)) {}
+HttpDownload::HttpDownload(HttpClient& client, std::unique_ptr<HttpResponseSource> source)
+    : client_(&client), source_(std::move(source)) {}
 HttpDownload::HttpDownload(HttpDownload&& other) noexcept = default;
 HttpDownload& HttpDownload::operator=(HttpDownload&& other) noexcept = default;
 
 HttpDownload::~HttpDownload() {
-  if (connection_ != nullptr && connection_->can_continue()) client_->keep(std::move(connection_));
+  auto* const connection = dynamic_cast<HttpClientConnection*>(source_.get());
+  if (connection == nullptr || !connection->can_continue()) return;
+  client_->keep(
+      std::unique_ptr<HttpClientConnection>(static_cast<HttpClientConnection*>(source_.release())));
 }
 
-int HttpDownload::status() const { return connection_->head().status; }
+HttpHeaders HttpDownload::trailers() const { return source_->trailers(); }
+int HttpDownload::status() const { return source_->head().status; }
 HttpHeaders HttpDownload::headers() const {
-  return gzip_ != nullptr ? gzip_->headers() : connection_->head().headers;
+  return gzip_ != nullptr ? gzip_->headers() : source_->head().headers;
 }
 
 Task<std::size_t> HttpDownload::read_decoded(std::span<std::byte> into) {
-  return gzip_ != nullptr ? gzip_->read(*connection_, into) : connection_->read(into);
+  return gzip_ != nullptr ? gzip_->read(*source_, into) : source_->read(into);
 }
 
 Task<std::size_t> HttpDownload::read(std::span<std::byte> into) {
@@ -73,10 +78,11 @@ Task<HttpResponse> HttpDownload::read_all(std::size_t bytes_max) {
         co_await read_decoded(std::as_writable_bytes(std::span(body).subspan(size)));
     size += bytes;
     if (size > bytes_max) {
-      throw Error(FramingError::too_long, "read the response of", connection_->url().authority);
+      throw Error(FramingError::too_long, "read the response of", source_->url().authority);
     }
     if (bytes > 0) continue;
     body.resize(size);
+    for (const HttpHeader& each : trailers()) response.trailers_.add(each.name, each.value);
     if (gzip_ != nullptr) response.set_header("Content-Length", std::to_string(size));
     co_return response;
   }
@@ -85,7 +91,9 @@ Task<HttpResponse> HttpDownload::read_all(std::size_t bytes_max) {
 // --- HttpClient ----------------------------------------------------------------------------------
 
 HttpClient::HttpClient(const HttpClientOptions& options)
-    : options_(options), proxies_(std::make_unique<HttpProxies>(options)) {}
+    : options_(options),
+      proxies_(std::make_unique<HttpProxies>(options)),
+      shared_(std::make_unique<HttpSharedConnections>(options_)) {}
 HttpClient::~HttpClient() = default;
 
 Task<HttpResponse> HttpClient::send(HttpClientRequest request) {
@@ -131,7 +139,7 @@ Task<HttpDownload> HttpClient::follow(HttpClientRequest given, bool decodes_gzip
     if (redirects == options_.redirects_max)
       throw Error(
           EPROTO, "follow a redirect",
-          "of " + download.connection_->url().authority + " (there are more than redirects_max)");
+          "of " + download.source_->url().authority + " (there are more than redirects_max)");
     request = std::make_shared<const HttpClientRequest>(*std::move(next));
   }
 }
@@ -143,6 +151,10 @@ Task<HttpDownload> HttpClient::begin(std::shared_ptr<const HttpClientRequest> re
   if (!is_token(given.method())) throw Error(EINVAL, "request", quote(given.method()));
   const HttpUrl url = parse_http_url(given.url());
   const bool may_repeat = is_idempotent(given.method()) && !given.body_source();
+  if (options_.http2 != nullptr && (url.is_secure || options_.http2->is_assumed())) {
+    std::unique_ptr<HttpResponseSource> source = co_await begin_shared(request, url, may_repeat);
+    if (source != nullptr) co_return HttpDownload(*this, std::move(source));
+  }
   std::unique_ptr<HttpClientConnection> connection = co_await take_idle(url);
   if (connection != nullptr) {
     try {
@@ -165,8 +177,41 @@ Task<HttpDownload> HttpClient::begin(std::shared_ptr<const HttpClientRequest> re
   co_return HttpDownload(*this, std::move(connection));
 }
 
-Task<std::unique_ptr<HttpClientConnection>> HttpClient::connect(const HttpUrl& url,
-                                                                bool needs_tunnel) {
+// Requests wait for each other's connection, unless the server is known to speak only HTTP/1.1.
+//   Returns    nullptr then.
+Task<std::unique_ptr<HttpResponseSource>> HttpClient::begin_shared(
+    std::shared_ptr<const HttpClientRequest> request, const HttpUrl& url, bool may_repeat) {
+  constexpr int kAttempts = 4;
+  for (int attempt = 1;; ++attempt) {
+    const std::shared_ptr<Mutex> turns = turns_for(url);
+    std::optional<Mutex::Guard> turn;
+    if (shared_->find(url) == nullptr) turn.emplace(co_await turns->lock());
+    std::shared_ptr<HttpSharedConnection> connection = shared_->find(url);
+    const bool was_used = connection != nullptr;
+    if (!was_used) {
+      if (shared_->has_declined(url)) co_return nullptr;
+      Stream stream = co_await open_stream(url, /*needs_tunnel=*/true);
+      if (url.is_secure && stream.protocol() != "h2") {
+        shared_->add(url, nullptr);
+        keep(std::make_unique<HttpClientConnection>(url, std::move(stream), options_));
+        co_return nullptr;
+      }
+      connection = co_await options_.http2->connect(std::move(stream), options_.head_bytes_max);
+      shared_->add(url, connection);
+    }
+    turn.reset();
+    try {
+      co_return co_await connection->exchange(request, url);
+    } catch (const Error& error) {
+      const bool was_refused =
+          error.code() == std::errc::connection_refused && !request->body_source();
+      const bool was_stale = may_repeat && was_used && attempt == 1 && !connection->is_open();
+      if (attempt == kAttempts || !(was_refused || was_stale)) throw;
+    }
+  }
+}
+
+Task<Stream> HttpClient::open_stream(const HttpUrl& url, bool needs_tunnel) {
   if (url.is_secure && options_.encryption == nullptr) {
     throw Error(EPROTONOSUPPORT, "connect",
                 "https://" + url.authority + " without HttpClientOptions::encryption");
@@ -190,6 +235,20 @@ Task<std::unique_ptr<HttpClientConnection>> HttpClient::connect(const HttpUrl& u
     stream = co_await options_.encryption->connect(std::move(stream), url.server.host());
     if (!options_.needs_end_mark) stream.accept_end_without_mark();
   }
+  co_return std::move(stream);
+}
+
+Task<std::unique_ptr<HttpClientConnection>> HttpClient::connect(const HttpUrl& url,
+                                                                bool needs_tunnel) {
+  Stream stream = co_await open_stream(url, needs_tunnel);
+  if (stream.protocol() == "h2") {
+    shared_->forget_declined();
+    throw Error(EPROTONOSUPPORT, "speak HTTP/1.1 with",
+                url.authority +
+                    " (TLS has chosen h2: WebSockets, and clients without "
+                    "HttpClientOptions::http2, must not offer it)");
+  }
+  const std::optional<HttpUrl> proxy = proxies_->proxy_for(url);
   auto connection = std::make_unique<HttpClientConnection>(url, std::move(stream), options_);
   if (proxy && !needs_tunnel) connection->talk_to_proxy(*proxy);
   co_return connection;

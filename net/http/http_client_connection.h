@@ -12,6 +12,7 @@
 #include <vector>
 
 #include <coracle/net/http/http_reader.h>
+#include <coracle/net/http/http_response_source.h>
 #include <coracle/net/http/http_upload.h>
 #include <coracle/net/http/http_url.h>
 #include <coracle/net/http_client.h>
@@ -22,10 +23,10 @@
 
 namespace coracle::net {
 
-class HttpClientConnection {
+class HttpClientConnection final : public HttpResponseSource {
  public:
   HttpClientConnection(HttpUrl url, Stream stream, const HttpClientOptions& options);
-  ~HttpClientConnection();
+  ~HttpClientConnection() override;
 
   // Before the first request: the peer is this proxy; 101 is a response; the response has no body.
   void talk_to_proxy(const HttpUrl& proxy);
@@ -39,7 +40,7 @@ class HttpClientConnection {
   [[nodiscard]] Task<> exchange(std::shared_ptr<const HttpClientRequest> request,
                                 const HttpUrl& url);
   // Reads the next part of the body of the response; see HttpDownload::read().
-  [[nodiscard]] Task<std::size_t> read(std::span<std::byte> into);
+  [[nodiscard]] Task<std::size_t> read(std::span<std::byte> into) override;
 
   // Returns    whether the server has closed the connection, or sent something unasked.
   [[nodiscard]] Task<bool> is_stale();
@@ -48,8 +49,9 @@ class HttpClientConnection {
   // Returns    whether a part of the current response has arrived.
   [[nodiscard]] bool has_answered() const { return has_answered_; }
 
-  [[nodiscard]] const HttpUrl& url() const { return url_; }
-  [[nodiscard]] const HttpHead& head() const { return head_; }
+  [[nodiscard]] const HttpUrl& url() const override { return url_; }
+  [[nodiscard]] const HttpHead& head() const override { return head_; }
+  [[nodiscard]] HttpHeaders trailers() const override { return reader_.trailers(); }
   // It has no request any more; and whether it may get the next one.
   void set_idle(const HttpClientOptions& options);
   [[nodiscard]] bool is_usable(TimePoint time) const {
@@ -82,7 +84,7 @@ class HttpClientConnection {
   HttpHead head_;
   const TimePoint connected_at_ = now();
   const unsigned forks_ = forks();
-  TimePoint received_at_{};  // the last bytes
+  TimePoint received_at_ = now();  // the last bytes
   TimePoint usable_until_{};
   HttpHeaderList hop_headers_;  // for the peer itself
   bool talks_to_proxy_ = false;

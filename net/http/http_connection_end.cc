@@ -58,9 +58,6 @@ Task<> HttpConnection::close() {
   co_await deliver_rest();
 }
 
-// A browser connects again, and goes on. But nobody repeats a POST for the rest of its events.
-bool HttpConnection::may_end_anywhere() const { return is_event_stream_ && head_.method == "GET"; }
-
 // An idle client may have sent its next request just now, and would not know whether it was carried
 // out. So it gets a moment, and then a response that says `Connection: close`.
 Task<> HttpConnection::watch_server() {

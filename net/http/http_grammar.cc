@@ -97,4 +97,9 @@ std::optional<std::string> decode_percent(std::string_view text, bool is_query) 
   return decoded;
 }
 
+// Browsers do not encode a backslash in a query.
+bool needs_encoding(std::string_view target) {
+  return target.find_first_of("#\"<> ") != target.npos || target.find('\\') < target.find('?');
+}
+
 }  // namespace coracle::net

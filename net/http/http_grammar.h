@@ -29,6 +29,9 @@ namespace coracle::net {
 // Returns    whether it can be the value of a Host header: a name or an address, and maybe a port.
 [[nodiscard]] bool is_host(std::string_view text);
 
+// Returns    whether a path with its query has a character that must be percent-encoded.
+[[nodiscard]] bool needs_encoding(std::string_view target);
+
 // Returns    whether this header says how the message is sent: only the code that sends it can
 // know.
 [[nodiscard]] bool is_framing_header(std::string_view name);

@@ -4,6 +4,7 @@
 #include <array>
 #include <cstring>
 #include <limits>
+#include <string>
 #include <string_view>
 #include <utility>
 
@@ -25,6 +26,7 @@ struct HttpParser::State {
   std::uint64_t parsed_max = std::numeric_limits<std::uint64_t>::max();
   const char* began = nullptr;
   bool has_too_much_framing = false;
+  std::string trailers;
   // For parse_tolerantly():
   std::uint64_t left_of_chunk = 0;
   char previous = 0;  // the last byte between two chunks
@@ -47,6 +49,7 @@ struct HttpParser::State {
         status == 204 && (parser->content_length > 0 || (parser->flags & F_CHUNKED) != 0);
     if (is_empty) parser->flags |= F_SKIPBODY;
     state.keeps_alive = llhttp_should_keep_alive(parser) != 0 && !is_doubtful;
+    parser->settings = const_cast<llhttp_settings_t*>(&callbacks_after_head());
     return is_empty ? 1 : 0;
   }
   static int on_chunk_header(llhttp_t* parser) {
@@ -64,6 +67,28 @@ struct HttpParser::State {
   static int on_message_complete(llhttp_t* parser) {
     of(parser).is_complete = true;
     return HPE_PAUSED;  // the next bytes belong to the next message
+  }
+
+  static int on_trailer(llhttp_t* parser, const char* bytes, std::size_t size) {
+    constexpr std::size_t kTrailerBytesMax = std::size_t{64} << 10;
+    State& state = of(parser);
+    if (state.trailers.append(bytes, size).size() > kTrailerBytesMax)
+      state.has_too_much_framing = true;
+    return state.has_too_much_framing ? HPE_USER : 0;
+  }
+
+  // The same callbacks would slow down each header.
+  static const llhttp_settings_t& callbacks_after_head() {
+    static const llhttp_settings_t settings = [] {
+      llhttp_settings_t made = callbacks();
+      made.on_header_field = made.on_header_value = on_trailer;
+      made.on_header_field_complete = [](llhttp_t* parser) { return on_trailer(parser, ":", 1); };
+      made.on_header_value_complete = [](llhttp_t* parser) {
+        return on_trailer(parser, "\r\n", 2);
+      };
+      return made;
+    }();
+    return settings;
   }
 
   static const llhttp_settings_t& callbacks() {
@@ -91,6 +116,7 @@ void HttpParser::begin(bool has_no_body) {
   state_->parser.data = state_.get();
   state_->has_no_body = has_no_body;
   state_->is_complete = false;
+  state_->trailers.clear();
   limit_framing(std::numeric_limits<std::uint64_t>::max());
 }
 
@@ -164,6 +190,9 @@ const char* HttpParser::reason() const {
 }
 
 bool HttpParser::asks_for_upgrade() const { return state_->parser.upgrade != 0; }
+std::string_view HttpParser::trailers() const {
+  return state_->is_complete ? state_->trailers : std::string_view();
+}
 bool HttpParser::keeps_alive() const { return state_->keeps_alive; }
 
 int HttpParser::status() const { return state_->parser.status_code; }

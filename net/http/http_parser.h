@@ -57,6 +57,8 @@ class HttpParser {
 
   // Known once all headers were parsed:
   [[nodiscard]] bool keeps_alive() const;
+  // Returns    the lines after the chunks of a complete message.
+  [[nodiscard]] std::string_view trailers() const;
   [[nodiscard]] bool asks_for_upgrade() const;
   [[nodiscard]] int status() const;
 

@@ -174,6 +174,7 @@ bool HttpReader::read_request_line(std::string_view line, HttpHead& head) {
     const std::size_t version = std::min(line.rfind(kHttp), line.size() - 1) + kHttp.size();
     const bool has_version =
         version < line.size() && line.find_first_not_of("0123456789.", version) == line.npos;
+    is_other_protocol_ = !has_version || line.starts_with("PRI ");
     return has_version ? refuse(505, "only HTTP/1.1 and HTTP/1.0 are supported")
                        : refuse(400, "the request line must end with HTTP/1.1");
   }
@@ -239,9 +240,7 @@ bool HttpReader::read_headers(HttpHead& head) {
 bool HttpReader::read_target(HttpHead& head) {
   constexpr std::string_view kScheme = "http://";
   constexpr std::string_view kSecureScheme = "https://";
-  const std::string_view path = head.target.substr(0, head.target.find('?'));
-  // Browsers do not encode a backslash in a query.
-  if (head.target.find_first_of("#\"<> ") != head.target.npos || path.find('\\') != path.npos) {
+  if (needs_encoding(head.target)) {
     return refuse(400, "the path contains a character that must be percent-encoded");
   }
   if (head.target.starts_with('/')) return true;

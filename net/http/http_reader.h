@@ -67,6 +67,13 @@ class HttpReader {
   // Another protocol follows this head, which stays valid.
   //   Returns    what has arrived of it.
   [[nodiscard]] std::string take_rest();
+  // Returns    whether a request was refused because its first line is not one of HTTP/1.
+  [[nodiscard]] bool is_other_protocol() const { return is_other_protocol_; }
+  [[nodiscard]] std::string take_all() {
+    head_bytes_ = 0;
+    return take_rest();
+  }
+  [[nodiscard]] HttpHeaders trailers() const { return HttpHeaders(parser_.trailers()); }
 
   // Returns    whether a part of the next head has arrived.
   [[nodiscard]] bool has_begun() const { return begin_ + head_bytes_ < end_; }
@@ -90,6 +97,7 @@ class HttpReader {
   HttpSide side_;
   std::size_t head_bytes_max_;
   bool accepts_line_feeds_ = false;
+  bool is_other_protocol_ = false;
   const std::vector<std::string>* methods_ = nullptr;
   HttpParser parser_;
 

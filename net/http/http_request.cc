@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cerrno>
 
-#include <coracle/net/http/http_connection.h>
+#include <coracle/net/http/http_exchange.h>
 #include <coracle/net/http/http_fields.h>
 #include <coracle/net/http/http_grammar.h>
 #include <coracle/runtime/check.h>
@@ -62,54 +62,62 @@ bool HttpRequest::asks_for_websocket() const {
   return lists_token(headers_, "Upgrade", "websocket");
 }
 
-const std::string& HttpRequest::peer_name() const { return connection_.peer_name(); }
+const std::string& HttpRequest::peer_name() const { return exchange_.peer_name(); }
 
 bool HttpRequest::proves_name(std::string_view name) const {
-  return connection_.stream().proves_name(name);
+  return exchange_.stream().proves_name(name);
 }
 
-std::string HttpRequest::peer_subject() const { return connection_.stream().peer_subject(); }
+std::string HttpRequest::peer_subject() const { return exchange_.stream().peer_subject(); }
 
-Event& HttpRequest::stopping() { return connection_.leave_stopping_to_handler(); }
+std::string_view HttpRequest::version() const { return exchange_.version(); }
 
-Task<std::string> HttpRequest::body() { return connection_.read_whole_body(); }
+HttpHeaders HttpRequest::trailers() const { return exchange_.request_trailers(); }
+
+Event& HttpRequest::stopping() { return exchange_.leave_stopping_to_handler(); }
+
+Task<std::string> HttpRequest::body() { return exchange_.read_whole_body(); }
 
 Task<std::size_t> HttpRequest::read(std::span<std::byte> into) {
   CORACLE_CHECK(!into.empty(), "the buffer of a read must not be empty");
-  return connection_.read_body(into);
+  return exchange_.read_body(into);
 }
 
 void HttpResponseStream::set_status(int status) {
-  CORACLE_CHECK(!connection_.has_begun_response(), "the status must be set before the first write");
+  CORACLE_CHECK(!exchange_.has_begun_response(), "the status must be set before the first write");
   head_.set_status(status);
 }
 
 void HttpResponseStream::set_header(std::string_view name, std::string_view value) {
-  CORACLE_CHECK(!connection_.has_begun_response(), "a header must be set before the first write");
+  CORACLE_CHECK(!exchange_.has_begun_response(), "a header must be set before the first write");
   head_.set_header(name, value);
 }
 
 void HttpResponseStream::add_header(std::string_view name, std::string_view value) {
-  CORACLE_CHECK(!connection_.has_begun_response(), "a header must be set before the first write");
+  CORACLE_CHECK(!exchange_.has_begun_response(), "a header must be set before the first write");
   head_.add_header(name, value);
 }
 
 void HttpResponseStream::set_cookie(std::string_view name, std::string_view value,
                                     const CookieOptions& options) {
-  CORACLE_CHECK(!connection_.has_begun_response(), "a cookie must be set before the first write");
+  CORACLE_CHECK(!exchange_.has_begun_response(), "a cookie must be set before the first write");
   head_.set_cookie(name, value, options);
 }
 
+void HttpResponseStream::add_trailer(std::string_view name, std::string_view value) {
+  exchange_.response_trailers().add(name, value);
+}
+
 Task<> HttpResponseStream::upgrade(WebSocketHandler handler, const WebSocketOptions& options) {
-  return connection_.upgrade(head_, std::move(handler), options);
+  return exchange_.upgrade(head_, std::move(handler), options);
 }
 
 Task<> HttpResponseStream::write_file(File& file, std::uint64_t offset, std::uint64_t bytes) {
-  return connection_.write_file(head_, file, offset, bytes);
+  return exchange_.write_file(head_, file, offset, bytes);
 }
 
 Task<> HttpResponseStream::write(std::string_view part) {
-  return connection_.write_part(head_, part);
+  return exchange_.write_part(head_, part);
 }
 
 Task<> HttpResponseStream::send_event(std::string_view data, std::string_view event,
@@ -128,7 +136,7 @@ Task<> HttpResponseStream::send_event(std::string_view data, std::string_view ev
     begin = end + (data.substr(end).starts_with("\r\n") ? 2 : 1);
   }
   text.append("\n");
-  co_await connection_.write_event(head_, text);
+  co_await exchange_.write_event(head_, text);
 }
 
 }  // namespace coracle::net

@@ -6,6 +6,7 @@
 #include <coracle/net/http/http_connection.h>
 #include <coracle/net/http/http_date.h>
 #include <coracle/net/http/http_routes.h>
+#include <coracle/net/http_version.h>
 #include <coracle/runtime/wall_time.h>
 
 namespace coracle::net {
@@ -40,8 +41,10 @@ void HttpServer::websocket(std::string_view path,
 }
 
 Task<> HttpServer::serve(Stream stream, Event& stopping) {
-  HttpConnection connection(*this, std::move(stream), stopping);
+  HttpConnection connection(*this, stream, stopping);
   co_await connection.run();
+  if (connection.is_http2())
+    co_await options_.http2->serve(*this, stream, connection.take_input(), stopping);
 }
 
 std::string_view HttpServer::date() {

@@ -19,14 +19,6 @@ namespace {
 constexpr std::size_t kSmallBytes = std::size_t{32} << 10;
 constexpr std::size_t kUploadPieceBytes = std::size_t{256} << 10;
 
-std::optional<std::uint64_t> length_of(const HttpClientRequest& request) {
-  if (!request.body_source()) return request.body().size();
-  const std::optional<std::string_view> text = request.headers().find("Content-Length");
-  const std::optional<std::uint64_t> length = parse_decimal(text.value_or(""));
-  if (text && !length) throw Error(EINVAL, "set header", "Content-Length: " + quote(*text));
-  return length;
-}
-
 std::string print_head(const HttpClientRequest& request, const HttpUrl& url, HttpUpload::Hop hop,
                        std::optional<std::uint64_t> length) {
   const std::string& method = request.method();
@@ -38,24 +30,39 @@ std::string print_head(const HttpClientRequest& request, const HttpUrl& url, Htt
     text.append(name).append(": ").append(value).append("\r\n");
   };
   if (!request.headers().find("Host")) add("Host", url.authority);
-  if (!request.headers().find("User-Agent")) add("User-Agent", "coracle");
-  if (!request.headers().find("Accept-Encoding")) add("Accept-Encoding", "identity");
-  if (!url.authorization.empty() && !request.headers().find("Authorization")) {
-    add("Authorization", url.authorization);
-  }
-  for (const HttpHeader& header : request.headers()) {
-    if (!is_framing_header(header.name)) add(header.name, header.value);
-  }
+  const HttpHeaderList headers = headers_to_send(request, url, length);
+  for (const HttpHeader& header : headers.view()) add(header.name, header.value);
   for (const HttpHeader& header : hop.headers) add(header.name, header.value);
-  if (!length) {
-    add("Transfer-Encoding", "chunked");
-  } else if (*length > 0 || method == "POST" || method == "PUT" || method == "PATCH") {
-    add("Content-Length", std::to_string(*length));
-  }
+  if (!length) add("Transfer-Encoding", "chunked");
   return text.append("\r\n");
 }
 
 }  // namespace
+
+std::optional<std::uint64_t> length_of(const HttpClientRequest& request) {
+  if (!request.body_source()) return request.body().size();
+  const std::optional<std::string_view> text = request.headers().find("Content-Length");
+  const std::optional<std::uint64_t> length = parse_decimal(text.value_or(""));
+  if (text && !length) throw Error(EINVAL, "set header", "Content-Length: " + quote(*text));
+  return length;
+}
+
+HttpHeaderList headers_to_send(const HttpClientRequest& request, const HttpUrl& url,
+                               std::optional<std::uint64_t> length) {
+  HttpHeaderList all;
+  if (!request.headers().find("User-Agent")) all.add("User-Agent", "coracle");
+  if (!request.headers().find("Accept-Encoding")) all.add("Accept-Encoding", "identity");
+  if (!url.authorization.empty() && !request.headers().find("Authorization")) {
+    all.add("Authorization", url.authorization);
+  }
+  for (const HttpHeader& header : request.headers()) {
+    if (!is_framing_header(header.name)) all.add(header.name, header.value);
+  }
+  const std::string& method = request.method();
+  if (length && (*length > 0 || method == "POST" || method == "PUT" || method == "PATCH"))
+    all.add("Content-Length", std::to_string(*length));
+  return all;
+}
 
 HttpUpload::HttpUpload(std::shared_ptr<const HttpClientRequest> request, const HttpUrl& url,
                        Hop hop)

@@ -13,6 +13,12 @@
 
 namespace coracle::net {
 
+// Returns    the length of the body; nothing if it is not known.
+[[nodiscard]] std::optional<std::uint64_t> length_of(const HttpClientRequest& request);
+// Returns    the headers that are the same in all versions of HTTP.
+[[nodiscard]] HttpHeaderList headers_to_send(const HttpClientRequest& request, const HttpUrl& url,
+                                             std::optional<std::uint64_t> length);
+
 class HttpUpload {
  public:
   // What depends on the connection.

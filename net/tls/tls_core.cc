@@ -314,8 +314,10 @@ void TlsCore::decrypt() {
     filled += bytes;
     if (input_.empty() && SSL_pending(ssl_.get()) == 0) break;
   }
+  const int reason = SSL_get_error(ssl_.get(), result);  // a layer above may write at once
   if (filled > 0) complete_read(filled);
-  if (result != 1) end_reading(result);
+  if (result != 1) end_reading(reason);
+  if (result == 1 && has_ended_below_ && !waiting_buffer().empty()) decrypt();
 }
 
 bool TlsCore::is_between_records() const {
@@ -323,8 +325,8 @@ bool TlsCore::is_between_records() const {
   return SSL_has_pending(ssl_.get()) == 0 && SSL_rstate_string(ssl_.get()) == kReadsHeader;
 }
 
-void TlsCore::end_reading(int result) {
-  switch (SSL_get_error(ssl_.get(), result)) {
+void TlsCore::end_reading(int reason) {
+  switch (reason) {
     case SSL_ERROR_WANT_READ:
       if (!has_ended_below_) return;
       if (!needs_end_mark_ && is_between_records()) return ended(error_below_);
@@ -350,7 +352,7 @@ void TlsCore::ended_below(int error) {
     std::byte first{};
     forget_errors();
     const int result = SSL_peek(ssl_.get(), &first, 1);
-    if (result <= 0) end_reading(result);
+    if (result <= 0) end_reading(SSL_get_error(ssl_.get(), result));
   }
   keep_input();
 }

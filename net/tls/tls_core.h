@@ -80,7 +80,7 @@ class TlsCore final : public StreamCore, private StreamLayer {
   void decrypt();
   void keep_input();
   // What a failed call of OpenSSL means for reading: nothing yet, or the end.
-  void end_reading(int result);
+  void end_reading(int reason);
   [[nodiscard]] bool is_between_records() const;
   // Remembers why TLS has failed.
   //   Returns    the errno value that stands for it.

@@ -1,0 +1,44 @@
+# coracle_add_grpc(TARGET a.proto b/c.proto ... [IMPORT_DIRS folder ...]): compiles the files into a target
+# of the current directory, which can then include "a.coracle.h" and "b/c.coracle.h", and links Coracle::grpc.
+# A file is named relative to the first of IMPORT_DIRS that has it; the current source directory comes last.
+function(coracle_add_grpc target)
+  cmake_parse_arguments(PARSE_ARGV 1 grpc "" "" "IMPORT_DIRS")
+  find_program(CORACLE_PROTOC protoc)
+  if(NOT TARGET Coracle::grpc_plugin OR NOT TARGET PkgConfig::coracle_protobuf OR NOT CORACLE_PROTOC)
+    message(FATAL_ERROR "gRPC needs these packages, also when Coracle is built. With Debian: "
+      "apt-get install libnghttp2-dev libprotobuf-dev libprotoc-dev protobuf-compiler")
+  endif()
+  set(out ${CMAKE_CURRENT_BINARY_DIR}/${target}_proto)
+  set(roots "")
+  foreach(root IN LISTS grpc_IMPORT_DIRS CMAKE_CURRENT_SOURCE_DIR)
+    get_filename_component(root "${root}" ABSOLUTE)
+    list(APPEND roots "${root}")
+  endforeach()
+  list(TRANSFORM roots PREPEND --proto_path= OUTPUT_VARIABLE paths)
+  foreach(proto IN LISTS grpc_UNPARSED_ARGUMENTS)
+    get_filename_component(proto "${proto}" ABSOLUTE)
+    foreach(root IN LISTS roots)
+      file(RELATIVE_PATH name "${root}" "${proto}")
+      if(NOT name MATCHES "^\\.\\./")
+        break()
+      endif()
+    endforeach()
+    if(name MATCHES "^\\.\\./")
+      message(FATAL_ERROR "${proto} is outside this directory: add its folder to IMPORT_DIRS")
+    endif()
+    string(REGEX REPLACE "\\.proto$" "" stem "${out}/${name}")
+    add_custom_command(OUTPUT ${stem}.coracle.h ${stem}.pb.cc ${stem}.pb.h VERBATIM
+      COMMAND ${CMAKE_COMMAND} -E make_directory ${out}
+      COMMAND ${CORACLE_PROTOC} ${paths} --cpp_out=${out} --coracle_out=${out}
+        --plugin=protoc-gen-coracle=$<TARGET_FILE:Coracle::grpc_plugin> ${proto}
+      DEPENDS ${grpc_UNPARSED_ARGUMENTS} Coracle::grpc_plugin)
+    set_source_files_properties(${stem}.pb.cc PROPERTIES COMPILE_OPTIONS -w SKIP_UNITY_BUILD_INCLUSION ON
+      SKIP_PRECOMPILE_HEADERS ON)
+    target_sources(${target} PRIVATE ${stem}.coracle.h ${stem}.pb.cc)
+  endforeach()
+  target_include_directories(${target} SYSTEM PUBLIC $<BUILD_INTERFACE:${out}>)
+  # Not target_link_libraries(), whose two forms must not be mixed.
+  foreach(property LINK_LIBRARIES INTERFACE_LINK_LIBRARIES)
+    set_property(TARGET ${target} APPEND PROPERTY ${property} Coracle::grpc)
+  endforeach()
+endfunction()

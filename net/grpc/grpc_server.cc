@@ -1,0 +1,212 @@
+#include <coracle/net/grpc_server.h>
+
+#include <coracle/net/grpc/messages.h>
+#include <coracle/net/http/http_fields.h>
+#include <coracle/net/http2/server_exchange.h>
+#include <coracle/runtime/log.h>
+#include <coracle/runtime/quote.h>
+#include <coracle/runtime/timeout.h>
+
+namespace coracle::net {
+namespace {
+
+class GrpcServerCall final : public GrpcContext {
+ public:
+  GrpcServerCall(HttpRequest& request, HttpResponseStream& response, std::size_t bytes_max)
+      : request_(request),
+        response_(response),
+        exchange_(static_cast<Http2Exchange&>(HttpExchange::of(request))),
+        reader_(bytes_max) {
+    exchange_.be_patient();
+    response.add_header("content-type", kGrpcType);
+    response.add_header("grpc-accept-encoding", "identity,gzip");
+  }
+
+  HttpRequest& request() override { return request_; }
+  [[nodiscard]] bool is_closed() const { return exchange_.is_closed(); }
+
+  Task<> send_headers() override {
+    if (exchange_.has_begun_response()) co_return;
+    has_gzip_ = compresses && lists_token(request_.headers(), "grpc-accept-encoding", "gzip");
+    if (has_gzip_) response_.add_header("grpc-encoding", "gzip");
+    for (const auto& [key, value] : headers.encoded()) response_.add_header(key, value);
+    co_await response_.write({});
+  }
+
+  // A request counts as held until the next one is asked for.
+  Task<bool> receive(google::protobuf::MessageLite& message, bool is_due) override {
+    if (!reader_.has_begun()) hold(0);
+    for (;;) {
+      exchange_.consume(reader_.add(exchange_.input()));
+      if (reader_.is_whole()) break;
+      if (const std::size_t bytes = reader_.announced(); bytes > held_) {
+        if (!exchange_.held().try_take(bytes, HeldBytes::Use::request))
+          co_await exchange_.held().take(bytes);
+        hold(bytes);
+      } else if (exchange_.received().has_ended) {
+        if (is_due || reader_.has_begun())
+          throw GrpcError(GrpcCode::internal, "a request is missing, or cut off");
+        co_return false;
+      } else if (is_due || reader_.has_begun() || is_closed()) {
+        co_await exchange_.await_input();
+      } else {
+        co_await exchange_.changed.wait();
+      }
+    }
+    const std::string bytes = reader_.take(request_.headers());
+    if (bytes.size() > held_ && !exchange_.held().add(bytes.size() - held_))
+      throw GrpcError(GrpcCode::resource_exhausted, "the server has no memory for the request");
+    hold(bytes.size());
+    parse_grpc_message(bytes, message);
+    co_return true;
+  }
+
+  Task<> send(const google::protobuf::MessageLite& message) override {
+    return send_frame(grpc_frame(message));
+  }
+
+  // Without a reply or headers, one block of headers is all.
+  Task<> end(const std::optional<GrpcError>& failure) {
+    if (headers.encoded().begin() != headers.encoded().end()) co_await send_headers();
+    const auto add = exchange_.has_begun_response() ? &HttpResponseStream::add_trailer
+                                                    : &HttpResponseStream::add_header;
+    const HttpHeaderList status = failure ? grpc_status_headers(*failure) : HttpHeaderList();
+    if (!failure) (response_.*add)("grpc-status", "0");
+    for (const HttpHeaders list : {status.view(), trailers.encoded()}) {
+      for (const auto& [key, value] : list) (response_.*add)(key, value);
+    }
+  }
+
+ private:
+  Task<> send_frame(std::string frame) {
+    if (!exchange_.has_begun_response()) co_await send_headers();
+    if (has_gzip_ && compresses) co_await compress_aside(frame);
+    if (is_full()) co_await exchange_.await_output(/*until_end=*/false);
+    if (frame.size() > HeldBytes::kFreeBytes && !exchange_.held().add(frame.size()))
+      throw GrpcError(GrpcCode::resource_exhausted, "the server has no memory for the reply");
+    exchange_.send_data(std::move(frame));
+    exchange_.session.flush();
+    if (is_full()) co_await exchange_.await_output(/*until_end=*/false);
+    hold(held_);
+  }
+
+  [[nodiscard]] bool is_full() const {
+    return exchange_.unsent_bytes() >= Http2Stream::kUnsentBytesMax || is_closed();
+  }
+  void hold(std::size_t request_bytes) {
+    held_ = request_bytes;
+    exchange_.held().hold(held_ + exchange_.unsent_bytes());
+  }
+
+  HttpRequest& request_;
+  HttpResponseStream& response_;
+  Http2Exchange& exchange_;
+  GrpcFrameReader reader_;
+  std::size_t held_ = 0;
+  bool has_gzip_ = false;
+};
+
+HttpResponse as_response(const GrpcError& status) {
+  HttpResponse response;
+  response.add_header("content-type", kGrpcType);
+  const HttpHeaderList list = grpc_status_headers(status);
+  for (const auto& [key, value] : list.view()) response.add_header(key, value);
+  return response;
+}
+
+bool is_grpc_call(const HttpRequest& request) {
+  return request.version() == "2" && is_grpc(request.headers());
+}
+
+void errors_as_grpc(const HttpRequest& request, HttpResponse& response) {
+  if (response.status() < 400 || response.status() == 499 || !is_grpc_call(request)) return;
+  if (request.route().empty() && response.status() == 404)
+    response.body() = "there is no method " + quote(request.target());
+  if (response.body().ends_with('\n')) response.body().pop_back();
+  response = as_response({grpc_code_for(response.status()), response.body()});
+}
+
+HttpServerOptions with_http2(HttpServerOptions options, const Http2& http2) {
+  options.http2 = &http2;
+  return options;
+}
+
+}  // namespace
+
+GrpcServer::GrpcServer(const GrpcServerOptions& options)
+    : message_bytes_max_(options.message_bytes_max),
+      http2_(options.http2),
+      http_(with_http2(options.http, http2_)) {
+  http_.on_response(errors_as_grpc);
+  http_.on_exception<GrpcError>([](const HttpRequest& request, const GrpcError& status) {
+    return is_grpc_call(request) ? std::optional(as_response(status)) : std::nullopt;
+  });
+  services_.emplace_back("grpc.health.v1.Health");
+  add_method("/grpc.health.v1.Health/Check",
+             [this](GrpcContext& call) { return report_health(call, /*watches=*/false); });
+  add_method("/grpc.health.v1.Health/Watch",
+             [this](GrpcContext& call) { return report_health(call, /*watches=*/true); });
+  if (!options.has_reflection) return;
+  for (const std::string version : {"v1", "v1alpha"}) {
+    add_method("/grpc.reflection." + version + ".ServerReflection/ServerReflectionInfo",
+               [this](GrpcContext& call) { return reflect(call); });
+  }
+}
+
+void GrpcServer::add(GrpcService& service) {
+  services_.push_back(service.name_);
+  if (!serving_.contains(service.name_)) set_serving(service.name_, true);
+  for (const auto& method : service.methods_)
+    add_method("/" + service.name_ + "/" + method.first,
+               [&](GrpcContext& call) { return method.second(service, call); });
+}
+
+void GrpcServer::set_serving(std::string_view service, bool is_serving) {
+  serving_[std::string(service)] = is_serving;
+  health_changed_.notify_all();
+}
+
+void GrpcServer::add_method(const std::string& path, Handler handler) {
+  http_.post(path, [this, handler = std::move(handler)](HttpRequest& request,
+                                                        HttpResponseStream& response) {
+    return answer(handler, request, response);
+  });
+}
+
+Task<> GrpcServer::answer(const Handler& handler, HttpRequest& request,
+                          HttpResponseStream& response) {
+  if (!is_grpc_call(request))
+    throw HttpError(415, "this is gRPC, which needs HTTP/2 and application/grpc");
+  GrpcServerCall call(request, response, message_bytes_max_);
+  std::optional<GrpcError> failure;
+  try {
+    if (const std::optional<std::string_view> timeout = request.header("grpc-timeout")) {
+      const Duration left = parse_grpc_timeout(*timeout) - (now() - request.arrived());
+      bool in_time = left > Duration::zero();
+      if (in_time) in_time = co_await try_for(left, [&] { return handler(call); });
+      if (!in_time) failure.emplace(GrpcCode::deadline_exceeded, "the deadline has passed");
+    } else {
+      co_await handler(call);
+    }
+  } catch (const std::exception& thrown) {
+    if (call.is_closed()) throw;
+    failure = status_for(thrown, request);
+  }
+  co_await call.end(failure);
+}
+
+GrpcError GrpcServer::status_for(const std::exception& thrown, const HttpRequest& request) {
+  if (const auto* status = dynamic_cast<const GrpcError*>(&thrown)) return *status;
+  for (const auto& [fits, status] : statuses_) {
+    if (fits(thrown)) return {status, thrown.what()};
+  }
+  if (const auto* refusal = dynamic_cast<const HttpError*>(&thrown))
+    return {grpc_code_for(refusal->status()), refusal->text()};
+  if (const std::uint64_t count = failed_.count()) {
+    log_error("http_failed peer={} request={} error={} count={}", request.peer_name(),
+              quote("POST " + std::string(request.route())), quote(thrown.what()), count);
+  }
+  return {GrpcCode::unknown, "the server failed to answer this call; its log says why"};
+}
+
+}  // namespace coracle::net

@@ -1,0 +1,205 @@
+// Serves gRPC. coracle_add_grpc() makes a class `NameBase` for each service of a .proto file. Link
+// Coracle::grpc; the guide is docs/guide/grpc.md.
+//
+//   net::GrpcServer server;
+//   server.add(my_service);
+//   co_await server.serve(listener, {.drain = 10s});
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <coracle/net/grpc_status.h>
+#include <coracle/net/http2.h>
+#include <coracle/runtime/condition.h>
+
+namespace coracle::net {
+
+// One call. It exists until its handler has ended. The handler is canceled when the client cancels
+// or leaves, and at the deadline: see current_deadline().
+class GrpcContext {
+ public:
+  // Returns    the request of HTTP/2, for the peer, its certificate, and stopping(). Do not read
+  // its body.
+  [[nodiscard]] virtual HttpRequest& request() = 0;
+  // Returns    what the client has sent.
+  [[nodiscard]] GrpcMetadata metadata() { return GrpcMetadata(request().headers()); }
+
+  // Sends `headers` now, unless that has happened.
+  [[nodiscard]] virtual Task<> send_headers() = 0;
+
+  GrpcMetadata headers;   // are sent before the first reply
+  GrpcMetadata trailers;  // are sent with the status
+  bool compresses =
+      false;  // with gzip, if the client accepts it; set it before the headers are sent
+
+  // Mechanism. `is_due`: the message must come, and without a long pause.
+  [[nodiscard]] virtual Task<bool> receive(google::protobuf::MessageLite& message, bool is_due) = 0;
+  [[nodiscard]] virtual Task<> send(const google::protobuf::MessageLite& message) = 0;
+
+ protected:
+  ~GrpcContext() = default;
+};
+
+// The requests of a call with a stream of them.
+template <class Request>
+class GrpcReader {
+ public:
+  explicit GrpcReader(GrpcContext& call) : call_(&call) {}
+
+  //   Returns    nullopt after the last one.
+  //   Throws     GrpcError if it is malformed or too long. Let it pass.
+  //   Canceled   loses nothing.
+  //   Requires   no other receive() in progress.
+  [[nodiscard]] Task<std::optional<Request>> receive() const {
+    std::optional<Request> request(std::in_place);
+    const bool has_one = co_await call_->receive(*request, /*is_due=*/false);
+    if (!has_one) request.reset();
+    co_return request;
+  }
+
+ private:
+  GrpcContext* call_;
+};
+
+// The replies of a call with a stream of them. Any tasks of the handler may send at once.
+template <class Reply>
+class GrpcWriter {
+ public:
+  explicit GrpcWriter(GrpcContext& call) : call_(&call) {}
+
+  // Waits while the client does not read.
+  //   Canceled   throws; the message is sent whole, or not at all.
+  [[nodiscard]] Task<> send(const Reply& reply) const { return call_->send(reply); }
+
+ private:
+  GrpcContext* call_;
+};
+
+// The base of generated classes.
+class GrpcService {
+ public:
+  virtual ~GrpcService() = default;
+
+ protected:
+  // Mechanism. A handler's parameters say which of the four kinds it is.
+  explicit GrpcService(std::string name) : name_(std::move(name)) {}
+  GrpcService(const GrpcService&) = default;
+
+  template <class Service, class Result, class... Parameters>
+  void add_grpc_method(const char* name, Result (Service::*handler)(GrpcContext&, Parameters...)) {
+    methods_[name] = [handler](GrpcService& self, GrpcContext& call) {
+      return Kinds<Service>::run(static_cast<Service&>(self), handler, call);
+    };
+  }
+
+ private:
+  friend class GrpcServer;
+
+  template <class Service>
+  struct Kinds {
+    template <class Request, class Reply>
+    static Task<> run(Service& self, Task<Reply> (Service::*handler)(GrpcContext&, const Request&),
+                      GrpcContext& call) {
+      Request request;
+      co_await call.receive(request, /*is_due=*/true);
+      const Reply reply = co_await (self.*handler)(call, request);
+      co_await call.send(reply);
+    }
+    template <class Request, class Reply>
+    static Task<> run(Service& self,
+                      Task<> (Service::*handler)(GrpcContext&, const Request&, GrpcWriter<Reply>),
+                      GrpcContext& call) {
+      Request request;
+      co_await call.receive(request, /*is_due=*/true);
+      co_await (self.*handler)(call, request, GrpcWriter<Reply>(call));
+    }
+    template <class Request, class Reply>
+    static Task<> run(Service& self,
+                      Task<Reply> (Service::*handler)(GrpcContext&, GrpcReader<Request>),
+                      GrpcContext& call) {
+      const Reply reply = co_await (self.*handler)(call, GrpcReader<Request>(call));
+      co_await call.send(reply);
+    }
+    template <class Request, class Reply>
+    static Task<> run(Service& self,
+                      Task<> (Service::*handler)(GrpcContext&, GrpcReader<Request>,
+                                                 GrpcWriter<Reply>),
+                      GrpcContext& call) {
+      return (self.*handler)(call, GrpcReader<Request>(call), GrpcWriter<Reply>(call));
+    }
+  };
+
+  std::string name_;
+  std::map<std::string, std::function<Task<>(GrpcService&, GrpcContext&)>> methods_;
+};
+
+struct GrpcServerOptions {
+  // The longest request, after decompression: RESOURCE_EXHAUSTED beyond that.
+  std::size_t message_bytes_max = std::size_t{4} << 20;
+  // Whether clients such as grpcurl may ask for the descriptions of the services.
+  bool has_reflection = true;
+  // The limits of headers, of memory, and of idle connections.
+  HttpServerOptions http{};
+  // The number of calls on a connection, and keepalive.
+  Http2Options http2{};
+};
+
+// Each method is a route of an HttpServer. Belongs to one loop.
+class GrpcServer : public ConnectionServer {
+ public:
+  explicit GrpcServer(const GrpcServerOptions& options = {});
+
+  //   Borrows    `service` as long as it serves.
+  //   Requires   no other service with this name.
+  void add(GrpcService& service);
+
+  // Sets what health checks say about a service, by its full name; about the server, with an empty
+  // one. All are serving at first, and none once the server stops.
+  void set_serving(std::string_view service, bool is_serving);
+
+  // Gives an Exception of any handler this status, with what() as the message. The first that fits
+  // decides. Other exceptions are logged, and become UNKNOWN.
+  template <std::derived_from<std::exception> Exception>
+  void on_exception(GrpcCode status) {
+    statuses_.emplace_back(
+        [](const std::exception& thrown) {
+          return dynamic_cast<const Exception*>(&thrown) != nullptr;
+        },
+        status);
+  }
+
+  // Returns    the server below, for middleware and further routes. A filter may throw a GrpcError;
+  // its error responses become statuses, such as UNAUTHENTICATED for 401.
+  [[nodiscard]] HttpServer& http() { return http_; }
+
+  [[nodiscard]] Task<> serve(Stream stream, Event& stopping) override {
+    return http_.serve(std::move(stream), stopping);
+  }
+  using ConnectionServer::serve;
+
+ private:
+  using Handler = std::function<Task<>(GrpcContext&)>;
+
+  void add_method(const std::string& path, Handler handler);
+  [[nodiscard]] Task<> answer(const Handler& handler, HttpRequest& request,
+                              HttpResponseStream& response);
+  [[nodiscard]] GrpcError status_for(const std::exception& thrown, const HttpRequest& request);
+  // built_in_services.cc
+  [[nodiscard]] Task<> report_health(GrpcContext& call, bool watches);
+  [[nodiscard]] Task<> reflect(GrpcContext& call);
+
+  const std::size_t message_bytes_max_;
+  const Http2 http2_;
+  HttpServer http_;
+  std::vector<std::string> services_;
+  std::map<std::string, bool, std::less<>> serving_{{"", true}};
+  Condition health_changed_;
+  std::vector<std::pair<bool (*)(const std::exception&), GrpcCode>> statuses_;
+  LogThrottle failed_;
+};
+
+}  // namespace coracle::net

@@ -1,0 +1,159 @@
+// The way of a request through routes, middleware and limits, in any version of HTTP. A derived
+// class reads and writes its bytes.
+#pragma once
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include <coracle/net/core/held_bytes.h>
+#include <coracle/net/http/deflate.h>
+#include <coracle/net/http/http_reader.h>
+#include <coracle/net/http_server.h>
+#include <coracle/runtime/task_group.h>
+
+namespace coracle::net {
+
+class HttpExchange {
+ public:
+  [[nodiscard]] static HttpExchange& of(const HttpRequest& request) { return request.exchange_; }
+  [[nodiscard]] static const HttpServerOptions& options_of(const HttpServer& server) {
+    return server.options_;
+  }
+
+  [[nodiscard]] const std::string& peer_name() const { return stream_.peer_name(); }
+  [[nodiscard]] const Stream& stream() const { return stream_; }
+
+  // For HttpRequest:
+  [[nodiscard]] virtual std::string_view version() const = 0;
+  [[nodiscard]] virtual Task<std::size_t> read_body(std::span<std::byte> into) = 0;
+  [[nodiscard]] Task<std::string> read_whole_body();
+  [[nodiscard]] virtual HttpHeaders request_trailers() const = 0;
+  [[nodiscard]] Event& leave_stopping_to_handler() {
+    handler_sees_stop_ = true;
+    return stopping_;
+  }
+
+  // For HttpResponseStream: sends the next part, and before the first one the head.
+  [[nodiscard]] Task<> write_part(HttpResponse& head, std::string_view part);
+  [[nodiscard]] Task<> write_file(HttpResponse& head, File& file, std::uint64_t offset,
+                                  std::uint64_t bytes);
+  [[nodiscard]] Task<> write_event(HttpResponse& head, std::string_view event);
+  [[nodiscard]] virtual Task<> upgrade(HttpResponse& head, WebSocketHandler handler,
+                                       WebSocketOptions options);
+  [[nodiscard]] HttpHeaderList& response_trailers() { return trailers_; }
+  [[nodiscard]] bool has_begun_response() const { return progress_ != Sending::nothing; }
+
+ protected:
+  //   Borrows    everything for its lifetime.
+  HttpExchange(HttpServer& server, Stream& stream, Event& stopping);
+  ~HttpExchange() = default;
+
+  // No piece of a response is longer.
+  static constexpr std::size_t kPartBytes = std::size_t{32} << 10;
+  // The slowest client that may send or read a body: 1,000 bytes per second.
+  static constexpr Duration kTimePerByte = std::chrono::milliseconds(1);
+
+  // What has been sent of the current response.
+  enum class Sending : std::uint8_t {
+    nothing,
+    chunks,       // a head and chunks
+    sized,        // a head with a Content-Length, and `left_` bytes less than that
+    until_close,  // to a client of HTTP/1.0, which does not know chunks
+    head_only,    // the answer to HEAD
+    upgraded,     // 101, and the frames of a WebSocket
+  };
+
+  // What the server is doing.
+  enum class Step : std::uint8_t {
+    waits_for_request,  // since before the server began to stop
+    reads_head,
+    answers,  // the handler runs
+    finishes,
+  };
+
+  // What follows the current response. It can only get worse. In HTTP/2, only the last two mean
+  // something, and only for its stream.
+  enum class Next : std::uint8_t {
+    request,  // the next one
+    close,
+    drop,   // close, but first read what the client still sends
+    gone,   // nothing: the client does not read, or the connection broke
+    reset,  // the client must notice that its response is incomplete
+  };
+  void expect(Next next) { next_ = std::max(next_, next); }
+
+  // Answer the request in `head_`, or one that cannot be understood.
+  //   Require    a `group_` whose cancellation ends them.
+  [[nodiscard]] Task<> answer();
+  [[nodiscard]] Task<> refuse(int status, std::string_view reason);
+  [[nodiscard]] Task<> finish_stream();
+
+  void report_failure(std::string_view why);
+  void count_arrival(std::size_t bytes, TimePoint waited_since);
+  // A browser connects again, and goes on. But nobody repeats a POST for the rest of its events.
+  [[nodiscard]] bool may_end_anywhere() const { return is_event_stream_ && head_.method == "GET"; }
+  [[nodiscard]] static bool has_no_body(int status) {
+    return status == 101 || status == 204 || status == 304;
+  }
+  [[nodiscard]] std::string_view date() { return server_.date(); }
+
+  // What a version does. `length`: of the body, if it is known.
+  [[nodiscard]] virtual Task<> send_whole(HttpResponse& response,
+                                          std::optional<std::uint64_t> length) = 0;
+  virtual void begin_body(const HttpResponse& head, std::optional<std::uint64_t> length) = 0;
+  [[nodiscard]] virtual Task<> write_piece(std::string_view piece) = 0;
+  [[nodiscard]] virtual Task<std::size_t> write_piece_of(HttpResponse& head, File& file,
+                                                         std::uint64_t offset, std::uint64_t bytes);
+  [[nodiscard]] virtual Task<> write_comment() = 0;
+  [[nodiscard]] virtual Task<> end_body(std::string_view rest) = 0;
+  [[nodiscard]] virtual bool has_client_finished() const { return false; }
+
+  HttpServer& server_;
+  const HttpServerOptions& options_;
+  Stream& stream_;
+  Event& stopping_;
+  TaskGroup* group_ = nullptr;
+  HeldBytes::Share held_;
+  std::size_t guessed_bytes_ = 0;  // of `held_`, for the response that is being made
+
+  HttpHead head_;
+  HttpRequest request_;
+  Duration patience_{};         // how long to wait for the next bytes of the body
+  bool must_continue_ = false;  // the client waits for `100 Continue`
+
+  Sending progress_ = Sending::nothing;
+  Step step_ = Step::reads_head;
+  Next next_ = Next::request;
+  bool is_writing_ = false;
+  bool is_event_stream_ = false;
+  bool sends_comments_ = false;
+  bool handler_sees_stop_ = false;
+  std::optional<std::uint64_t> left_;  // of the length that the handler has promised
+  HttpHeaderList trailers_;
+
+ private:
+  void begin_request();
+  [[nodiscard]] Task<bool> passes_filters(HttpResponse& refusal);
+  [[nodiscard]] HttpResponse describe_missing_page(const std::string& allowed) const;
+  [[nodiscard]] HttpResponse describe_failure(std::string_view why);
+  [[nodiscard]] HttpResponse respond_to(const std::exception& thrown);
+  void report_unanswered();
+  [[noreturn]] void throw_too_large() const;
+
+  // http_exchange_sending.cc:
+  void show_to_hooks(HttpResponse& response);
+  void count_or_refuse(HttpResponse& response);
+  [[nodiscard]] Task<> send(HttpResponse& response);
+  [[nodiscard]] Task<> send_compressed(HttpResponse& response);
+  void begin_stream(HttpResponse& head, std::size_t first_bytes);
+  void check_fits(std::size_t bytes) const;
+  [[nodiscard]] Task<> send_comments();
+
+  std::unique_ptr<Deflater> deflater_;
+};
+
+}  // namespace coracle::net

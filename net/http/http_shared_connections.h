@@ -1,0 +1,75 @@
+// The connections of an HttpClient that carry many requests at once.
+#pragma once
+
+#include <algorithm>
+#include <memory>
+#include <vector>
+
+#include <coracle/net/http/http_response_source.h>
+#include <coracle/net/http_client.h>
+#include <coracle/net/http_version.h>
+
+namespace coracle::net {
+
+// Its responses keep it alive.
+class HttpSharedConnection {
+ public:
+  virtual ~HttpSharedConnection() = default;
+
+  // Return     whether it takes further requests; and whether it takes one now.
+  [[nodiscard]] virtual bool is_open() const = 0;
+  [[nodiscard]] virtual bool has_room() const = 0;
+
+  //   Throws     Error; ECONNREFUSED if the server has not processed the request.
+  [[nodiscard]] virtual Task<std::unique_ptr<HttpResponseSource>> exchange(
+      std::shared_ptr<const HttpClientRequest> request, const HttpUrl& url) = 0;
+};
+
+class HttpSharedConnections {
+ public:
+  explicit HttpSharedConnections(const HttpClientOptions& options) : options_(options) {}
+
+  // nullptr: this server speaks only HTTP/1.1.
+  void add(const HttpUrl& url, std::shared_ptr<HttpSharedConnection> connection) {
+    if (all_.size() > options_.idle_connections_max) all_.erase(all_.begin());
+    all_.push_back({url, std::move(connection)});
+  }
+
+  // Returns    one that has room, or nullptr.
+  [[nodiscard]] std::shared_ptr<HttpSharedConnection> find(const HttpUrl& url) {
+    const TimePoint time = now();
+    std::erase_if(all_, [&](const Known& each) {
+      return time - each.made >= Duration(options_.age_max) ||
+             time - each.used >= Duration(options_.idle_max) ||
+             (each.connection && !each.connection->is_open());
+    });
+    for (Known& each : all_) {
+      if (!each.url.has_same_origin(url) || !each.connection || !each.connection->has_room())
+        continue;
+      each.used = time;
+      return each.connection;
+    }
+    return nullptr;
+  }
+
+  [[nodiscard]] bool has_declined(const HttpUrl& url) const {
+    return std::ranges::any_of(
+        all_, [&](const Known& each) { return !each.connection && each.url.has_same_origin(url); });
+  }
+  void forget_declined() {
+    std::erase_if(all_, [](const Known& each) { return !each.connection; });
+  }
+
+ private:
+  struct Known {
+    HttpUrl url;
+    std::shared_ptr<HttpSharedConnection> connection;
+    TimePoint made = now();
+    TimePoint used = made;
+  };
+
+  const HttpClientOptions& options_;
+  std::vector<Known> all_;
+};
+
+}  // namespace coracle::net

@@ -1,0 +1,46 @@
+// HTTP/2 (RFC 9113) for HttpServer and HttpClient, on libnghttp2. Link Coracle::http2.
+//
+//   const net::Http2 http2;
+//   net::HttpServer server({.http2 = &http2});
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+
+#include <coracle/net/http.h>
+#include <coracle/net/http_version.h>
+
+namespace coracle::net {
+
+struct Http2Options {
+  // How many requests a server takes at once on one connection. Each may have 64 KiB waiting in
+  // each direction.
+  std::uint32_t streams_max = 256;
+  // Whether a client also uses it for `http://` URLs, where it cannot ask (prior knowledge).
+  bool without_tls = false;
+  // While requests are open, a peer that has been silent for this long gets a ping. Servers of gRPC
+  // disconnect clients that ping more often than the default, unless they are told otherwise.
+  TimeSpan ping_after = std::chrono::minutes(5);
+  // The connection is broken if the peer then stays silent for this long.
+  TimeSpan ping_timeout = std::chrono::seconds(20);
+};
+
+// A server recognizes HTTP/2 by its first bytes. With TLS, both sides must also list `h2` before
+// `http/1.1` in TlsOptions::protocols. Any number of servers, clients and threads may share one
+// Http2.
+class Http2 final : public HttpVersion {
+ public:
+  //   Requires   at least one stream, and times above 0.
+  explicit Http2(const Http2Options& options = {});
+
+ private:
+  Task<> serve(HttpServer& server, Stream& stream, std::string early,
+               Event& stopping) const override;
+  [[nodiscard]] Task<std::shared_ptr<HttpSharedConnection>> connect(
+      Stream stream, std::size_t head_bytes_max) const override;
+  [[nodiscard]] bool is_assumed() const override { return options_.without_tls; }
+
+  Http2Options options_;
+};
+
+}  // namespace coracle::net

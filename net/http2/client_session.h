@@ -1,0 +1,54 @@
+// The client's side of a connection. A client has no task of its own, so this is a layer of its
+// stream, as TLS is: pings and GOAWAY are handled whatever its users do.
+#pragma once
+
+#include <coracle/net/http/http_shared_connections.h>
+#include <coracle/net/http2/session.h>
+
+namespace coracle::net {
+
+class Http2ClientSession final : public Http2Session,
+                                 public HttpSharedConnection,
+                                 public std::enable_shared_from_this<Http2ClientSession> {
+ public:
+  //   Returns    once the server has sent its settings.
+  //   Throws     Error if it does not speak HTTP/2.
+  [[nodiscard]] static Task<std::shared_ptr<Http2ClientSession>> open(Stream stream,
+                                                                      Http2Options options,
+                                                                      std::size_t head_bytes_max);
+
+  Http2ClientSession(StreamCore& core, const Http2Options& options, std::size_t head_bytes_max);
+  ~Http2ClientSession() override;
+
+  void flush() override;
+  [[nodiscard]] const std::string& peer_name() const override { return core_.name(); }
+  [[nodiscard]] bool is_open() const override { return takes_requests() && !core_.is_inherited(); }
+  [[nodiscard]] bool has_room() const override {
+    return streams().size() < std::max<std::size_t>(peer_streams_max(), 1);
+  }
+  Task<std::unique_ptr<HttpResponseSource>> exchange(
+      std::shared_ptr<const HttpClientRequest> request, const HttpUrl& url) override;
+
+ private:
+  class Layer;
+
+  StreamCore& core_;
+  Layer* layer_;  // belongs to the core
+  std::string out_;
+};
+
+// A stream that keeps its connection, and tells the server when it is given up.
+class Http2ClientStream : private std::shared_ptr<Http2ClientSession>, public Http2Stream {
+ public:
+  explicit Http2ClientStream(const std::shared_ptr<Http2ClientSession>& of)
+      : shared_ptr(of), Http2Stream(*of) {}
+  ~Http2ClientStream() override { cancel(); }
+
+  void cancel() {
+    if (is_closed()) return;
+    Http2Stream::reset(Http2Code::cancel);
+    session.flush();
+  }
+};
+
+}  // namespace coracle::net

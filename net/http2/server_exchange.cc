@@ -1,0 +1,169 @@
+#include <coracle/net/http2/server_exchange.h>
+
+#include <array>
+
+#include <coracle/net/http/http_grammar.h>
+#include <coracle/runtime/core/scope_guard.h>
+
+namespace coracle::net {
+
+Task<> Http2Exchange::run() {
+  try {
+    const ScopeGuard at_end([this] { group_ = nullptr; });
+    co_await task_group([this](TaskGroup& group) -> Task<> {
+      group_ = &group;
+      co_await check_and_answer();
+      if (sends_comments_) group.cancel();
+    });
+    group_ = nullptr;
+    if (step_ == Step::answers && next_ < Next::gone)
+      co_await finish_stream();  // after end_events()
+  } catch (const Error&) {       // NOLINT(bugprone-empty-catch): it ends only this stream
+  }
+  if (is_closed()) co_return;
+  if (has_sent_end()) co_await drop_rest();
+  reset(has_sent_end() ? Http2Code::no_error : Http2Code::internal_error);
+  session.flush();
+}
+
+Task<> Http2Exchange::check_and_answer() {
+  const Received& got = received();
+  head_ = {.method = got.method,
+           .target = got.path,
+           .headers = HttpHeaders(got.lines),
+           .content_length = std::nullopt,
+           .keeps_alive = true};
+  if (got.is_too_long) return refuse(431, "the headers are too long");
+  if (got.method == "CONNECT") return refuse(501, "this is not a proxy");
+  if (!is_host(got.authority)) return refuse(400, "the authority is malformed");
+  if (needs_encoding(got.path))
+    return refuse(400, "the path contains a character that must be percent-encoded");
+  if (got.has_ended) {
+    head_.content_length = input().size();
+  } else {
+    head_.content_length = parse_decimal(head_.headers.find("content-length").value_or(""));
+    head_.expects_continue =
+        equals_ignoring_case(head_.headers.find("expect").value_or(""), "100-continue");
+  }
+  return answer();
+}
+
+void Http2Exchange::on_close() {
+  if (has_sent_end()) return;
+  expect(Next::gone);
+  if (group_ != nullptr && Duration(options_.after_leaving_max) != Duration::max())
+    group_->cancel();
+}
+
+void Http2Exchange::end_events() {
+  if (group_ != nullptr && step_ == Step::answers && may_end_anywhere() && !handler_sees_stop_)
+    group_->cancel();
+}
+
+// Some clients lose a response if a reset follows it at once.
+Task<> Http2Exchange::drop_rest() {
+  const TimePoint end = deadline_after(now(), kLinger);
+  while (!is_closed() && now() < end) {
+    consume(input().size());
+    co_await changed.wait_until(end);
+  }
+}
+
+// ---- The request ----
+
+Task<std::size_t> Http2Exchange::read_body(std::span<std::byte> into) {
+  if (input().empty() && !received().has_ended) co_await await_input();
+  co_return take(into);
+}
+
+// Uploads share their connection, so only silence counts, and not a lowest rate.
+Task<> Http2Exchange::await_input() {
+  if (std::exchange(must_continue_, false)) {
+    send_continue();
+    session.flush();
+  }
+  const TimePoint deadline = deadline_after(now(), options_.silence_max);
+  held_.set_receiving(true);
+  const ScopeGuard at_end([this] { held_.set_receiving(false); });
+  while (input().empty() && !received().has_ended) {
+    if (is_closed()) throw failure();
+    const bool in_time = co_await changed.wait_until(deadline);
+    if (!in_time) throw HttpError(408, "the body of the request did not arrive in time");
+  }
+}
+
+// ---- The response ----
+
+void Http2Exchange::send_status(const HttpResponse& head, std::optional<std::uint64_t> length,
+                                bool has_body) {
+  const bool is_empty = has_no_body(head.status());
+  const std::string status = std::to_string(head.status());
+  const std::string size = length && !is_empty && !is_patient_ ? std::to_string(*length) : "";
+  const std::array<HttpHeader, 4> own{
+      {{":status", status},
+       {"date", is_patient_ ? "" : date()},
+       {"content-length", size},
+       {"content-type",
+        head.header("Content-Type")
+            .value_or(is_empty || length == 0 ? "" : "text/plain; charset=utf-8")}}};
+  send_head(own, head.headers(), has_body);
+  session.flush();
+}
+
+Task<> Http2Exchange::send_whole(HttpResponse& response, std::optional<std::uint64_t> length) {
+  const bool has_body =
+      received().method != "HEAD" && !has_no_body(response.status()) && !response.body().empty();
+  send_status(response, length, has_body);
+  if (has_body) send_data(std::move(response.body()));
+  send_end();
+  return await_output(/*until_end=*/true);
+}
+
+void Http2Exchange::begin_body(const HttpResponse& head, std::optional<std::uint64_t> length) {
+  send_status(head, length, progress_ != Sending::head_only);
+}
+
+Task<> Http2Exchange::write_piece(std::string_view piece) {
+  if (progress_ == Sending::head_only) co_return;
+  is_writing_ = true;
+  const ScopeGuard at_end([this] { is_writing_ = false; });
+  if (unsent_bytes() >= kUnsentBytesMax || is_closed()) co_await await_output(/*until_end=*/false);
+  send_data(std::string(piece));
+  session.flush();
+}
+
+Task<> Http2Exchange::end_body(std::string_view rest) {
+  send_data(std::string(rest));
+  send_end(trailers_.view());
+  session.flush();
+  return await_output(/*until_end=*/true);
+}
+
+// A stream whose window is open only waits for the others.
+Task<> Http2Exchange::await_output(bool until_end) {
+  const Duration period = options_.silence_max;
+  const auto least = static_cast<std::size_t>(period / kTimePerByte);
+  for (;;) {
+    const TimePoint deadline = deadline_after(now(), period);
+    const std::size_t unsent = unsent_bytes();
+    const std::uint64_t sent_by_all = session.sent_bytes();
+    const std::size_t unacknowledged =
+        stream_.unsent_bytes() > 0 ? stream_.unacknowledged_bytes() : 0;
+    for (bool in_time = true; in_time; in_time = co_await changed.wait_until(deadline)) {
+      if (has_sent_end()) co_return;
+      if (is_closed()) throw failure();
+      if (!until_end && unsent_bytes() < kUnsentBytesMax) co_return;
+    }
+    const bool is_read =
+        session.sent_bytes() - sent_by_all >= least ||
+        (stream_.unsent_bytes() > 0 &&
+         (unacknowledged == 0 || stream_.unacknowledged_bytes() + least <= unacknowledged));
+    const bool may_pause =
+        is_patient_ && (unsent <= HeldBytes::kFreeBytes || !held_.is_room_scarce());
+    if (unsent_bytes() + least <= unsent || (has_window() && is_read) || may_pause) continue;
+    reset(Http2Code::enhance_your_calm);
+    session.flush();
+  }
+}
+
+}  // namespace coracle::net

@@ -1,0 +1,51 @@
+// One request to a server, on its stream.
+#pragma once
+
+#include <coracle/net/http/http_exchange.h>
+#include <coracle/net/http2/session.h>
+
+namespace coracle::net {
+
+class Http2Exchange final : public Http2Stream, public HttpExchange {
+ public:
+  Http2Exchange(Http2Session& of, std::int32_t id, HttpServer& server, Stream& stream,
+                Event& stopping)
+      : Http2Stream(of, id), HttpExchange(server, stream, stopping) {}
+
+  // Answers it. A reset cancels the handler.
+  [[nodiscard]] Task<> run();
+  // The server stops.
+  void end_events();
+
+  [[nodiscard]] std::string_view version() const override { return "2"; }
+  Task<std::size_t> read_body(std::span<std::byte> into) override;
+  [[nodiscard]] HttpHeaders request_trailers() const override {
+    return received().has_ended ? HttpHeaders(received().trailers) : HttpHeaders();
+  }
+
+  // For gRPC, whose clients may read as slowly as they like while memory is plenty:
+  void be_patient() { is_patient_ = true; }
+  [[nodiscard]] HeldBytes::Share& held() { return held_; }
+  // Wait for input that is due, or its end; and until there is room for output, or its end is sent.
+  //   Throw      HttpError(408); Error if the stream is closed, or the client reads too slowly.
+  [[nodiscard]] Task<> await_input();
+  [[nodiscard]] Task<> await_output(bool until_end);
+
+ private:
+  [[nodiscard]] Task<> check_and_answer();
+  [[nodiscard]] Task<> drop_rest();
+  void on_close() override;
+  void send_status(const HttpResponse& head, std::optional<std::uint64_t> length, bool has_body);
+
+  Task<> send_whole(HttpResponse& response, std::optional<std::uint64_t> length) override;
+  void begin_body(const HttpResponse& head, std::optional<std::uint64_t> length) override;
+  Task<> write_piece(std::string_view piece) override;
+  Task<> write_comment() override {
+    return write_piece(progress_ == Sending::chunks ? ":\n\n" : "");
+  }
+  Task<> end_body(std::string_view rest) override;
+
+  bool is_patient_ = false;
+};
+
+}  // namespace coracle::net

@@ -1,0 +1,130 @@
+#include <coracle/net/http2/server_session.h>
+
+#include <cerrno>
+
+#include <coracle/runtime/sleep.h>
+#include <coracle/runtime/timeout.h>
+
+namespace coracle::net {
+namespace {
+
+// A client that sends more resets, pings, settings and the like is read more slowly.
+constexpr Duration kTimePerOverhead = std::chrono::microseconds(100);
+constexpr Duration kOverheadBurst = std::chrono::milliseconds(100);
+
+}  // namespace
+
+Http2ServerSession::Http2ServerSession(HttpServer& server, Stream& stream, Event& stopping,
+                                       const Http2Options& options)
+    : Http2Session(HttpSide::server, options, HttpExchange::options_of(server).head_bytes_max),
+      server_(server),
+      limits_(HttpExchange::options_of(server)),
+      stream_(stream),
+      stopping_(stopping) {}
+
+Task<> Http2ServerSession::run(std::string early) {
+  co_await task_group([&](TaskGroup& group) -> Task<> {
+    group_ = &group;
+    group.spawn("read frames", &Http2ServerSession::read_all, this, std::move(early));
+    group.spawn("write frames", &Http2ServerSession::write_all, this);
+    group.spawn("watch the server", &Http2ServerSession::await_stop, this);
+    co_await await_end();
+    group.cancel();
+  });
+  // A slow client still reads, and its window updates must not cause a reset.
+  stream_.set_linger(limits_.idle_max);
+}
+
+// A request that was reset counts until its handler has ended.
+void Http2ServerSession::on_request(std::int32_t id) {
+  if (streams().size() / 2 >= options_.streams_max) return refuse(id);
+  group_->spawn("stream", &Http2ServerSession::answer, this,
+                std::make_unique<Http2Exchange>(*this, id, server_, stream_, stopping_));
+}
+
+Task<> Http2ServerSession::answer(std::unique_ptr<Http2Exchange> exchange) {
+  // No other frame may come before the rest of these headers.
+  while (!exchange->received().has_head && !exchange->is_closed()) {
+    const bool in_time =
+        co_await exchange->changed.wait_until(deadline_after(now(), limits_.head_time_max));
+    if (!in_time) end(ETIMEDOUT);
+  }
+  if (!exchange->is_closed()) co_await exchange->run();
+  exchange.reset();
+  if (streams().empty()) idle_since_ = now();
+}
+
+Task<> Http2ServerSession::read_all(std::string buffer) {
+  constexpr std::size_t kSmallestBuffer = std::size_t{4} << 10;
+  constexpr std::size_t kLargestBuffer = std::size_t{32} << 10;
+  TimePoint paid_until{};
+  try {
+    for (std::size_t bytes = buffer.size(); bytes > 0 && !has_ended();) {
+      receive(std::string_view(buffer).substr(0, bytes));
+      flush();
+      if (const std::size_t frames = take_overhead()) {
+        paid_until =
+            std::max(paid_until, now()) + static_cast<std::int64_t>(frames) * kTimePerOverhead;
+        if (paid_until - now() > kOverheadBurst) co_await sleep_until(paid_until - kOverheadBurst);
+      }
+      while (queued_frames() / 8 > options_.streams_max + 100) co_await has_written_.wait();
+      if (bytes == buffer.size())
+        buffer.resize(std::clamp(2 * bytes, kSmallestBuffer, kLargestBuffer));
+      bytes = co_await stream_.read(std::as_writable_bytes(std::span(buffer)));
+    }
+  } catch (const Error&) {  // NOLINT(bugprone-empty-catch): that is how many clients leave
+  }
+  end(ECONNRESET);
+}
+
+Task<> Http2ServerSession::write_all() {
+  try {
+    for (std::string out; !has_ended();) {
+      produce(out);
+      has_written_.notify_all();
+      if (out.empty()) {
+        co_await has_output_.wait();
+      } else {
+        co_await stream_.write(out);
+      }
+    }
+  } catch (const Error&) {
+    end(EPIPE);
+  }
+}
+
+// Requests that are on their way are still taken, until the client has seen the announcement.
+Task<> Http2ServerSession::await_stop() {
+  const Duration moment =
+      std::max<Duration>(limits_.after_stopping_max, std::chrono::milliseconds(10));
+  co_await stopping_.wait();
+  announce_end();
+  flush();
+  co_await sleep_for(moment);
+  take_no_more();
+  flush();
+  for (;;) {
+    for (Http2Stream* stream : streams()) static_cast<Http2Exchange*>(stream)->end_events();
+    co_await sleep_for(moment);
+  }
+}
+
+// Pings do not keep a connection that has no requests.
+Task<> Http2ServerSession::await_end() {
+  const auto deadline = [this] {
+    return deadline_after(
+        streams().empty() ? idle_since_ : now(),
+        std::max<Duration>(has_settings() ? limits_.idle_max : limits_.head_time_max,
+                           std::chrono::milliseconds(10)));
+  };
+  for (bool has_said_so = false; !has_ended();) {
+    co_await changed_.wait_until(deadline());
+    if (has_ended() || !streams().empty() || now() < deadline()) continue;
+    if (std::exchange(has_said_so, true)) co_return end(ETIMEDOUT);
+    idle_since_ = now();
+    take_no_more();
+    flush();
+  }
+}
+
+}  // namespace coracle::net

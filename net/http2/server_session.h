@@ -1,0 +1,38 @@
+// The server's side of a connection: one task reads, one writes, and each request has its own.
+#pragma once
+
+#include <coracle/net/http2/server_exchange.h>
+
+namespace coracle::net {
+
+class Http2ServerSession final : public Http2Session {
+ public:
+  Http2ServerSession(HttpServer& server, Stream& stream, Event& stopping,
+                     const Http2Options& options);
+
+  // See HttpVersion::serve().
+  [[nodiscard]] Task<> run(std::string early);
+
+  // The writer runs after the handlers that are ready, so their responses share a write.
+  void flush() override { has_output_.notify_all(); }
+  [[nodiscard]] const std::string& peer_name() const override { return stream_.peer_name(); }
+
+ private:
+  void on_request(std::int32_t id) override;
+  [[nodiscard]] Task<> read_all(std::string buffer);
+  [[nodiscard]] Task<> write_all();
+  [[nodiscard]] Task<> await_stop();
+  [[nodiscard]] Task<> await_end();
+  [[nodiscard]] Task<> answer(std::unique_ptr<Http2Exchange> exchange);
+
+  HttpServer& server_;
+  const HttpServerOptions& limits_;
+  Stream& stream_;
+  Event& stopping_;
+  TaskGroup* group_ = nullptr;
+  Condition has_output_;
+  Condition has_written_;
+  TimePoint idle_since_ = now();
+};
+
+}  // namespace coracle::net
