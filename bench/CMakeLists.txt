@@ -16,6 +16,12 @@ target_compile_features(websocket_peer_beast PRIVATE cxx_std_20)
 coracle_bench(rpc_load SOURCES rpc/load.cc USES net)
 coracle_bench(rpc_server SOURCES rpc/server.cc USES net)
 
+if(TARGET coracle_grpc)
+  coracle_bench(http2_coracle SOURCES http/http2_coracle.cc USES http2)
+  coracle_bench(grpc_coracle SOURCES rpc/grpc_coracle.cc)
+  coracle_add_grpc(grpc_coracle rpc/grpc/echo.proto)
+endif()
+
 # Its compile time is measured, not its speed.
 coracle_bench(compile_peer_asio SOURCES compile/peer_asio.cc USES asio)
 

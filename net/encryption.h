@@ -44,6 +44,9 @@ class Encryption {
   //            those between the servers of a cluster. It lives as long as this object.
   [[nodiscard]] virtual const Encryption& urgent() const { return *this; }
 
+  // Returns    the same for connections that prefer HTTP/2 (ALPN). It lives as long as this object.
+  [[nodiscard]] virtual const Encryption& with_http2() const { return *this; }
+
   // Returns    when our own certificate expires, or one of its CAs if that is earlier;
   //            WallTime::max() without one.
   [[nodiscard]] virtual WallTime expires() const = 0;

@@ -25,8 +25,7 @@ namespace coracle::net {
 class Http2ClientSession;
 
 struct GrpcChannelOptions {
-  // Encrypts the connections; it must offer the protocol `h2`, and outlive the channel. nullptr: no
-  // encryption.
+  // Encrypts the connections, and must outlive the channel. nullptr: no encryption.
   const Encryption* encryption = nullptr;
   // The longest reply, after decompression: RESOURCE_EXHAUSTED beyond that.
   std::size_t message_bytes_max = std::size_t{4} << 20;
@@ -58,6 +57,7 @@ class GrpcAnyStream {
   virtual ~GrpcAnyStream() = default;
   [[nodiscard]] virtual Task<bool> send(const google::protobuf::MessageLite& request) = 0;
   virtual void close_send() = 0;
+  virtual void cancel() = 0;
   [[nodiscard]] virtual Task<bool> receive(google::protobuf::MessageLite& reply) = 0;
   [[nodiscard]] virtual Task<> finish(google::protobuf::MessageLite& reply) = 0;
 };
@@ -75,9 +75,12 @@ class GrpcStream {
   [[nodiscard]] Task<bool> send(const Request& request) { return any_->send(request); }
   // Tells the server that there are no more requests.
   void close_send() { any_->close_send(); }
+  // Ends the call with CANCELLED, unless it has ended.
+  void cancel() { any_->cancel(); }
 
-  //   Returns    nullopt if the call has ended with `ok`. Any other status is thrown, also after
-  //   the replies before it. Canceled   loses nothing, and does not cancel the call.
+  //   Returns    nullopt if the call has ended with `ok`.
+  //   Throws     any other status, after the replies before it.
+  //   Canceled   loses nothing, and does not cancel the call.
   [[nodiscard]] Task<std::optional<Reply>> receive() {
     std::optional<Reply> reply(std::in_place);
     const bool has_one = co_await any_->receive(*reply);
@@ -101,7 +104,7 @@ class GrpcStream {
 // loop, and must outlive its calls.
 class GrpcChannel {
  public:
-  // `addresses`: `HOST:PORT`, or several with commas between them.
+  // `addresses`: `HOST:PORT` or `unix:PATH`, or several with commas between them.
   //   Throws     Error if they are malformed.
   explicit GrpcChannel(std::string_view addresses, const GrpcChannelOptions& options = {});
 
@@ -120,8 +123,9 @@ class GrpcChannel {
 
  private:
   struct Server {
-    explicit Server(HostPort at) : address(std::move(at)) {}
-    const HostPort address;
+    explicit Server(std::string_view given);
+    std::string name;
+    std::optional<HostPort> address;  // none for a Unix socket
     std::vector<std::shared_ptr<Http2ClientSession>> sessions;
     Mutex connecting;
     Duration pause{};

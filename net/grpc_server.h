@@ -8,6 +8,7 @@
 
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -33,8 +34,8 @@ class GrpcContext {
 
   GrpcMetadata headers;   // are sent before the first reply
   GrpcMetadata trailers;  // are sent with the status
-  bool compresses =
-      false;  // with gzip, if the client accepts it; set it before the headers are sent
+  // With gzip, if the client accepts it. Set it before the headers are sent.
+  bool compresses = false;
 
   // Mechanism. `is_due`: the message must come, and without a long pause.
   [[nodiscard]] virtual Task<bool> receive(google::protobuf::MessageLite& message, bool is_due) = 0;
@@ -149,20 +150,27 @@ struct GrpcServerOptions {
 };
 
 // Each method is a route of an HttpServer. Belongs to one loop.
-class GrpcServer : public ConnectionServer {
+class GrpcServer final : public ConnectionServer {
  public:
   explicit GrpcServer(const GrpcServerOptions& options = {});
+
+  // Adds gRPC and HTTP/2 to a server that does not serve yet, such as the API of a replicated
+  // service. `options.http` does not apply.
+  //   Returns    a GrpcServer that belongs to `server`.
+  static GrpcServer& add_to(HttpServer& server, const GrpcServerOptions& options = {});
 
   //   Borrows    `service` as long as it serves.
   //   Requires   no other service with this name.
   void add(GrpcService& service);
+  // The same for one that it keeps.
+  void add(std::unique_ptr<GrpcService> service) { add(*kept_.emplace_back(std::move(service))); }
 
   // Sets what health checks say about a service, by its full name; about the server, with an empty
   // one. All are serving at first, and none once the server stops.
   void set_serving(std::string_view service, bool is_serving);
 
   // Gives an Exception of any handler this status, with what() as the message. The first that fits
-  // decides. Other exceptions are logged, and become UNKNOWN.
+  // decides, and then HttpServer::on_exception(). Other exceptions are logged, and become UNKNOWN.
   template <std::derived_from<std::exception> Exception>
   void on_exception(GrpcCode status) {
     statuses_.emplace_back(
@@ -170,6 +178,12 @@ class GrpcServer : public ConnectionServer {
           return dynamic_cast<const Exception*>(&thrown) != nullptr;
         },
         status);
+  }
+
+  // Adds a function that sees each call after its handler, also a canceled one: for logs and
+  // metrics.
+  void on_finish(std::function<void(GrpcContext& call, GrpcCode status)> hook) {
+    hooks_.push_back(std::move(hook));
   }
 
   // Returns    the server below, for middleware and further routes. A filter may throw a GrpcError;
@@ -184,9 +198,11 @@ class GrpcServer : public ConnectionServer {
  private:
   using Handler = std::function<Task<>(GrpcContext&)>;
 
+  GrpcServer(HttpServer* given, const GrpcServerOptions& options);
+  [[nodiscard]] bool speaks_http2() const override { return true; }
   void add_method(const std::string& path, Handler handler);
-  [[nodiscard]] Task<> answer(const Handler& handler, HttpRequest& request,
-                              HttpResponseStream& response);
+  [[nodiscard]] Task<> answer(const Handler& handler, HeldBytes::Estimate& reply_size,
+                              HttpRequest& request, HttpResponseStream& response);
   [[nodiscard]] GrpcError status_for(const std::exception& thrown, const HttpRequest& request);
   // built_in_services.cc
   [[nodiscard]] Task<> report_health(GrpcContext& call, bool watches);
@@ -194,12 +210,14 @@ class GrpcServer : public ConnectionServer {
 
   const std::size_t message_bytes_max_;
   const Http2 http2_;
-  HttpServer http_;
+  const std::unique_ptr<HttpServer> own_http_;
+  HttpServer& http_;
+  std::vector<std::unique_ptr<GrpcService>> kept_;
   std::vector<std::string> services_;
   std::map<std::string, bool, std::less<>> serving_{{"", true}};
   Condition health_changed_;
   std::vector<std::pair<bool (*)(const std::exception&), GrpcCode>> statuses_;
-  LogThrottle failed_;
+  std::vector<std::function<void(GrpcContext&, GrpcCode)>> hooks_;
 };
 
 }  // namespace coracle::net

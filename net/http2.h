@@ -25,9 +25,8 @@ struct Http2Options {
   TimeSpan ping_timeout = std::chrono::seconds(20);
 };
 
-// A server recognizes HTTP/2 by its first bytes. With TLS, both sides must also list `h2` before
-// `http/1.1` in TlsOptions::protocols. Any number of servers, clients and threads may share one
-// Http2.
+// With TLS, both sides agree on the version (ALPN). Without, a server recognizes it by the first
+// bytes. Any number of servers, clients and threads may share one Http2.
 class Http2 final : public HttpVersion {
  public:
   //   Requires   at least one stream, and times above 0.

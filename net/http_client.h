@@ -127,6 +127,14 @@ class HttpClientRequest {
     return *this;
   }
 
+  // Adds a header that follows a body from set_body() without a length. `value` is called after the
+  // body, so it may return a checksum. With any other body, sending throws an Error.
+  HttpClientRequest& add_trailer(std::string name, std::function<std::string()> value) {
+    trailers_.emplace_back(std::move(name), std::move(value));
+    return *this;
+  }
+  [[nodiscard]] const auto& trailers() const { return trailers_; }
+
   [[nodiscard]] const std::string& method() const { return method_; }
   [[nodiscard]] const std::string& url() const { return url_; }
   [[nodiscard]] const std::string& body() const { return body_; }
@@ -138,6 +146,7 @@ class HttpClientRequest {
   std::string url_;
   std::string body_;
   HttpBodySource source_;
+  std::vector<std::pair<std::string, std::function<std::string()>>> trailers_;
   HttpHeaderList headers_;
 };
 
@@ -250,7 +259,7 @@ class HttpClient {
   [[nodiscard]] Task<std::unique_ptr<HttpClientConnection>> connect(const HttpUrl& url,
                                                                     bool needs_tunnel);
   [[nodiscard]] Task<std::unique_ptr<HttpClientConnection>> take_idle(const HttpUrl& url);
-  [[nodiscard]] Task<Stream> open_stream(const HttpUrl& url, bool needs_tunnel);
+  [[nodiscard]] Task<Stream> open_stream(const HttpUrl& url, bool needs_tunnel, bool offers_http2);
   [[nodiscard]] Task<std::unique_ptr<HttpResponseSource>> begin_shared(
       std::shared_ptr<const HttpClientRequest> request, const HttpUrl& url, bool may_repeat);
   void keep(std::unique_ptr<HttpClientConnection> connection);

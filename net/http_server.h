@@ -211,6 +211,7 @@ class HttpServer : public ConnectionServer {
   using ConnectionServer::serve;
 
  private:
+  friend class GrpcServer;
   friend class HttpConnection;
   friend class HttpExchange;
   friend class HttpRoutes;
@@ -257,6 +258,7 @@ class HttpServer : public ConnectionServer {
     }
   }
 
+  [[nodiscard]] bool speaks_http2() const override { return options_.http2 != nullptr; }
   void add(std::string_view method, std::string_view path, Action action);
   // Returns    the current time as a Date header has it; made once per second.
   [[nodiscard]] std::string_view date();
@@ -268,8 +270,9 @@ class HttpServer : public ConnectionServer {
   std::list<HttpResponseHook> response_hooks_;
   std::list<std::function<std::optional<HttpResponse>(const HttpRequest&, const std::exception&)>>
       exception_hooks_;
-  LogThrottle refused_;  // malformed requests
-  LogThrottle failed_;   // handlers that threw
+  std::shared_ptr<void> extension_;  // of GrpcServer::add_to()
+  LogThrottle refused_;              // malformed requests
+  LogThrottle failed_;               // handlers that threw
   std::string date_;
   std::chrono::sys_seconds date_second_{};
 };

@@ -96,6 +96,8 @@ class ConnectionServer {
   //   Borrows    `listener` and this server until serve() has ended.
   template <AnyListener ListenerType>
   [[nodiscard]] Task<> serve(ListenerType& listener, ServeOptions options = {}) {
+    if (options.encryption != nullptr && speaks_http2())
+      options.encryption = &options.encryption->with_http2();
     return net::serve(
         listener,
         [this](typename ListenerType::Connection peer, Event& stopping) {
@@ -109,6 +111,9 @@ class ConnectionServer {
   ConnectionServer(const ConnectionServer&) = default;
   ConnectionServer& operator=(const ConnectionServer&) = default;
   ~ConnectionServer() = default;
+
+ private:
+  [[nodiscard]] virtual bool speaks_http2() const { return false; }
 };
 
 }  // namespace coracle::net

@@ -110,18 +110,23 @@ class Tls final : public Encryption {
 
   // Its clients offer one more protocol, `coracle-urgent`, which servers never choose.
   [[nodiscard]] const Encryption& urgent() const override { return *urgent_; }
+  // It puts `h2` before TlsOptions::protocols, or before `http/1.1` if there are none.
+  [[nodiscard]] const Encryption& with_http2() const override { return *with_http2_; }
   [[nodiscard]] WallTime expires() const override;
 
  private:
-  class Urgent;
+  class Variant;
+  enum class Purpose : std::uint8_t { usual, urgent, http2 };
 
   // `server`: whom a client wants to talk to; nullopt for the server's side.
   [[nodiscard]] Task<Stream> shake_hands(Stream plain, std::optional<std::string> server,
-                                         bool is_urgent = false, Event* stopping = nullptr) const;
+                                         Purpose purpose = Purpose::usual,
+                                         Event* stopping = nullptr) const;
 
   const TlsOptions options_;
   const std::unique_ptr<TlsFiles> files_;
   const std::unique_ptr<const Encryption> urgent_;
+  const std::unique_ptr<const Encryption> with_http2_;
   const std::unique_ptr<HandshakeTurns> admissions_;
 };
 

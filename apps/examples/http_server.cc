@@ -26,7 +26,6 @@ Task<> serve_greetings(std::string where, net::TlsOptions files) {
   server.get("/{path...}", greet);
   server.post("/{path...}", greet);
   std::optional<net::Tls> tls;
-  files.protocols = {"h2", "http/1.1"};
   if (!files.certificate.empty()) tls.emplace(files);
   const net::ServeOptions options{.drain = 5s, .encryption = tls ? &*tls : nullptr};
   const auto addresses = co_await net::resolve(where);

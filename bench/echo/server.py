@@ -1,6 +1,7 @@
 """Starts the echo servers and the load generator, and counts what a server does per request."""
 import os
 import re
+import socket
 import subprocess
 import tempfile
 import time
@@ -44,6 +45,22 @@ class Server:
     def __exit__(self, *_):
         if self.process.poll() is None:
             self.stop()
+
+
+def start_silent(port: int, *command: str) -> Server:
+    """Starts a server that does not print its port, and waits until it listens."""
+    server = Server("sh", arguments=["-c", 'echo "port=$0"; exec "$@"', str(port), *command])
+    for _ in range(1000):
+        with socket.socket() as probe:
+            if probe.connect_ex(("127.0.0.1", port)) == 0:
+                return server
+        time.sleep(0.01)
+    raise RuntimeError(f"{command[0]} did not start: {server.stop()}")
+
+
+def cpu_ns(pid):
+    """The CPU time that all threads of a process have used."""
+    return time.clock_gettime_ns(~pid << 3 | 2)  # its clock, as clock_getcpuclockid() returns it
 
 
 def load(binary, port, arguments=(), cpu=0, **options):

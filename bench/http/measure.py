@@ -3,11 +3,11 @@
 wrk sends the requests over persistent connections, with one request in flight on each. As in the
 echo benchmark, the servers take turns, and each round yields one ratio for each of them.
 Then Coracle and nginx send a file of 100 MB from the page cache to curl.
+Then h2load sends the small requests in HTTP/2, to Coracle and nghttpd.
 """
 import os
 import re
 import shutil
-import socket
 import statistics
 import subprocess
 import sys
@@ -15,7 +15,8 @@ import tempfile
 import time
 
 from bench import chart, debian, options, record, table
-from bench.echo.server import Server, pin
+from bench.echo.server import Server, cpu_ns, pin, start_silent
+from bench.http import http2
 from bench.rounds import ratios, take_turns
 from bench.servers import free_ports
 
@@ -54,11 +55,6 @@ def read_wrk(printed):
     return {"requests": int(re.search(r"(\d+) requests in", printed).group(1)),
             "per_second": float(re.search(r"Requests/sec: +([\d.]+)", printed).group(1)),
             "p50_us": quantiles["50"], "p99_us": quantiles["99"]}
-
-
-def cpu_ns(pid):
-    """The CPU time that all threads of a process have used."""
-    return time.clock_gettime_ns(~pid << 3 | 2)  # its clock, as clock_getcpuclockid() returns it
 
 
 class Contenders:
@@ -105,15 +101,7 @@ class Contenders:
         with open("bench/http/nginx.conf", encoding="ascii") as template, \
                 open(os.path.join(self.folder, "nginx.conf"), "w", encoding="ascii") as file:
             file.write(template.read().replace("PORT", str(port)))
-        command = 'echo "port=$0"; exec "$@"'  # nginx itself does not print it
-        server = Server("sh", arguments=["-c", command, str(port), self.nginx, "-e", "stderr",
-                                         "-p", self.folder, "-c", "nginx.conf"])
-        for _ in range(1000):
-            with socket.socket() as probe:
-                if probe.connect_ex(("127.0.0.1", port)) == 0:
-                    return server
-            time.sleep(0.01)
-        raise RuntimeError(f"nginx did not start: {server.stop()}")
+        return start_silent(port, self.nginx, "-e", "stderr", "-p", self.folder, "-c", "nginx.conf")
 
 
 def measure(chosen, contenders, who):
@@ -179,3 +167,4 @@ def main():
                f"ratio to {YARDSTICK}",
                [(f"{chosen.connections} connections", [(row[0], row[5]) for row in rows])])
     show_downloads(downloads, chosen.out)
+    http2.compare(chosen)

@@ -17,6 +17,7 @@ from bench.rounds import ratios, take_turns
 YARDSTICK = "coracle"
 HEADINGS = ["connections", "in flight", "server", "calls/s", "CPU us/call", "CPU ratio",
             "ratio p25", "ratio p75"]
+OUR_GRPC = "coracle grpc"
 GRPC = "bench/rpc/grpc"  # a CMake project
 
 Figures = dict[str, float]  # what a client prints
@@ -53,6 +54,7 @@ def find_servers(binaries: str) -> dict[str, tuple[str, str]]:
         projects.build(GRPC, folder)
         record.version("gRPC", "pkg-config", "--modversion", "grpc++")
         found["grpc"] = os.path.join(folder, "grpc_server"), os.path.join(folder, "grpc_load")
+        found[OUR_GRPC] = os.path.join(binaries, "grpc_coracle"), found["grpc"][1]
     else:
         record.leave_out("gRPC", "it is not installed")
     return found
@@ -89,10 +91,14 @@ def main() -> None:
     rows: list[list[object]] = []
     raw: list[list[object]] = []
     groups = []
+    shares = []
     for connections, in_flight in itertools.product(chosen.connections, chosen.in_flight):
         taken = measure_setting(chosen, servers, connections, in_flight)
         summary = summarize(connections, in_flight, taken)
         rows += summary
+        if OUR_GRPC in taken:
+            shares.append([connections, in_flight,
+                           statistics.median(ratios(taken, OUR_GRPC, "grpc", "cpu_ns"))])
         raw += [[connections, in_flight, who, number, *figure.values()]
                 for who, figures in taken.items() for number, figure in enumerate(figures)]
         groups.append((f"{connections} connections, {in_flight} in flight",
@@ -100,6 +106,10 @@ def main() -> None:
     table.show(f"RPC with messages of {chosen.bytes} bytes over loopback, the server on one core; "
                f"CPU ratio to {YARDSTICK} in the same round, medians of {chosen.rounds} rounds",
                HEADINGS, rows)
+    if shares:
+        table.show("Coracle's gRPC server: CPU ratio to grpc++ in the same round",
+                   ["connections", "in flight", "CPU ratio"], shares,
+                   targets="required 0.5 with 64 in flight, and below 1 with one; goal 0.25")
     table.save(os.path.join(chosen.out, "rpc.csv"), HEADINGS, rows)
     table.save(os.path.join(chosen.out, "rpc_rounds.csv"),
                ["connections", "in flight", "server", "round", "calls", "per_second", "cpu_ns"],

@@ -45,6 +45,7 @@ HeldBytes::Share::Share(HeldBytes& all, Stream& stream, std::function<void()> gi
 HeldBytes::Share::~Share() { update(0, 0); }
 
 bool HeldBytes::Share::try_take(std::size_t bytes, Use use) {
+  if (all_.has_its_half(*this, bytes, use)) return false;
   if (!all_.admits(*this, bytes, use)) return false;
   count_more(bytes, use);
   all_.watch();
@@ -145,6 +146,17 @@ bool HeldBytes::is_beyond(std::size_t times) const {
   return (bytes_ - largest) / times > bytes_max_;
 }
 
+// Each other stream counts as no larger than this one, and one alone holds up nothing.
+bool HeldBytes::has_its_half(const Share& share, std::size_t bytes, Use use) const {
+  if (use != Use::guess || bytes <= kFreeBytes || !is_room_scarce()) return false;
+  std::size_t held = 0;
+  for (const Share* holder : holders_) {
+    if (holder != &share && &holder->stream_ == &share.stream_)
+      held += std::min(holder->bytes_, bytes);
+  }
+  return held > std::max(bytes, bytes_max_ / 2);
+}
+
 // The one that exceeds the limit may read its request to the end, but not begin further calls.
 bool HeldBytes::admits(const Share& share, std::size_t bytes, Use use) const {
   const std::size_t size = share.bytes_ + share.guessed_ + bytes;
@@ -162,6 +174,10 @@ bool HeldBytes::admits(const Share& share, std::size_t bytes, Use use) const {
 void HeldBytes::grant_wishes() {
   for (auto wish = wishes_.begin(); wish != wishes_.end();) {
     if ((*wish)->estimate != nullptr) (*wish)->bytes = (*wish)->estimate->bytes();
+    if (has_its_half((*wish)->share, (*wish)->bytes, (*wish)->use())) {
+      ++wish;
+      continue;
+    }
     const bool fits = admits((*wish)->share, (*wish)->bytes, (*wish)->use());
     wish = fits || exceeds_ == nullptr ? grant(wish, /*exceeds=*/!fits) : std::next(wish);
   }
@@ -188,7 +204,9 @@ void HeldBytes::watch() {
 
 // A broken connection frees its bytes when its tasks run next.
 void HeldBytes::expired() {
-  const bool is_lacking = !wishes_.empty() || is_beyond(1);
+  const bool is_lacking = is_beyond(1) || std::ranges::any_of(wishes_, [this](const Wish* wish) {
+                            return !has_its_half(wish->share, wish->bytes, wish->use());
+                          });
   for (Share* holder : std::vector(holders_.begin(), holders_.end())) {
     if (holder->is_broken_) continue;
     holder->note_progress();
@@ -200,7 +218,9 @@ void HeldBytes::expired() {
   }
   grant_wishes();
   if (now() - exceeds_since_ >= kGuessEvery && !is_beyond(kGuessesUpTo)) {
-    const auto guess = std::ranges::find(wishes_, Use::guess, &Wish::use);
+    const auto guess = std::ranges::find_if(wishes_, [this](const Wish* wish) {
+      return wish->use() == Use::guess && !has_its_half(wish->share, wish->bytes, Use::guess);
+    });
     if (guess != wishes_.end()) grant(guess, /*exceeds=*/true);
   }
   watch();

@@ -10,6 +10,9 @@
 // - The size of a response is only a guess. So each second one more may begin, up to four times
 //   the limit; if it turns out small, the next follows at once.
 // - While memory is lacking, clients that hold some and make no progress lose their connection.
+//
+// In HTTP/2, each stream has a Share. A connection that holds half of the limit in responses waits
+// before it has further ones of that size made, and leaves the rest to others.
 #pragma once
 
 #include <algorithm>
@@ -144,6 +147,7 @@ class HeldBytes final : private TimerNode {
   // Returns    whether all but the largest holder have more than this multiple of the limit.
   [[nodiscard]] bool is_beyond(std::size_t times) const;
   [[nodiscard]] bool admits(const Share& share, std::size_t bytes, Use use) const;
+  [[nodiscard]] bool has_its_half(const Share& share, std::size_t bytes, Use use) const;
   void grant_wishes();
   std::list<Wish*>::iterator grant(std::list<Wish*>::iterator wish, bool exceeds);
   // Looks at the holders regularly, as long as room is scarce.

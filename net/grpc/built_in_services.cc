@@ -157,7 +157,8 @@ Task<> GrpcServer::report_health(GrpcContext& call, bool watches) {
 }
 
 Task<> GrpcServer::reflect(GrpcContext& call) {
-  for (pb::Empty request; co_await call.receive(request, /*is_due=*/false);) {
+  pb::Empty request;
+  while (co_await call.receive(request, /*is_due=*/false)) {
     pb::Empty answer;
     pb::Empty response;
     const int field = look_up(request, services_, raw_fields(answer));

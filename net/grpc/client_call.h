@@ -23,6 +23,7 @@ class GrpcClientCall final : public GrpcAnyStream {
 
   Task<bool> send(const google::protobuf::MessageLite& request) override;
   void close_send() override;
+  void cancel() override { stream_.cancel(); }
   Task<bool> receive(google::protobuf::MessageLite& reply) override;
   Task<> finish(google::protobuf::MessageLite& reply) override;
 

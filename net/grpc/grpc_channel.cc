@@ -5,6 +5,7 @@
 #include <coracle/net/grpc/messages.h>
 #include <coracle/net/http/http_fields.h>
 #include <coracle/net/tcp.h>
+#include <coracle/net/unix.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/random.h>
 #include <coracle/runtime/sleep.h>
@@ -14,13 +15,14 @@ namespace coracle::net {
 
 GrpcChannel::GrpcChannel(std::string_view addresses, const GrpcChannelOptions& options)
     : options_(options) {
-  const std::vector<std::string_view> all = elements_of(addresses);
-  for (const std::string_view each : all) {
-    if (const std::optional<HostPort> address = HostPort::parse(each))
-      servers_.emplace_back(*address);
-  }
-  if (all.empty() || servers_.size() < all.size())
-    throw Error(EINVAL, "use the addresses", quote(addresses) + " (each must be HOST:PORT)");
+  for (const std::string_view each : elements_of(addresses)) servers_.emplace_back(each);
+  if (servers_.empty()) throw Error(EINVAL, "make", "a channel without an address");
+}
+
+GrpcChannel::Server::Server(std::string_view given)
+    : name(given.substr(given.starts_with("dns:///") ? 7 : 0)), address(HostPort::parse(name)) {
+  if (!address && !name.starts_with("unix:"))
+    throw Error(EINVAL, "use the address", quote(given) + " (it must be HOST:PORT or unix:PATH)");
 }
 
 std::string GrpcChannel::frame_of(const google::protobuf::MessageLite* request) {
@@ -58,7 +60,8 @@ Task<std::unique_ptr<GrpcAnyStream>> GrpcChannel::begin(const char* path, std::s
   if (options_.round_robin) move_to_end(*server);
   auto call = std::make_unique<GrpcClientCall>(session_of(*server), details, deadline,
                                                options_.message_bytes_max);
-  call->begin(options_.encryption != nullptr, server->address.to_string(), path,
+  call->begin(options_.encryption != nullptr,
+              server->address ? std::string_view(server->name) : "localhost", path,
               std::move(request));
   co_return std::move(call);
 }
@@ -109,10 +112,17 @@ Task<> GrpcChannel::connect(Server& server) {
   if (session_of(server) != nullptr || now() < server.rests_until) co_return;
   try {
     co_await with_timeout(options_.connect_timeout, [&]() -> Task<> {
-      Stream stream = co_await TcpStream::connect(server.address.host(), server.address.port());
+      const std::string host = server.address ? server.address->host() : "localhost";
+      Stream stream;
+      if (server.address) {
+        stream = co_await TcpStream::connect(host, server.address->port());
+      } else {
+        const std::string path = server.name.substr(server.name.starts_with("unix://") ? 7 : 5);
+        stream = co_await UnixStream::connect(path);
+      }
       stream.leave_to_parent_after_fork();
       if (options_.encryption != nullptr)
-        stream = co_await options_.encryption->connect(std::move(stream), server.address.host());
+        stream = co_await options_.encryption->with_http2().connect(std::move(stream), host);
       auto session =
           co_await Http2ClientSession::open(std::move(stream), options_.http2, kMetadataBytesMax);
       if (!session->is_open()) throw Error(ECONNREFUSED, "call", "a server that is stopping");
@@ -120,7 +130,7 @@ Task<> GrpcChannel::connect(Server& server) {
     });
     server.pause = Duration::zero();
   } catch (const Error& error) {
-    trouble_ = server.address.to_string() + ": " + error.what();
+    trouble_ = server.name + ": " + error.what();
     rest();
   } catch (const Canceled&) {
     server.sessions.empty() && std::ranges::any_of(servers_, has_connection) ? rest()

@@ -3,7 +3,6 @@
 #include <coracle/net/grpc/messages.h>
 #include <coracle/net/http/http_fields.h>
 #include <coracle/net/http2/server_exchange.h>
-#include <coracle/runtime/log.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/timeout.h>
 
@@ -12,11 +11,13 @@ namespace {
 
 class GrpcServerCall final : public GrpcContext {
  public:
-  GrpcServerCall(HttpRequest& request, HttpResponseStream& response, std::size_t bytes_max)
+  GrpcServerCall(HttpRequest& request, HttpResponseStream& response, std::size_t bytes_max,
+                 HeldBytes::Estimate& reply_size)
       : request_(request),
         response_(response),
         exchange_(static_cast<Http2Exchange&>(HttpExchange::of(request))),
-        reader_(bytes_max) {
+        reader_(bytes_max),
+        reply_size_(reply_size) {
     exchange_.be_patient();
     response.add_header("content-type", kGrpcType);
     response.add_header("grpc-accept-encoding", "identity,gzip");
@@ -35,6 +36,8 @@ class GrpcServerCall final : public GrpcContext {
 
   // A request counts as held until the next one is asked for.
   Task<bool> receive(google::protobuf::MessageLite& message, bool is_due) override {
+    if (is_due && reply_size_.bytes() > HeldBytes::kFreeBytes)
+      co_await exchange_.guess(reply_size_);
     if (!reader_.has_begun()) hold(0);
     for (;;) {
       exchange_.consume(reader_.add(exchange_.input()));
@@ -84,6 +87,8 @@ class GrpcServerCall final : public GrpcContext {
     if (is_full()) co_await exchange_.await_output(/*until_end=*/false);
     if (frame.size() > HeldBytes::kFreeBytes && !exchange_.held().add(frame.size()))
       throw GrpcError(GrpcCode::resource_exhausted, "the server has no memory for the reply");
+    reply_size_.learn(frame.size());
+    exchange_.end_guess();
     exchange_.send_data(std::move(frame));
     exchange_.session.flush();
     if (is_full()) co_await exchange_.await_output(/*until_end=*/false);
@@ -102,6 +107,7 @@ class GrpcServerCall final : public GrpcContext {
   HttpResponseStream& response_;
   Http2Exchange& exchange_;
   GrpcFrameReader reader_;
+  HeldBytes::Estimate& reply_size_;
   std::size_t held_ = 0;
   bool has_gzip_ = false;
 };
@@ -118,25 +124,61 @@ bool is_grpc_call(const HttpRequest& request) {
   return request.version() == "2" && is_grpc(request.headers());
 }
 
-void errors_as_grpc(const HttpRequest& request, HttpResponse& response) {
-  if (response.status() < 400 || response.status() == 499 || !is_grpc_call(request)) return;
-  if (request.route().empty() && response.status() == 404)
-    response.body() = "there is no method " + quote(request.target());
+// What a handler means by it. 504 must not invite a retry: its outcome is unknown.
+GrpcError status_of_response(HttpResponse& response) {
+  const auto code = [status = response.status()] {
+    switch (status) {
+      case 400: return GrpcCode::invalid_argument;
+      case 404: return GrpcCode::not_found;
+      case 408:
+      case 504: return GrpcCode::deadline_exceeded;
+      case 413:
+      case 429:
+      case 431:
+      case 507: return GrpcCode::resource_exhausted;
+      case 405:
+      case 501: return GrpcCode::unimplemented;
+      case 409:
+      case 410:
+      case 412:
+      case 422: return GrpcCode::failed_precondition;
+      default: return grpc_code_for(status);
+    }
+  };
   if (response.body().ends_with('\n')) response.body().pop_back();
-  response = as_response({grpc_code_for(response.status()), response.body()});
+  return {code(), response.body()};
 }
 
-HttpServerOptions with_http2(HttpServerOptions options, const Http2& http2) {
-  options.http2 = &http2;
-  return options;
+void errors_as_grpc(const HttpRequest& request, HttpResponse& response) {
+  if (response.status() < 400 || response.status() == 499 || !is_grpc_call(request)) return;
+  if (response.status() >= 500) HttpExchange::of(request).count_as_failed();
+  response = as_response(
+      request.route().empty() && response.status() == 404
+          ? GrpcError(GrpcCode::unimplemented, "there is no method " + quote(request.target()))
+          : status_of_response(response));
+}
+
+bool is_fault_of_server(GrpcCode code) {
+  return code == GrpcCode::unknown || code == GrpcCode::deadline_exceeded ||
+         (code >= GrpcCode::unimplemented && code <= GrpcCode::data_loss);
 }
 
 }  // namespace
 
-GrpcServer::GrpcServer(const GrpcServerOptions& options)
+GrpcServer& GrpcServer::add_to(HttpServer& server, const GrpcServerOptions& options) {
+  const std::shared_ptr<GrpcServer> added(new GrpcServer(&server, options));
+  server.extension_ = added;
+  return *added;
+}
+
+GrpcServer::GrpcServer(const GrpcServerOptions& options) : GrpcServer(nullptr, options) {}
+
+GrpcServer::GrpcServer(HttpServer* given, const GrpcServerOptions& options)
     : message_bytes_max_(options.message_bytes_max),
       http2_(options.http2),
-      http_(with_http2(options.http, http2_)) {
+      own_http_(given == nullptr ? std::make_unique<HttpServer>(options.http) : nullptr),
+      http_(given == nullptr ? *own_http_ : *given) {
+  if (http_.options_.http2 == nullptr) http_.options_.http2 = &http2_;
   http_.on_response(errors_as_grpc);
   http_.on_exception<GrpcError>([](const HttpRequest& request, const GrpcError& status) {
     return is_grpc_call(request) ? std::optional(as_response(status)) : std::nullopt;
@@ -167,18 +209,22 @@ void GrpcServer::set_serving(std::string_view service, bool is_serving) {
 }
 
 void GrpcServer::add_method(const std::string& path, Handler handler) {
-  http_.post(path, [this, handler = std::move(handler)](HttpRequest& request,
-                                                        HttpResponseStream& response) {
-    return answer(handler, request, response);
+  http_.post(path, [this, handler = std::move(handler), reply_size = HeldBytes::Estimate()](
+                       HttpRequest& request, HttpResponseStream& response) mutable {
+    return answer(handler, reply_size, request, response);
   });
 }
 
-Task<> GrpcServer::answer(const Handler& handler, HttpRequest& request,
-                          HttpResponseStream& response) {
+Task<> GrpcServer::answer(const Handler& handler, HeldBytes::Estimate& reply_size,
+                          HttpRequest& request, HttpResponseStream& response) {
   if (!is_grpc_call(request))
     throw HttpError(415, "this is gRPC, which needs HTTP/2 and application/grpc");
-  GrpcServerCall call(request, response, message_bytes_max_);
+  GrpcServerCall call(request, response, message_bytes_max_, reply_size);
   std::optional<GrpcError> failure;
+  const auto report = [&](GrpcCode status) {
+    if (is_fault_of_server(status)) HttpExchange::of(request).count_as_failed();
+    for (const auto& hook : hooks_) hook(call, status);
+  };
   try {
     if (const std::optional<std::string_view> timeout = request.header("grpc-timeout")) {
       const Duration left = parse_grpc_timeout(*timeout) - (now() - request.arrived());
@@ -188,10 +234,17 @@ Task<> GrpcServer::answer(const Handler& handler, HttpRequest& request,
     } else {
       co_await handler(call);
     }
+  } catch (const Canceled&) {
+    report(GrpcCode::canceled);
+    throw;
   } catch (const std::exception& thrown) {
-    if (call.is_closed()) throw;
+    if (call.is_closed()) {
+      report(GrpcCode::canceled);
+      throw;
+    }
     failure = status_for(thrown, request);
   }
+  report(failure ? failure->status() : GrpcCode::ok);
   co_await call.end(failure);
 }
 
@@ -200,12 +253,10 @@ GrpcError GrpcServer::status_for(const std::exception& thrown, const HttpRequest
   for (const auto& [fits, status] : statuses_) {
     if (fits(thrown)) return {status, thrown.what()};
   }
-  if (const auto* refusal = dynamic_cast<const HttpError*>(&thrown))
-    return {grpc_code_for(refusal->status()), refusal->text()};
-  if (const std::uint64_t count = failed_.count()) {
-    log_error("http_failed peer={} request={} error={} count={}", request.peer_name(),
-              quote("POST " + std::string(request.route())), quote(thrown.what()), count);
-  }
+  HttpExchange& exchange = HttpExchange::of(request);
+  if (std::optional<HttpResponse> response = exchange.response_for(thrown))
+    return status_of_response(*response);
+  exchange.log_failure(thrown.what());
   return {GrpcCode::unknown, "the server failed to answer this call; its log says why"};
 }
 

@@ -190,7 +190,7 @@ Task<std::unique_ptr<HttpResponseSource>> HttpClient::begin_shared(
     const bool was_used = connection != nullptr;
     if (!was_used) {
       if (shared_->has_declined(url)) co_return nullptr;
-      Stream stream = co_await open_stream(url, /*needs_tunnel=*/true);
+      Stream stream = co_await open_stream(url, /*needs_tunnel=*/true, /*offers_http2=*/true);
       if (url.is_secure && stream.protocol() != "h2") {
         shared_->add(url, nullptr);
         keep(std::make_unique<HttpClientConnection>(url, std::move(stream), options_));
@@ -211,7 +211,7 @@ Task<std::unique_ptr<HttpResponseSource>> HttpClient::begin_shared(
   }
 }
 
-Task<Stream> HttpClient::open_stream(const HttpUrl& url, bool needs_tunnel) {
+Task<Stream> HttpClient::open_stream(const HttpUrl& url, bool needs_tunnel, bool offers_http2) {
   if (url.is_secure && options_.encryption == nullptr) {
     throw Error(EPROTONOSUPPORT, "connect",
                 "https://" + url.authority + " without HttpClientOptions::encryption");
@@ -232,7 +232,9 @@ Task<Stream> HttpClient::open_stream(const HttpUrl& url, bool needs_tunnel) {
   if (proxy && needs_tunnel)
     stream = co_await open_tunnel(std::move(stream), *proxy, url.server, options_);
   if (url.is_secure) {
-    stream = co_await options_.encryption->connect(std::move(stream), url.server.host());
+    const Encryption& encryption =
+        offers_http2 ? options_.encryption->with_http2() : *options_.encryption;
+    stream = co_await encryption.connect(std::move(stream), url.server.host());
     if (!options_.needs_end_mark) stream.accept_end_without_mark();
   }
   co_return std::move(stream);
@@ -240,13 +242,10 @@ Task<Stream> HttpClient::open_stream(const HttpUrl& url, bool needs_tunnel) {
 
 Task<std::unique_ptr<HttpClientConnection>> HttpClient::connect(const HttpUrl& url,
                                                                 bool needs_tunnel) {
-  Stream stream = co_await open_stream(url, needs_tunnel);
+  Stream stream = co_await open_stream(url, needs_tunnel, /*offers_http2=*/false);
   if (stream.protocol() == "h2") {
-    shared_->forget_declined();
     throw Error(EPROTONOSUPPORT, "speak HTTP/1.1 with",
-                url.authority +
-                    " (TLS has chosen h2: WebSockets, and clients without "
-                    "HttpClientOptions::http2, must not offer it)");
+                url.authority + " (remove h2 from TlsOptions::protocols)");
   }
   const std::optional<HttpUrl> proxy = proxies_->proxy_for(url);
   auto connection = std::make_unique<HttpClientConnection>(url, std::move(stream), options_);

@@ -71,12 +71,8 @@ Task<> HttpExchange::answer() {
     if (!has_passed || action == nullptr) {
       if (has_passed) response = describe_missing_page(allowed);
     } else if (action->respond) {
-      const std::size_t expected = action->response_size.bytes();
-      if (expected > HeldBytes::kFreeBytes) {
-        const bool has_room = held_.try_take(expected, HeldBytes::Use::guess);
-        guessed_bytes_ = has_room ? expected : 0;
-        if (!has_room) guessed_bytes_ = co_await held_.take_guess(action->response_size);
-      }
+      if (action->response_size.bytes() > HeldBytes::kFreeBytes)
+        co_await guess(action->response_size);
       response = co_await action->respond(request_);
       action->response_size.learn(response.body().size());
     } else {
@@ -110,8 +106,14 @@ Task<> HttpExchange::answer() {
   } else {
     co_await finish_stream();
   }
-  counted.set_succeeded(response.status() < 500 && next_ != Next::reset);
+  counted.set_succeeded(response.status() < 500 && next_ != Next::reset && !has_failed_);
   if (held_.bytes() > 0) held_.hold(0);
+}
+
+Task<> HttpExchange::guess(const HeldBytes::Estimate& size) {
+  const bool has_room = held_.try_take(size.bytes(), HeldBytes::Use::guess);
+  guessed_bytes_ = has_room ? size.bytes() : 0;
+  if (!has_room) guessed_bytes_ = co_await held_.take_guess(size);
 }
 
 Task<bool> HttpExchange::passes_filters(HttpResponse& refusal) {
@@ -137,20 +139,24 @@ HttpResponse HttpExchange::describe_missing_page(const std::string& allowed) con
   return response;
 }
 
+std::optional<HttpResponse> HttpExchange::response_for(const std::exception& thrown) {
+  for (const auto& hook : server_.exception_hooks_) {
+    if (std::optional<HttpResponse> response = hook(request_, thrown)) return response;
+  }
+  const auto* const error = dynamic_cast<const HttpError*>(&thrown);
+  if (error == nullptr) return std::nullopt;
+  return HttpResponse(error->status(), error->text() + "\n");
+}
+
 HttpResponse HttpExchange::respond_to(const std::exception& thrown) {
   try {
-    for (const auto& hook : server_.exception_hooks_) {
-      if (progress_ != Sending::nothing) break;
-      if (std::optional<HttpResponse> response = hook(request_, thrown))
-        return *std::move(response);
-    }
+    std::optional<HttpResponse> response;
+    if (progress_ == Sending::nothing) response = response_for(thrown);
+    if (response) return *std::move(response);
   } catch (...) {
     return describe_failure(describe_exception(std::current_exception()));
   }
-  const auto* const error = dynamic_cast<const HttpError*>(&thrown);
-  if (error == nullptr) return describe_failure(thrown.what());
-  if (progress_ != Sending::nothing) report_failure(error->what());
-  return HttpResponse(error->status(), error->text() + "\n");
+  return describe_failure(thrown.what());
 }
 
 HttpResponse HttpExchange::describe_failure(std::string_view why) {
@@ -160,10 +166,15 @@ HttpResponse HttpExchange::describe_failure(std::string_view why) {
 }
 
 // The handler has failed. If a part of the response was sent, the client must notice that the rest
-// is missing. The query is not logged: it may contain a password.
+// is missing.
 void HttpExchange::report_failure(std::string_view why) {
   if (progress_ == Sending::head_only) return;  // the client did not ask for more
   if (progress_ != Sending::nothing && progress_ != Sending::upgraded) expect(Next::reset);
+  log_failure(why);
+}
+
+// The query is not logged: it may contain a password.
+void HttpExchange::log_failure(std::string_view why) {
   if (const std::uint64_t count = server_.failed_.count()) {
     log_error("http_failed peer={} request={} error={} count={}", peer_name(),
               quote(std::string(head_.method)

@@ -47,6 +47,16 @@ class HttpExchange {
   [[nodiscard]] HttpHeaderList& response_trailers() { return trailers_; }
   [[nodiscard]] bool has_begun_response() const { return progress_ != Sending::nothing; }
 
+  // For gRPC, whose status comes last. The first returns what on_exception() or an HttpError says.
+  [[nodiscard]] std::optional<HttpResponse> response_for(const std::exception& thrown);
+  void log_failure(std::string_view why);
+  void count_as_failed() { has_failed_ = true; }
+  // Waits until there is room for a large response.
+  [[nodiscard]] Task<> guess(const HeldBytes::Estimate& size);
+  void end_guess() {
+    if (guessed_bytes_ > 0) held_.end_guess(std::exchange(guessed_bytes_, 0));
+  }
+
  protected:
   //   Borrows    everything for its lifetime.
   HttpExchange(HttpServer& server, Stream& stream, Event& stopping);
@@ -129,6 +139,7 @@ class HttpExchange {
   Step step_ = Step::reads_head;
   Next next_ = Next::request;
   bool is_writing_ = false;
+  bool has_failed_ = false;
   bool is_event_stream_ = false;
   bool sends_comments_ = false;
   bool handler_sees_stop_ = false;

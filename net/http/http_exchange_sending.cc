@@ -53,7 +53,7 @@ void HttpExchange::count_or_refuse(HttpResponse& response) {
   }
   show_to_hooks(response);
   held_.hold(others + counted());
-  if (guessed_bytes_ > 0) held_.end_guess(std::exchange(guessed_bytes_, 0));
+  end_guess();
 }
 
 Task<> HttpExchange::send(HttpResponse& response) {

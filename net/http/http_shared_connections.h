@@ -56,9 +56,6 @@ class HttpSharedConnections {
     return std::ranges::any_of(
         all_, [&](const Known& each) { return !each.connection && each.url.has_same_origin(url); });
   }
-  void forget_declined() {
-    std::erase_if(all_, [](const Known& each) { return !each.connection; });
-  }
 
  private:
   struct Known {

@@ -40,8 +40,10 @@ std::string print_head(const HttpClientRequest& request, const HttpUrl& url, Htt
 }  // namespace
 
 std::optional<std::uint64_t> length_of(const HttpClientRequest& request) {
-  if (!request.body_source()) return request.body().size();
   const std::optional<std::string_view> text = request.headers().find("Content-Length");
+  if (!request.trailers().empty() && (text || !request.body_source()))
+    throw Error(EINVAL, "send", "trailers after a body of a known length");
+  if (!request.body_source()) return request.body().size();
   const std::optional<std::uint64_t> length = parse_decimal(text.value_or(""));
   if (text && !length) throw Error(EINVAL, "set header", "Content-Length: " + quote(*text));
   return length;
@@ -61,6 +63,14 @@ HttpHeaderList headers_to_send(const HttpClientRequest& request, const HttpUrl& 
   const std::string& method = request.method();
   if (length && (*length > 0 || method == "POST" || method == "PUT" || method == "PATCH"))
     all.add("Content-Length", std::to_string(*length));
+  return all;
+}
+
+HttpHeaderList trailers_to_send(const HttpClientRequest& request) {
+  HttpHeaderList all;
+  for (const auto& [name, value] : request.trailers()) {
+    if (!is_framing_header(name)) all.add(name, value());
+  }
   return all;
 }
 
@@ -100,6 +110,9 @@ Task<> HttpUpload::read_source() {
     if (bytes == 0) throw Error(EMSGSIZE, "send", "a body that is shorter than its Content-Length");
     *left_ -= bytes;
   } else {
+    const HttpHeaderList trailers = bytes == 0 ? trailers_to_send(*request_) : HttpHeaderList();
+    for (const HttpHeader& each : trailers.view())
+      buffer_.append(each.name).append(": ").append(each.value).append("\r\n");
     buffer_.insert(0, fmt::format("{:x}\r\n", bytes)).append("\r\n");
     if (bytes == 0) left_ = 0;
   }

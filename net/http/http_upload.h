@@ -18,6 +18,7 @@ namespace coracle::net {
 // Returns    the headers that are the same in all versions of HTTP.
 [[nodiscard]] HttpHeaderList headers_to_send(const HttpClientRequest& request, const HttpUrl& url,
                                              std::optional<std::uint64_t> length);
+[[nodiscard]] HttpHeaderList trailers_to_send(const HttpClientRequest& request);
 
 class HttpUpload {
  public:

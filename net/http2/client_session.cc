@@ -63,10 +63,12 @@ class Http2Download final : public HttpResponseSource {
     if (left_ && (uploads_ ? piece.size() > *left_ : *left_ > 0))
       throw Error(EMSGSIZE, "send", "a body that does not have its Content-Length");
     if (left_) *left_ -= piece.size();
-    uploads_ ? stream_.send_data(std::move(piece)) : stream_.send_end();
+    if (!uploads_) trailers_ = trailers_to_send(*request_);
+    uploads_ ? stream_.send_data(std::move(piece)) : stream_.send_end(trailers_.view());
     stream_.session.flush();
   }
 
+  HttpHeaderList trailers_;
   Http2ClientStream stream_;
   const std::shared_ptr<const HttpClientRequest> request_;
   const HttpUrl url_;

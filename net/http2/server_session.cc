@@ -62,9 +62,8 @@ Task<> Http2ServerSession::read_all(std::string buffer) {
     for (std::size_t bytes = buffer.size(); bytes > 0 && !has_ended();) {
       receive(std::string_view(buffer).substr(0, bytes));
       flush();
-      if (const std::size_t frames = take_overhead()) {
-        paid_until =
-            std::max(paid_until, now()) + static_cast<std::int64_t>(frames) * kTimePerOverhead;
+      if (const std::int64_t frames = take_overhead()) {
+        paid_until = std::max(paid_until, now()) + frames * kTimePerOverhead;
         if (paid_until - now() > kOverheadBurst) co_await sleep_until(paid_until - kOverheadBurst);
       }
       while (queued_frames() / 8 > options_.streams_max + 100) co_await has_written_.wait();

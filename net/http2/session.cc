@@ -118,6 +118,7 @@ struct Http2Session::Callbacks {
   // A ping would overtake the announcement.
   static int sent(Raw raw, Frame frame, void* own) {
     if (frame->hd.type == NGHTTP2_RST_STREAM) ++session(own).overhead_;
+    if (frame->hd.type == NGHTTP2_DATA && session(own).overhead_ > -1000) --session(own).overhead_;
     if (frame->hd.type == NGHTTP2_GOAWAY) {
       note_goaway(session(own), frame->goaway, "it does not keep to HTTP/2: ");
       if (session(own).has_announced_end_) nghttp2_submit_ping(raw, 0, kLastPing.data());

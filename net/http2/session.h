@@ -146,7 +146,10 @@ class Http2Session : private TimerNode {
   [[nodiscard]] std::size_t peer_streams_max() const;
   [[nodiscard]] std::size_t queued_frames() const;
   // Returns    how many frames have arrived since the last call that were not part of a message.
-  [[nodiscard]] std::size_t take_overhead() { return std::exchange(overhead_, 0); }
+  // One is free for each piece of a body that was sent: gRPC's clients ping to measure the link.
+  [[nodiscard]] std::int64_t take_overhead() {
+    return overhead_ > 0 ? std::exchange(overhead_, 0) : 0;
+  }
 
   const Http2Options options_;
   // Is notified when the peer's settings arrive, and at the end.
@@ -166,7 +169,7 @@ class Http2Session : private TimerNode {
   std::vector<Http2Stream*> streams_;
   std::size_t wide_windows_ = 0;
   std::uint64_t sent_bytes_ = 0;
-  std::size_t overhead_ = 0;
+  std::int64_t overhead_ = 0;
   TimePoint heard_at_ = now();
   bool awaits_pong_ = false;
   bool has_announced_end_ = false;

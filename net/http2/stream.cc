@@ -203,7 +203,8 @@ std::ptrdiff_t Http2Stream::provide(std::span<char> into, std::uint32_t& flags) 
   compact(output_, sent_);
   if (output_.empty() && end_) {
     const std::vector<nghttp2_nv>& trailers = fields_of({}, *end_);
-    flags |= NGHTTP2_DATA_FLAG_EOF | (trailers.empty() ? 0 : NGHTTP2_DATA_FLAG_NO_END_STREAM);
+    flags |= NGHTTP2_DATA_FLAG_EOF;
+    if (!trailers.empty()) flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
     if (!trailers.empty())
       nghttp2_submit_trailer(session.raw_, id_, trailers.data(), trailers.size());
   } else if (bytes == 0) {

@@ -62,29 +62,32 @@ std::error_code make_error_code(TlsError error) {
   return {static_cast<int>(error), tls_category()};
 }
 
-class Tls::Urgent final : public Encryption {
+class Tls::Variant final : public Encryption {
  public:
-  explicit Urgent(const Tls& tls) : tls_(tls) {}
+  Variant(const Tls& tls, Purpose purpose) : tls_(tls), purpose_(purpose) {}
 
   [[nodiscard]] Task<Stream> accept(Stream plain) const override {
-    return tls_.accept(std::move(plain));
+    return tls_.shake_hands(std::move(plain), std::nullopt, purpose_);
   }
   [[nodiscard]] Task<Stream> accept_unless_silent(Stream plain, Event& stopping) const override {
-    return tls_.accept_unless_silent(std::move(plain), stopping);
+    return tls_.shake_hands(std::move(plain), std::nullopt, purpose_, &stopping);
   }
   [[nodiscard]] Task<Stream> connect(Stream plain, std::string server) const override {
-    return tls_.shake_hands(std::move(plain), std::move(server), /*is_urgent=*/true);
+    return tls_.shake_hands(std::move(plain), std::move(server), purpose_);
   }
+  [[nodiscard]] const Encryption& with_http2() const override { return tls_.with_http2(); }
   [[nodiscard]] WallTime expires() const override { return tls_.expires(); }
 
  private:
   const Tls& tls_;
+  const Purpose purpose_;
 };
 
 Tls::Tls(TlsOptions options)
     : options_(std::move(options)),
       files_(std::make_unique<TlsFiles>(options_)),
-      urgent_(std::make_unique<Urgent>(*this)),
+      urgent_(std::make_unique<Variant>(*this, Purpose::urgent)),
+      with_http2_(std::make_unique<Variant>(*this, Purpose::http2)),
       admissions_(std::make_unique<HandshakeTurns>(options_.handshakes_max)) {
   CORACLE_CHECK(options_.handshakes_max > 0, "a server must allow at least one handshake");
   CORACLE_CHECK(!options_.clients_need_certificates || !options_.authorities.empty(),
@@ -102,17 +105,19 @@ WallTime Tls::expires() const {
 Task<Stream> Tls::accept(Stream plain) const { return shake_hands(std::move(plain), std::nullopt); }
 
 Task<Stream> Tls::accept_unless_silent(Stream plain, Event& stopping) const {
-  return shake_hands(std::move(plain), std::nullopt, /*is_urgent=*/false, &stopping);
+  return shake_hands(std::move(plain), std::nullopt, Purpose::usual, &stopping);
 }
 
 Task<Stream> Tls::connect(Stream plain, std::string server) const {
   return shake_hands(std::move(plain), std::move(server));
 }
 
-Task<Stream> Tls::shake_hands(Stream plain, std::optional<std::string> server, bool is_urgent,
+Task<Stream> Tls::shake_hands(Stream plain, std::optional<std::string> server, Purpose purpose,
                               Event* stopping) const {
   UniqueSsl ssl(SSL_new(files_->current()));
   CORACLE_CHECK(ssl != nullptr, "OpenSSL must have memory");
+  const bool is_urgent = server && purpose == Purpose::urgent;
+  if (purpose == Purpose::http2) files_->prefer_http2(ssl.get());
   if (server) {
     const std::string& name = options_.server_name.empty() ? *server : options_.server_name;
     CORACLE_CHECK(!name.empty(), "a client must know the name that the server has to prove");

@@ -41,15 +41,30 @@ std::vector<unsigned char> wire_format(const std::vector<std::string>& protocols
   return list;
 }
 
-int choose_protocol(SSL* /*ssl*/, const unsigned char** chosen, unsigned char* bytes,
+std::vector<std::string> after_h2(std::vector<std::string> list) {
+  if (list.empty()) list.emplace_back("http/1.1");
+  if (list.front() != "h2") list.insert(list.begin(), "h2");
+  return list;
+}
+
+// Where a connection has its own list.
+int protocols_index() {
+  static const int index = SSL_get_ex_new_index(0, nullptr, nullptr, nullptr, nullptr);
+  return index;
+}
+
+int choose_protocol(SSL* ssl, const unsigned char** chosen, unsigned char* bytes,
                     const unsigned char* offered, unsigned int offered_bytes, void* ours) {
+  using List = const std::vector<unsigned char>;
   const std::string_view names(reinterpret_cast<const char*>(offered), offered_bytes);
   if (names.substr(1) == kUrgentProtocol) return SSL_TLSEXT_ERR_NOACK;  // it has no list of its own
-  const auto& list = *static_cast<const std::vector<unsigned char>*>(ours);
-  const int outcome =
-      SSL_select_next_proto(const_cast<unsigned char**>(chosen), bytes, list.data(),
-                            static_cast<unsigned int>(list.size()), offered, offered_bytes);
-  return outcome == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_ALERT_FATAL;
+  const void* const own = SSL_get_ex_data(ssl, protocols_index());
+  List& list = *static_cast<List*>(own != nullptr ? own : ours);
+  if (!list.empty() && SSL_select_next_proto(const_cast<unsigned char**>(chosen), bytes,
+                                             list.data(), static_cast<unsigned int>(list.size()),
+                                             offered, offered_bytes) == OPENSSL_NPN_NEGOTIATED)
+    return SSL_TLSEXT_ERR_OK;
+  return static_cast<List*>(ours)->empty() ? SSL_TLSEXT_ERR_NOACK : SSL_TLSEXT_ERR_ALERT_FATAL;
 }
 
 STACK_OF(X509) * chain_of(SSL_CTX* context) {
@@ -161,6 +176,7 @@ OwnChain check_own_chain(SSL_CTX* context, int purpose, const std::string& name)
 TlsFiles::TlsFiles(const TlsOptions& options)
     : options_(options),
       protocols_(wire_format(options.protocols)),
+      with_http2_(wire_format(after_h2(options.protocols))),
       stamps_(stamps()),
       context_(load()) {}
 
@@ -218,6 +234,11 @@ void TlsFiles::offer_also(SSL* ssl, std::string_view protocol) const {
   SSL_set_alpn_protos(ssl, list.data(), static_cast<unsigned int>(list.size()));
 }
 
+void TlsFiles::prefer_http2(SSL* ssl) {
+  SSL_set_alpn_protos(ssl, with_http2_.data(), static_cast<unsigned int>(with_http2_.size()));
+  SSL_set_ex_data(ssl, protocols_index(), &with_http2_);
+}
+
 std::string TlsFiles::trouble_with_dates(const SSL_CTX* context) const {
   const X509* own = SSL_CTX_get0_certificate(context);
   std::string trouble = own == nullptr ? "" : trouble_with_dates_of(own);
@@ -254,9 +275,9 @@ UniqueSslContext TlsFiles::load() const {
   load_authorities(raw);
   if (!protocols_.empty()) {
     SSL_CTX_set_alpn_protos(raw, protocols_.data(), static_cast<unsigned int>(protocols_.size()));
-    SSL_CTX_set_alpn_select_cb(raw, choose_protocol,
-                               const_cast<void*>(static_cast<const void*>(&protocols_)));
   }
+  SSL_CTX_set_alpn_select_cb(raw, choose_protocol,
+                             const_cast<void*>(static_cast<const void*>(&protocols_)));
   return context;
 }
 

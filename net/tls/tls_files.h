@@ -39,6 +39,8 @@ class TlsFiles {
   [[nodiscard]] WallTime expires();
   // Lets one client offer this protocol after those of the options.
   void offer_also(SSL* ssl, std::string_view protocol) const;
+  // Lets one connection offer or choose `h2` first.
+  void prefer_http2(SSL* ssl);
 
  private:
   using Stamps = std::array<FileStamp, 3>;
@@ -55,6 +57,7 @@ class TlsFiles {
 
   const TlsOptions& options_;
   std::vector<unsigned char> protocols_;  // as ALPN sends them
+  std::vector<unsigned char> with_http2_;
   Stamps stamps_;
   UniqueSslContext context_;
   std::optional<TimePoint> checked_;

@@ -43,14 +43,15 @@ fuzzed(fuzzed_http net http/http_grammar.cc http/http_parser.cc http/http_range.
   http/http_reader.cc http/http_repair.cc http/http_url.cc http/http_message.cc
   json/base64.cc json/json_reader.cc json/json_writer.cc json/shape.cc
   http/deflate.cc http/form_parser.cc http/http_compression.cc http/http_cookies.cc http/http_fields.cc
-  http/http_redirects.cc websocket/frames.cc websocket/handshake.cc websocket/payload.cc)
+  http/http_redirects.cc websocket/frames.cc websocket/handshake.cc websocket/payload.cc
+  grpc/grpc_status.cc grpc/wire.cc)
 target_sources(fuzzed_http PRIVATE $<TARGET_OBJECTS:llhttp_objects>)
 target_link_libraries(fuzzed_http PUBLIC fuzzed_net ${CORACLE_DEPENDENCY_llhttp} ${CORACLE_DEPENDENCY_zlib})
 target_link_libraries(fuzzed_net PUBLIC fuzzed_runtime)
 target_link_libraries(fuzzed_raft PUBLIC fuzzed_net)
 
 foreach(source addresses_fuzz.cc disk_fuzz.cc http_fuzz.cc map_fuzz.cc messages_fuzz.cc peers_fuzz.cc
-    stream_fuzz.cc json_fuzz.cc web_fuzz.cc websocket_fuzz.cc)
+    stream_fuzz.cc grpc_fuzz.cc json_fuzz.cc web_fuzz.cc websocket_fuzz.cc)
   cmake_path(GET source STEM harness)
   add_executable(${harness} ${source})
   target_link_libraries(${harness} fuzzed_raft fuzzed_http)

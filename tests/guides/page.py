@@ -17,6 +17,7 @@ import re
 MARKS = {
     "cpp": "a program, or the rest of one: compiled, run, and its output compared",
     "cpp example": "parts of a program in apps/, with `// ...` between them",
+    "proto example": "the same for a .proto file",
     "cpp refused": "does not compile; the compiler's output must contain the text after it",
     "cpp aborts": "compiled and run; it must abort, and print the text after it",
     "cpp aborts-in-debug": "the same with debug checks; otherwise only compiled",
@@ -105,7 +106,8 @@ def is_from_an_example(block):
     pattern = ".*?".join(map(re.escape, parts))
     apps = pathlib.Path(__file__).resolve().parents[2] / "apps"
     return any(re.search(pattern, "".join(path.read_text("utf-8").split()))
-               for folder in ("examples", "template") for path in (apps / folder).rglob("*.cc"))
+               for folder in ("examples", "template") for kind in ("*.cc", "*.proto")
+               for path in (apps / folder).rglob(kind))
 
 
 class Page:
@@ -140,7 +142,7 @@ class Page:
         only_dots = all(line.strip() in ("", "...") for line in output)
         if any(output) and only_dots and not self.frozen:
             raise ValueError("a sample must not be only `...`, which matches anything")
-        if block.mark == "cpp example":
+        if block.mark in ("cpp example", "proto example"):
             if not self.frozen and not is_from_an_example(block):
                 raise ValueError("no program in apps/examples or apps/template has these parts")
         elif block.mark.startswith("cpp"):

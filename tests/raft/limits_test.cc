@@ -8,6 +8,8 @@
 #include <regex>
 #include <string>
 
+#include <coracle/net/grpc_client.h>
+#include <coracle/net/grpc_server.h>
 #include <coracle/net/message_limits.h>
 #include <coracle/net/rpc_server.h>
 #include <coracle/net/websocket.h>
@@ -45,6 +47,9 @@ const std::map<std::string, std::uint64_t> kLimits{
     {"WebSocketOptions::message_bytes_max", net::WebSocketOptions().message_bytes_max},
     {"WebSocketOptions::fragments_max", net::WebSocketOptions().fragments_max},
     {"WebSocketOptions::backlog_bytes_max", net::WebSocketOptions().backlog_bytes_max},
+    {"Http2Options::streams_max", net::Http2Options().streams_max},
+    {"GrpcServerOptions::message_bytes_max", net::GrpcServerOptions().message_bytes_max},
+    {"GrpcChannelOptions::message_bytes_max", net::GrpcChannelOptions().message_bytes_max},
     {"DiskLogOptions::segment_bytes", DiskLogOptions().segment_bytes},
     {"LogOutput::kKeptBytesMax", LogOutput::kKeptBytesMax},
 };

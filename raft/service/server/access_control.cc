@@ -12,13 +12,14 @@ namespace coracle::service_detail {
 namespace {
 
 // What every client needs. None of them shows or changes the state of the service.
-constexpr std::array<std::string_view, 10> kOpenToAll = {"coracle.open_session",
+constexpr std::array<std::string_view, 11> kOpenToAll = {"coracle.open_session",
                                                          "coracle.close_session",
                                                          "coracle.cluster",
                                                          "coracle.await_leader",
                                                          "coracle.members",
                                                          "coracle.read_barrier",
                                                          "coracle.status",
+                                                         "/grpc.health.v1.Health/Check",
                                                          "/healthz",
                                                          "/readyz",
                                                          "/openapi.json"};

@@ -1,0 +1,114 @@
+#include <csignal>
+
+#include <coracle/net/unix.h>
+#include "tests/net/grpc/grpc_world.h"
+
+namespace coracle::net {
+namespace {
+
+struct GrpcChannels : testing::Test, GrpcWorld {};
+
+TEST_F(GrpcChannels, NoCallFailsOrRunsTwiceWhenAServerStops) {
+  use_both();
+  set_latency(20ms);
+  on_b.on_empty_call = taking(3s);
+  at(300ms, [&] { b.signal(SIGTERM); });
+  run([](Client client) -> Task<> {
+    co_await task_group([&](TaskGroup& group) -> Task<> {
+      for (int i = 0; i < 200; ++i) {
+        group.spawn("call", [&] { return expect_outcome("OK", client.EmptyCall({})); });
+        co_await sleep_for(3ms);
+      }
+    });
+  });
+  EXPECT_EQ(on_b.calls + on_c.calls, 200);
+  EXPECT_GT(on_c.calls, 50);
+  EXPECT_FALSE(b.running());
+}
+
+TEST_F(GrpcChannels, OnlyACallThatWasRefusedIsRepeated) {
+  set_latency(1s);
+  channel_options.connect_timeout = 1min;
+  server_options.http.idle_max = 10s;
+  run([&](Client client) -> Task<> {
+    co_await client.EmptyCall(Empty());
+    co_await sleep_for(9s);  // it crosses the GOAWAY
+    co_await client.EmptyCall(Empty());
+    at(since_begin() + 1500ms, [&] { network.reset(a, b); });
+    on_b.on_empty_call = taking(1h);
+    co_await expect_outcome("UNAVAILABLE", client.EmptyCall(Empty()));
+  });
+  EXPECT_EQ(on_b.calls, 3);
+}
+
+TEST_F(GrpcChannels, ReconnectsWithBackoff) {
+  at(1s, [&] { b.crash(); });
+  at(60s, [&] { b.restart(); });
+  run([&](Client client) -> Task<> {
+    co_await sleep_for(2s);
+    for (int i = 0; i < 100; ++i)
+      co_await expect_outcome("UNAVAILABLE: " + addresses, client.EmptyCall(Empty()));
+    GrpcCall call{.timeout = 1s, .waits_for_ready = true};
+    co_await expect_outcome("DEADLINE_EXCEEDED: no server", client.EmptyCall(Empty(), call));
+    call.timeout = 63s;
+    co_await client.EmptyCall(Empty(), call);
+  });
+  EXPECT_LT(network.counters().resets_sent, 25U);
+}
+
+TEST_F(GrpcChannels, ShortCallsGetPastAnAddressThatDoesNotAnswer) {
+  use_both();
+  network.cut(a, b);
+  run([](Client client) -> Task<> {
+    GrpcCall call{.timeout = 100ms};
+    for (int i = 0; i < 10; ++i) co_await outcome_of(client.EmptyCall(Empty(), call));
+  });
+  EXPECT_EQ(on_c.calls, 9);
+}
+
+TEST_F(GrpcChannels, RoundRobinUsesAllAddresses) {
+  use_both();
+  channel_options.round_robin = true;
+  run([](Client client) -> Task<> {
+    for (int i = 0; i < 10; ++i) co_await client.EmptyCall(Empty());
+  });
+  EXPECT_EQ(on_c.calls, 5);
+}
+
+TEST_F(GrpcChannels, KeepaliveFindsAHungPeerOnBothSides) {
+  channel_options.http2 = server_options.http2 = {.ping_after = 2s, .ping_timeout = 1s};
+  on_b.on_empty_call = taking(1h);
+  at(600s, [&] { network.partition({&a}, {&b}); });
+  run([](Client client) -> Task<> {
+    co_await expect_outcome("UNAVAILABLE", client.EmptyCall(Empty()));
+    EXPECT_EQ(since_begin() / 4s, 150);
+  });
+  EXPECT_EQ(finished, "CANCELLED ");
+}
+
+TEST_F(GrpcChannels, LongCallsBlockNoOthers) {
+  server_options.http2.streams_max = 2;
+  on_b.on_empty_call = taking(10s);
+  run([](Client client) -> Task<> {
+    std::vector<Task<Empty>> calls;
+    for (int i = 0; i < 9; ++i) calls.push_back(client.EmptyCall({}));
+    co_await when_all(std::move(calls));
+    EXPECT_LT(since_begin(), 11s);
+  });
+}
+
+TEST_F(GrpcChannels, TakesUnixSockets) {
+  for (const char* wrong : {"", "host", "http://a:1", "a:1,b"})
+    EXPECT_THROW(GrpcChannel{wrong}, Error) << wrong;
+  addresses = "unix:///socket";
+  run([&](Client client) -> Task<> {
+    GrpcServer server;
+    server.add(on_c);
+    UnixListener listener = UnixListener::listen("/socket");
+    co_await when_any(server.serve(listener), client.EmptyCall(Empty()));
+  });
+  EXPECT_EQ(on_c.calls, 1);
+}
+
+}  // namespace
+}  // namespace coracle::net

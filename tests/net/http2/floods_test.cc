@@ -1,0 +1,199 @@
+// Clients that send their frames by hand.
+#include <coracle/net/http2.h>
+#include <coracle/runtime/combinators.h>
+#include <coracle/runtime/core/scope_guard.h>
+#include <coracle/runtime/shielded.h>
+#include "tests/net/http/http_world.h"
+
+namespace coracle::net {
+namespace {
+
+using std::string_literals::operator""s;
+
+enum FrameType : char {
+  kData,
+  kHeaders,
+  kPriority,
+  kReset,
+  kSettings,
+  kPing = 6,
+  kGoaway,
+  kWindow,
+  kContinuation
+};
+
+std::string big_endian(std::size_t number) {
+  return {static_cast<char>(number >> 24U), static_cast<char>(number >> 16U),
+          static_cast<char>(number >> 8U), static_cast<char>(number)};
+}
+std::string frame(char type, char flags, std::size_t id, const std::string& body = "") {
+  return big_endian(body.size()).substr(1) + type + flags + big_endian(id) + body;
+}
+std::string field(const std::string& name, const std::string& value) {
+  return "\0"s + static_cast<char>(name.size()) + name + static_cast<char>(value.size()) + value;
+}
+// By default, the request ends with it.
+std::string ask_for(std::size_t id, const std::string& path, char flags = 5,
+                    const std::string& more = "") {
+  return frame(kHeaders, flags, id,
+               "\x82\x86" + field(":authority", "b") + field(":path", path) + more);
+}
+std::string reset_of(std::size_t id, std::size_t code) {
+  return frame(kReset, 0, id, big_endian(code));
+}
+const std::string kPreface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(kSettings, 0, 0);
+const std::string kOnePing = frame(kPing, 0, 0, "12345678");
+const Http2 kFewStreams({.streams_max = 50, .without_tls = true});
+
+struct Http2Frames : testing::Test, HttpWorld {
+  Http2Frames()
+      : HttpWorld([this](HttpServer& server) { add_to(server); },
+                  {.held_bytes_max = 1 << 20, .http2 = &kFewStreams}) {}
+  ~Http2Frames() override { b.end_all(); }
+
+  void add_to(HttpServer& server) {
+    server.get("/", [](HttpRequest& request) {
+      return "<" + std::string(request.header("Cookie").value_or("")) +
+             std::string(request.header("Host").value_or("")) + ">";
+    });
+    server.get("/body", [](HttpRequest& request) { return request.body(); });
+    server.get("/large", [](HttpRequest&) { return std::string(500'000, 'x'); });
+    server.get("/wait/{how}", [this](HttpRequest& request) -> Task<std::string> {
+      most = std::max(most, ++running);
+      const ScopeGuard at_end([this] { --running; });
+      if (request.parameter("how") == "shielded") co_await shielded(1h, sleep_for(20s));
+      co_await sleep_for(1h);
+      co_return "";
+    });
+    server.on_response([this](const HttpRequest&, HttpResponse& response) {
+      ++statuses[response.status()];
+      if (since_begin() < 2s) early_bytes += response.body().size();
+    });
+  }
+
+  // Sends for a second without reading, while another client is served at once.
+  //   Returns    how many times.
+  std::size_t flood(const std::string& first,
+                    const std::function<std::string(std::size_t id)>& next) {
+    std::size_t count = 0;
+    const auto send_all = [&]() -> Task<> {
+      TcpStream stream = co_await TcpStream::connect(at_b);
+      co_await stream.write(kPreface + first);
+      for (std::string bytes; count < 200'000; bytes.clear()) {
+        while (bytes.size() < 10'000) bytes += next(2 * ++count + 1);
+        co_await stream.write(bytes);
+      }
+    };
+    run_client(
+        [&](HttpClient& client) -> Task<> {
+          const auto ask_meanwhile = [&]() -> Task<> {
+            co_await sleep_for(500ms);
+            co_await with_timeout(5ms, client.get(url("/")));
+          };
+          co_await when_all(try_for(1s, code_of(send_all())), ask_meanwhile());
+        },
+        {.http2 = &kFewStreams});
+    return count;
+  }
+
+  int running = 0;
+  int most = 0;
+  std::size_t early_bytes = 0;
+  std::map<int, int> statuses;
+};
+
+TEST_F(Http2Frames, ArriveInAnyPieces) {
+  std::vector<std::string> bytes;
+  for (const char each :
+       kPreface + ask_for(1, "/", 5,
+                          field("cookie", "a=1") + field("host", "other") + field("cookie", "b=2")))
+    bytes.emplace_back(1, each);
+  const HttpAnswer answer = send(bytes);
+  EXPECT_EQ(count_of(answer.text, "<a=1; b=2b>"), 1);
+  EXPECT_TRUE(answer.text.ends_with(frame(kGoaway, 0, 0, big_endian(1) + big_endian(0))));
+  EXPECT_EQ(answer.ended / 1s, 75);
+}
+
+TEST_F(Http2Frames, FloodsAreSlowedDownOrEnded) {
+  EXPECT_LT(flood("", [](std::size_t id) { return ask_for(id, "/wait/a") + reset_of(id, 8); }),
+            50'000U);
+  EXPECT_LT(flood("",
+                  [](std::size_t id) {
+                    return ask_for(id, "/wait/a") + frame(kWindow, 0, id, big_endian(0x7fffffff));
+                  }),
+            50'000U);
+  EXPECT_LT(flood("", [](std::size_t id) { return ask_for(id, "/wait/a"); }), 50'000U);
+  for (const std::string& each : {kOnePing, frame(kSettings, 0, 0), frame(kData, 0, 1),
+                                  frame(99, 0, 0), frame(kPriority, 0, 9, "\0\0\0\0\0"s)})
+    EXPECT_LT(flood(ask_for(1, "/body", 4), [&](std::size_t) { return each; }), 100'000U)
+        << int{each[3]};
+  EXPECT_LT(flood(ask_for(1, "/", 1), [](std::size_t) { return frame(kContinuation, 0, 1); }),
+            100'000U);
+}
+
+TEST_F(Http2Frames, AResetCancelsItsHandlerAtOnce) {
+  world.at(TimePoint(10ms), [&] { EXPECT_EQ(running, 0); });
+  send({kPreface + ask_for(1, "/wait/a"), reset_of(1, 8)});
+  EXPECT_EQ(statuses[499], 1);
+}
+
+TEST_F(Http2Frames, AResetRequestCountsUntilItsHandlerHasEnded) {
+  std::vector<std::string> parts{kPreface + ask_for(1, "/wait/shielded")};
+  for (std::size_t id = 1; id < 600; id += 2)
+    parts.push_back(reset_of(id, 8) + ask_for(id + 2, "/wait/shielded"));
+  EXPECT_EQ(count_of(send(parts).text, reset_of(599, 7)), 1);
+  EXPECT_EQ(most, 100);
+}
+
+TEST_F(Http2Frames, ClientsMayCancelMuch) {
+  std::string bytes = kPreface;
+  for (std::size_t id = 1; id < 6000; id += 2) bytes += ask_for(id, "/wait/a") + reset_of(id, 8);
+  EXPECT_EQ(count_of(ask(bytes + ask_for(6001, "/")), "<b>"), 1);
+}
+
+TEST_F(Http2Frames, ClientsMayPingForEachResponse) {
+  std::vector<std::string> parts{kPreface};
+  for (std::size_t id = 1; id < 6000; id += 2) parts.push_back(ask_for(id, "/") + kOnePing);
+  world.at(TimePoint(100ms), [&] { EXPECT_EQ(statuses[200], 3000); });
+  send(parts, 20us);
+}
+
+TEST_F(Http2Frames, AStreamWithAClosedWindowIsReset) {
+  std::string bytes = kPreface + frame(kSettings, 0, 0, "\0\4\0\0\0\0"s);
+  EXPECT_EQ(count_of(ask(bytes + ask_for(1, "/")), reset_of(1, 11)), 1);
+}
+
+TEST_F(Http2Frames, UnreadResponsesDelayNoOtherClient) {
+  std::string bytes = kPreface + frame(kSettings, 0, 0, "\0\4\0\0\0\0"s);
+  for (std::size_t id = 1; id < 100; id += 2) bytes += ask_for(id, "/large");
+  std::vector<std::string> parts(600, kOnePing);  // they are no progress
+  parts[0] = bytes;
+  HttpAnswer answer;
+  world.add_host("c").start(send_parts, at_b, parts, 1s, std::ref(answer));
+  run_client(
+      [&](HttpClient& client) -> Task<> {
+        co_await sleep_for(1s);
+        co_await with_timeout(5ms, client.get(url("/")));
+        co_await with_timeout(100ms, client.get(url("/large")));
+      },
+      {.http2 = &kFewStreams});
+  EXPECT_LT(early_bytes, 1'600'000U);
+}
+
+TEST_F(Http2Frames, SilenceHasLimits) {
+  EXPECT_EQ(send({kPreface + ask_for(1, "/", 1)}).ended / 1s, 10);
+  EXPECT_EQ(count_of(ask(kPreface + ask_for(1, "/body", 4)), "did not arrive in time"), 1);
+}
+
+TEST_F(Http2Frames, MalformedRequestsEndOnlyTheirStream) {
+  const std::string bomb = "\x40\1a\x7e" + std::string(126, 'x') + std::string(10'000, '\xbe');
+  for (const std::string& more :
+       {field("a", "b\r\nc: d"), field("A", "b"), field("content-length", "1"),
+        field("transfer-encoding", "chunked"), bomb}) {
+    EXPECT_EQ(count_of(ask(kPreface + ask_for(1, "/", 5, more) + ask_for(3, "/")), "<b>"), 1)
+        << more.substr(0, 20);
+  }
+}
+
+}  // namespace
+}  // namespace coracle::net
