@@ -9,8 +9,7 @@ import subprocess
 from collections.abc import Callable, Iterator
 
 from bench import options, record, table
-from bench.echo.server import Server, pin
-from bench.http.measure import cpu_ns
+from bench.echo.server import Server, cpu_ns, pin
 from bench.rounds import ratios, take_turns
 
 CASES = {"echo, 64 B": "echo text 64 32", "echo, 16 KiB binary": "echo binary 16384 32",

@@ -27,13 +27,14 @@ Task<> HttpExchange::upgrade(HttpResponse& /*head*/, WebSocketHandler /*handler*
 }
 
 // Answers a request that cannot be understood. Where the next one begins is unknown then.
-Task<> HttpExchange::refuse(int status, std::string_view reason) {
+Task<> HttpExchange::refuse(int status, std::string_view reason, HttpHeaders known) {
   if (const std::uint64_t count = server_.refused_.count()) {
     log_info("http_refused peer={} status={} reason=\"{}\" count={}", peer_name(), status, reason,
              count);
   }
   expect(Next::drop);
   head_ = HttpHead();
+  head_.headers = known;
   begin_request();
   HttpResponse response(status, std::string(reason).append("\n"));
   co_await send(response);

@@ -99,7 +99,7 @@ class HttpExchange {
   // Answer the request in `head_`, or one that cannot be understood.
   //   Require    a `group_` whose cancellation ends them.
   [[nodiscard]] Task<> answer();
-  [[nodiscard]] Task<> refuse(int status, std::string_view reason);
+  [[nodiscard]] Task<> refuse(int status, std::string_view reason, HttpHeaders known = {});
   [[nodiscard]] Task<> finish_stream();
 
   void report_failure(std::string_view why);

@@ -33,9 +33,11 @@ Task<> Http2Exchange::check_and_answer() {
            .headers = HttpHeaders(got.lines),
            .content_length = std::nullopt,
            .keeps_alive = true};
-  if (got.is_too_long) return refuse(431, "the headers are too long");
+  if (got.is_too_long) return refuse(431, "the headers are too long", head_.headers);
   if (got.method == "CONNECT") return refuse(501, "this is not a proxy");
-  if (!is_host(got.authority)) return refuse(400, "the authority is malformed");
+  // Less strict than for Host: gRPC's clients send lists of addresses.
+  if (got.authority.find('@') != std::string::npos)
+    return refuse(400, "the authority is malformed");
   if (needs_encoding(got.path))
     return refuse(400, "the path contains a character that must be percent-encoded");
   if (got.has_ended) {

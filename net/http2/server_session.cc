@@ -35,9 +35,7 @@ Task<> Http2ServerSession::run(std::string early) {
   stream_.set_linger(limits_.idle_max);
 }
 
-// A request that was reset counts until its handler has ended.
 void Http2ServerSession::on_request(std::int32_t id) {
-  if (streams().size() / 2 >= options_.streams_max) return refuse(id);
   group_->spawn("stream", &Http2ServerSession::answer, this,
                 std::make_unique<Http2Exchange>(*this, id, server_, stream_, stopping_));
 }
@@ -49,7 +47,14 @@ Task<> Http2ServerSession::answer(std::unique_ptr<Http2Exchange> exchange) {
         co_await exchange->changed.wait_until(deadline_after(now(), limits_.head_time_max));
     if (!in_time) end(ETIMEDOUT);
   }
+  // A request that was reset counts until its handler has ended.
+  if (running_ / 2 >= options_.streams_max) {
+    exchange->reset(Http2Code::refused_stream);
+    flush();
+  }
+  ++running_;
   if (!exchange->is_closed()) co_await exchange->run();
+  --running_;
   exchange.reset();
   if (streams().empty()) idle_since_ = now();
 }
@@ -66,6 +71,7 @@ Task<> Http2ServerSession::read_all(std::string buffer) {
         paid_until = std::max(paid_until, now()) + frames * kTimePerOverhead;
         if (paid_until - now() > kOverheadBurst) co_await sleep_until(paid_until - kOverheadBurst);
       }
+      if (streams().size() > running_) co_await yield();
       while (queued_frames() / 8 > options_.streams_max + 100) co_await has_written_.wait();
       if (bytes == buffer.size())
         buffer.resize(std::clamp(2 * bytes, kSmallestBuffer, kLargestBuffer));

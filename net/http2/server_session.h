@@ -30,6 +30,7 @@ class Http2ServerSession final : public Http2Session {
   Stream& stream_;
   Event& stopping_;
   TaskGroup* group_ = nullptr;
+  std::size_t running_ = 0;
   Condition has_output_;
   Condition has_written_;
   TimePoint idle_since_ = now();

@@ -239,10 +239,6 @@ void Http2Session::take_no_more() {
                         nullptr, 0);
 }
 
-void Http2Session::refuse(std::int32_t id) {
-  nghttp2_submit_rst_stream(raw_, 0, id, NGHTTP2_REFUSED_STREAM);
-}
-
 bool Http2Session::takes_requests() const {
   return !has_ended() && nghttp2_session_check_request_allowed(raw_) != 0;
 }

@@ -135,8 +135,6 @@ class Http2Session : private TimerNode {
   // The two GOAWAY frames of a graceful end. (RFC 9113, section 6.8)
   void announce_end();
   void take_no_more();
-  // Resets a stream that has no Http2Stream.
-  void refuse(std::int32_t id);
 
   [[nodiscard]] const std::vector<Http2Stream*>& streams() const { return streams_; }
   [[nodiscard]] bool has_ended() const { return error_ != 0; }

@@ -63,6 +63,11 @@ std::string receive(HttpSide side, std::string_view stream, std::span<const std:
       if (in_body) {
         received.append(reinterpret_cast<const char*>(buffer.data()), bytes);
         in_body = bytes > 0;
+        for (const HttpHeader& each : in_body ? HttpHeaders() : reader.trailers()) {
+          CORACLE_CHECK(is_token(each.name) && is_header_value(each.value),
+                        "a trailer must be a header");
+          received.append(each.name).append(each.value);
+        }
       } else {
         check_head(head, side);
         received.append("\n").append(head.method).append(" ").append(head.target).append(" ");

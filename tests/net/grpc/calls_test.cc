@@ -180,7 +180,7 @@ TEST_F(GrpcCalls, MiddlewareComesFirst) {
 }
 
 TEST_F(GrpcCalls, MalformedCallsReachNoHandler) {
-  using std::string_literals::operator""s;
+  using namespace std::literals;
   const std::vector<std::array<std::string, 4>> rows{
       {"", "a", "b", "13"},
       {"\0\0\0\0\2\0"s, "a", "b", "13"},
@@ -202,7 +202,7 @@ TEST_F(GrpcCalls, MalformedCallsReachNoHandler) {
 }
 
 TEST_F(GrpcCalls, HealthFollowsTheServerUntilItStops) {
-  using std::string_literals::operator""s;
+  using namespace std::literals;
   prepare = [](GrpcServer& server) { server.set_serving("x", false); };
   at(10s, [&] { b.signal(SIGTERM); });
   run([&](Client) -> Task<> {

@@ -86,7 +86,7 @@ class Programs(unittest.TestCase):
         place = debian.find(["nginx"], ["nginx"]) or self.skipTest("there is no nginx")
         [port] = free_ports(1)
         (self.folder / "nginx.conf").write_text(NGINX % (port, self.start(PARTNER, "serve", "-")))
-        with start_silent(port, f"{place}/nginx", "-e", "stderr", "-p", self.folder,
+        with start_silent(port, f"{place}/nginx", "-e", "stderr", "-p", str(self.folder),
                           "-c", "nginx.conf"):
             self.expect_python_to_pass(f"127.0.0.1:{port}")
             self.assertEqual(said_by(PARTNER, "call", f"127.0.0.1:{port}"), "15 passed")
@@ -99,13 +99,13 @@ class Programs(unittest.TestCase):
         self.assertIn("not found", said_by(*ask, "describe", "none"))
 
     def test_a_replicated_service_with_certificates(self):
-        ask = [self.grpcurl(), "-cacert", f"{self.folder}/tls/client/ca.crt", "-authority", "localhost",
-               "-cert", f"{self.folder}/tls/client/tls.crt", "-key", f"{self.folder}/tls/client/tls.key"]
+        ask = [self.grpcurl(), f"-cacert={self.folder}/ca.crt", "-authority=localhost",
+               f"-cert={self.folder}/ann/tls.crt", f"-key={self.folder}/ann/tls.key"]
         ports = free_ports(6)
         members = ",".join(f"{at + 1}=127.0.0.1:{ports[at]}" for at in range(3))
-        print(said_by(STOCK, "certificates", "--help"))
+        said_by(STOCK, "certificates", self.folder, "--server=db", "--client=ann")
         servers = [self.start(STOCK, "serve", f"--id={at}", f"--members={members}",
-                              f"--data={self.folder}/{at}", f"--tls={self.folder}/tls/{at}",
+                              f"--data={self.folder}/{at}", f"--tls={self.folder}/db",
                               f"--api=127.0.0.1:{ports[at + 2]}",
                               ready=r"serves_api address=.*:(\d+)") for at in (1, 2, 3)]
 
@@ -153,4 +153,4 @@ class Programs(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(warnings="ignore")

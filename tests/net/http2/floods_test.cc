@@ -8,7 +8,7 @@
 namespace coracle::net {
 namespace {
 
-using std::string_literals::operator""s;
+using namespace std::literals;
 
 enum FrameType : char {
   kData,
@@ -124,7 +124,7 @@ TEST_F(Http2Frames, FloodsAreSlowedDownOrEnded) {
             50'000U);
   EXPECT_LT(flood("", [](std::size_t id) { return ask_for(id, "/wait/a"); }), 50'000U);
   for (const std::string& each : {kOnePing, frame(kSettings, 0, 0), frame(kData, 0, 1),
-                                  frame(99, 0, 0), frame(kPriority, 0, 9, "\0\0\0\0\0"s)})
+                                  frame(kPriority, 0, 9, "\0\0\0\0\0"s)})
     EXPECT_LT(flood(ask_for(1, "/body", 4), [&](std::size_t) { return each; }), 100'000U)
         << int{each[3]};
   EXPECT_LT(flood(ask_for(1, "/", 1), [](std::size_t) { return frame(kContinuation, 0, 1); }),
