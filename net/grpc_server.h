@@ -30,7 +30,7 @@ class GrpcContext {
   [[nodiscard]] GrpcMetadata metadata() { return GrpcMetadata(request().headers()); }
 
   // Sends `headers` now, unless that has happened.
-  [[nodiscard]] virtual Task<> send_headers() = 0;
+  virtual void send_headers() = 0;
 
   GrpcMetadata headers;   // are sent before the first reply
   GrpcMetadata trailers;  // are sent with the status

@@ -18,20 +18,22 @@ class GrpcServerCall final : public GrpcContext {
         exchange_(static_cast<Http2Exchange&>(HttpExchange::of(request))),
         reader_(bytes_max),
         reply_size_(reply_size) {
-    exchange_.be_patient();
-    response.add_header("content-type", kGrpcType);
-    response.add_header("grpc-accept-encoding", "identity,gzip");
+    exchange_.begin_call(kGrpcType);
+    for (const auto& [name, value] : request.headers()) {
+      if (name == "grpc-timeout") timeout = value;
+      if (name == "grpc-encoding") response.set_header("grpc-accept-encoding", "identity,gzip");
+    }
   }
 
   HttpRequest& request() override { return request_; }
   [[nodiscard]] bool is_closed() const { return exchange_.is_closed(); }
 
-  Task<> send_headers() override {
-    if (exchange_.has_begun_response()) co_return;
+  void send_headers() override {
+    if (exchange_.has_begun_response()) return;
     has_gzip_ = compresses && lists_token(request_.headers(), "grpc-accept-encoding", "gzip");
     if (has_gzip_) response_.add_header("grpc-encoding", "gzip");
     for (const auto& [key, value] : headers.encoded()) response_.add_header(key, value);
-    co_await response_.write({});
+    exchange_.begin_response(response_);
   }
 
   // A request counts as held until the next one is asked for.
@@ -69,8 +71,8 @@ class GrpcServerCall final : public GrpcContext {
   }
 
   // Without a reply or headers, one block of headers is all.
-  Task<> end(const std::optional<GrpcError>& failure) {
-    if (headers.encoded().begin() != headers.encoded().end()) co_await send_headers();
+  void end(const std::optional<GrpcError>& failure) {
+    if (headers.encoded().begin() != headers.encoded().end()) send_headers();
     const auto add = exchange_.has_begun_response() ? &HttpResponseStream::add_trailer
                                                     : &HttpResponseStream::add_header;
     const HttpHeaderList status = failure ? grpc_status_headers(*failure) : HttpHeaderList();
@@ -80,9 +82,11 @@ class GrpcServerCall final : public GrpcContext {
     }
   }
 
+  std::optional<std::string_view> timeout;
+
  private:
   Task<> send_frame(std::string frame) {
-    if (!exchange_.has_begun_response()) co_await send_headers();
+    send_headers();
     if (has_gzip_ && compresses) co_await compress_aside(frame);
     if (is_full()) co_await exchange_.await_output(/*until_end=*/false);
     if (frame.size() > HeldBytes::kFreeBytes && !exchange_.held().add(frame.size()))
@@ -226,8 +230,8 @@ Task<> GrpcServer::answer(const Handler& handler, HeldBytes::Estimate& reply_siz
     for (const auto& hook : hooks_) hook(call, status);
   };
   try {
-    if (const std::optional<std::string_view> timeout = request.header("grpc-timeout")) {
-      const Duration left = parse_grpc_timeout(*timeout) - (now() - request.arrived());
+    if (call.timeout) {
+      const Duration left = parse_grpc_timeout(*call.timeout) - (now() - request.arrived());
       bool in_time = left > Duration::zero();
       if (in_time) in_time = co_await try_for(left, [&] { return handler(call); });
       if (!in_time) failure.emplace(GrpcCode::deadline_exceeded, "the deadline has passed");
@@ -245,7 +249,7 @@ Task<> GrpcServer::answer(const Handler& handler, HeldBytes::Estimate& reply_siz
     failure = status_for(thrown, request);
   }
   report(failure ? failure->status() : GrpcCode::ok);
-  co_await call.end(failure);
+  call.end(failure);
 }
 
 GrpcError GrpcServer::status_for(const std::exception& thrown, const HttpRequest& request) {

@@ -49,6 +49,7 @@ class HttpExchange {
 
   // For gRPC, whose status comes last. The first returns what on_exception() or an HttpError says.
   [[nodiscard]] std::optional<HttpResponse> response_for(const std::exception& thrown);
+  void begin_response(HttpResponseStream& response) { begin_stream(response.head_, 0); }
   void log_failure(std::string_view why);
   void count_as_failed() { has_failed_ = true; }
   // Waits until there is room for a large response.
@@ -139,6 +140,7 @@ class HttpExchange {
   Step step_ = Step::reads_head;
   Next next_ = Next::request;
   bool is_writing_ = false;
+  bool may_compress_ = options_.compresses;
   bool has_failed_ = false;
   bool is_event_stream_ = false;
   bool sends_comments_ = false;

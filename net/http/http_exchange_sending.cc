@@ -61,7 +61,7 @@ Task<> HttpExchange::send(HttpResponse& response) {
   std::uint64_t length = response.body().size();
   if (length == 0 && head_.method == "HEAD")
     length = parse_decimal(response.header("Content-Length").value_or("")).value_or(0);
-  if (!options_.compresses || !choose_gzip(head_.headers, response, length))
+  if (!may_compress_ || !choose_gzip(head_.headers, response, length))
     return send_whole(response, length);
   return response.body().empty() ? send_whole(response, std::nullopt) : send_compressed(response);
 }
@@ -85,7 +85,7 @@ void HttpExchange::begin_stream(HttpResponse& head, std::size_t first_bytes) {
   check_fits(first_bytes);  // while there can still be another response
   is_event_stream_ = has_events && !length;
   // Without memory to spare, it answers as if the client did not accept gzip.
-  if (options_.compresses &&
+  if (may_compress_ &&
       choose_gzip(held_.is_room_scarce() ? HttpHeaders() : head_.headers, head, length)) {
     deflater_ = std::make_unique<Deflater>(DeflateFormat::gzip);
     held_.hold(held_.bytes() + Deflater::kMemoryBytes);

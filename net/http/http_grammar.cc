@@ -1,6 +1,7 @@
 #include <coracle/net/http/http_grammar.h>
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <cstddef>
 #include <system_error>
@@ -14,20 +15,31 @@ int hexadecimal(char digit) {
   return lower >= 'a' && lower <= 'f' ? lower - 'a' + 10 : -1;
 }
 
-bool is_one_of(char c, std::string_view characters) {
+constexpr bool is_one_of(char c, std::string_view characters) {
   return characters.find(c) != characters.npos;
 }
 
 }  // namespace
 
-bool equals_ignoring_case(std::string_view left, std::string_view right) {
-  return std::ranges::equal(left, right, {}, to_lower, to_lower);
+bool is_token(std::string_view text) {
+  static constexpr auto kAllowed = [] {
+    std::array<bool, 256> allowed{};
+    for (char c = '!'; c <= '~'; ++c)
+      allowed[static_cast<unsigned char>(c)] =
+          is_letter(c) || is_digit(c) || is_one_of(c, "!#$%&'*+-.^_`|~");
+    return allowed;
+  }();
+  return !text.empty() &&
+         std::ranges::all_of(text, [](char c) { return kAllowed[static_cast<unsigned char>(c)]; });
 }
 
-bool is_token(std::string_view text) {
-  return !text.empty() && std::ranges::all_of(text, [](char c) {
-    return is_letter(c) || is_digit(c) || is_one_of(c, "!#$%&'*+-.^_`|~");
-  });
+void append_header(std::string& lines, std::string_view name, std::string_view value) {
+  const std::size_t size = lines.size();
+  lines.append(name.size() + value.size() + 4, '\n');
+  char* at = std::ranges::copy(name, &lines[size]).out;
+  *at++ = ':';
+  *at++ = ' ';
+  *std::ranges::copy(value, at).out = '\r';
 }
 
 bool is_header_value(std::string_view text) {
@@ -51,13 +63,6 @@ bool is_framing_header(std::string_view name) {
     if (equals_ignoring_case(name, framing)) return true;
   }
   return false;
-}
-
-std::string_view trim_blanks(std::string_view text) {
-  const auto is_blank = [](char c) { return c == ' ' || c == '\t'; };
-  while (!text.empty() && is_blank(text.front())) text.remove_prefix(1);
-  while (!text.empty() && is_blank(text.back())) text.remove_suffix(1);
-  return text;
 }
 
 std::string_view take_element(std::string_view& list) {

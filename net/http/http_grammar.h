@@ -2,6 +2,7 @@
 // and RFC 3986, section 2.1)
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -18,7 +19,10 @@ namespace coracle::net {
 }
 
 // Returns    whether both are the same, except for upper and lower case.
-[[nodiscard]] bool equals_ignoring_case(std::string_view left, std::string_view right);
+[[nodiscard]] inline bool equals_ignoring_case(std::string_view left, std::string_view right) {
+  return left.size() == right.size() &&
+         (left == right || std::ranges::equal(left, right, {}, to_lower, to_lower));
+}
 
 // Returns    whether it is a `token`: the name of a method or a header.
 [[nodiscard]] bool is_token(std::string_view text);
@@ -37,7 +41,15 @@ namespace coracle::net {
 [[nodiscard]] bool is_framing_header(std::string_view name);
 
 // Returns    the text without spaces and tabs at both ends.
-[[nodiscard]] std::string_view trim_blanks(std::string_view text);
+[[nodiscard]] inline std::string_view trim_blanks(std::string_view text) {
+  const auto is_blank = [](char c) { return c == ' ' || c == '\t'; };
+  while (!text.empty() && is_blank(text.front())) text.remove_prefix(1);
+  while (!text.empty() && is_blank(text.back())) text.remove_suffix(1);
+  return text;
+}
+
+// Appends a line as HttpHeaders reads it, without checking it.
+void append_header(std::string& lines, std::string_view name, std::string_view value);
 
 // Removes the first element of a list such as `a, "b,c"`, and its comma.
 //   Returns    the element, which may be empty.

@@ -53,7 +53,7 @@ void HttpHeaderList::set(std::string_view name, std::string_view value) {
     std::string others;
     for (const HttpHeader& header : view()) {
       if (equals_ignoring_case(header.name, name)) continue;
-      others.append(header.name).append(": ").append(header.value).append("\r\n");
+      append_header(others, header.name, header.value);
     }
     lines_ = std::move(others);
   }
@@ -62,7 +62,7 @@ void HttpHeaderList::set(std::string_view name, std::string_view value) {
 
 void HttpHeaderList::add(std::string_view name, std::string_view value) {
   check_header(name, value);
-  lines_.append(name).append(": ").append(value).append("\r\n");
+  append_header(lines_, name, value);
 }
 
 HttpError::HttpError(int status, std::string text)

@@ -111,8 +111,7 @@ Task<> HttpUpload::read_source() {
     *left_ -= bytes;
   } else {
     const HttpHeaderList trailers = bytes == 0 ? trailers_to_send(*request_) : HttpHeaderList();
-    for (const HttpHeader& each : trailers.view())
-      buffer_.append(each.name).append(": ").append(each.value).append("\r\n");
+    for (const HttpHeader& each : trailers.view()) append_header(buffer_, each.name, each.value);
     buffer_.insert(0, fmt::format("{:x}\r\n", bytes)).append("\r\n");
     if (bytes == 0) left_ = 0;
   }

@@ -98,18 +98,22 @@ Task<> Http2Exchange::await_input() {
 
 void Http2Exchange::send_status(const HttpResponse& head, std::optional<std::uint64_t> length,
                                 bool has_body) {
+  session.flush();
+  if (!call_type_.empty()) {
+    const std::array<HttpHeader, 2> own{{{":status", "200"}, {"content-type", call_type_}}};
+    return send_head(own, head.headers(), has_body);
+  }
   const bool is_empty = has_no_body(head.status());
   const std::string status = std::to_string(head.status());
-  const std::string size = length && !is_empty && !is_patient_ ? std::to_string(*length) : "";
+  const std::string size = length && !is_empty ? std::to_string(*length) : "";
   const std::array<HttpHeader, 4> own{
       {{":status", status},
-       {"date", is_patient_ ? "" : date()},
+       {"date", date()},
        {"content-length", size},
        {"content-type",
         head.header("Content-Type")
             .value_or(is_empty || length == 0 ? "" : "text/plain; charset=utf-8")}}};
   send_head(own, head.headers(), has_body);
-  session.flush();
 }
 
 Task<> Http2Exchange::send_whole(HttpResponse& response, std::optional<std::uint64_t> length) {
@@ -161,7 +165,7 @@ Task<> Http2Exchange::await_output(bool until_end) {
         (stream_.unsent_bytes() > 0 &&
          (unacknowledged == 0 || stream_.unacknowledged_bytes() + least <= unacknowledged));
     const bool may_pause =
-        is_patient_ && (unsent <= HeldBytes::kFreeBytes || !held_.is_room_scarce());
+        !call_type_.empty() && (unsent <= HeldBytes::kFreeBytes || !held_.is_room_scarce());
     if (unsent_bytes() + least <= unsent || (has_window() && is_read) || may_pause) continue;
     reset(Http2Code::enhance_your_calm);
     session.flush();

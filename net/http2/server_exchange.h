@@ -12,6 +12,10 @@ class Http2Exchange final : public Http2Stream, public HttpExchange {
                 Event& stopping)
       : Http2Stream(of, id), HttpExchange(server, stream, stopping) {}
 
+  // It is too large for the fast path of malloc.
+  static void* operator new(std::size_t bytes) { return FramePool::allocate(bytes); }
+  static void operator delete(void* memory) { FramePool::release(memory, sizeof(Http2Exchange)); }
+
   // Answers it. A reset cancels the handler.
   [[nodiscard]] Task<> run();
   // The server stops.
@@ -24,7 +28,10 @@ class Http2Exchange final : public Http2Stream, public HttpExchange {
   }
 
   // For gRPC, whose clients may read as slowly as they like while memory is plenty:
-  void be_patient() { is_patient_ = true; }
+  void begin_call(std::string_view type) {
+    call_type_ = type;
+    may_compress_ = false;
+  }
   [[nodiscard]] HeldBytes::Share& held() { return held_; }
   // Wait for input that is due, or its end; and until there is room for output, or its end is sent.
   //   Throw      HttpError(408); Error if the stream is closed, or the client reads too slowly.
@@ -45,7 +52,7 @@ class Http2Exchange final : public Http2Stream, public HttpExchange {
   }
   Task<> end_body(std::string_view rest) override;
 
-  bool is_patient_ = false;
+  std::string_view call_type_;  // the Content-Type of a call
 };
 
 }  // namespace coracle::net

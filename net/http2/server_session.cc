@@ -71,7 +71,7 @@ Task<> Http2ServerSession::read_all(std::string buffer) {
         paid_until = std::max(paid_until, now()) + frames * kTimePerOverhead;
         if (paid_until - now() > kOverheadBurst) co_await sleep_until(paid_until - kOverheadBurst);
       }
-      if (streams().size() > running_) co_await yield();
+      if (streams().size() > running_ + options_.streams_max) co_await yield();
       while (queued_frames() / 8 > options_.streams_max + 100) co_await has_written_.wait();
       if (bytes == buffer.size())
         buffer.resize(std::clamp(2 * bytes, kSmallestBuffer, kLargestBuffer));

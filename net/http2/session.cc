@@ -38,9 +38,7 @@ struct Http2Session::Callbacks {
   using Bytes = const std::uint8_t*;
 
   static Http2Session& session(void* own) { return *static_cast<Http2Session*>(own); }
-  static Http2Stream* stream(Raw raw, std::int32_t id) {
-    return static_cast<Http2Stream*>(nghttp2_session_get_stream_user_data(raw, id));
-  }
+  static Http2Stream* stream(void* own, std::int32_t id) { return session(own).find(id); }
   static bool ends_stream(Frame frame) {
     return frame->hd.type <= NGHTTP2_HEADERS && (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0;
   }
@@ -55,19 +53,19 @@ struct Http2Session::Callbacks {
     return 0;
   }
 
-  static int begin_headers(Raw raw, Frame frame, void* own) {
+  static int begin_headers(Raw /*raw*/, Frame frame, void* own) {
     if (frame->hd.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST)
       session(own).on_request(frame->hd.stream_id);
-    Http2Stream* const own_stream = stream(raw, frame->hd.stream_id);
+    Http2Stream* const own_stream = stream(own, frame->hd.stream_id);
     if (own_stream == nullptr) return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
     own_stream->received_.bytes = 0;
     return 0;
   }
 
   // One byte can stand for a header of 4 KB, so long headers count as overhead.
-  static int header(Raw raw, Frame frame, Bytes name, std::size_t name_size, Bytes value,
+  static int header(Raw /*raw*/, Frame frame, Bytes name, std::size_t name_size, Bytes value,
                     std::size_t value_size, std::uint8_t /*flags*/, void* own) {
-    Http2Stream* const to = stream(raw, frame->hd.stream_id);
+    Http2Stream* const to = stream(own, frame->hd.stream_id);
     if (to == nullptr) return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
     to->received_.bytes += name_size + value_size + 4;
     if (to->received_.bytes <= session(own).head_bytes_max_) {
@@ -82,8 +80,8 @@ struct Http2Session::Callbacks {
   }
 
   static int data(Raw raw, std::uint8_t /*flags*/, std::int32_t id, Bytes bytes, std::size_t size,
-                  void* /*own*/) {
-    if (Http2Stream* const to = stream(raw, id)) {
+                  void* own) {
+    if (Http2Stream* const to = stream(own, id)) {
       to->input_.append(view_of(bytes, size));
       to->changed.notify_all();
     }
@@ -96,10 +94,10 @@ struct Http2Session::Callbacks {
                 quote(view_of(frame.opaque_data, frame.opaque_data_len), 100);
   }
 
-  static int received(Raw raw, Frame frame, void* own) {
+  static int received(Raw /*raw*/, Frame frame, void* own) {
     Http2Session& self = session(own);
     if (Http2Stream* const to =
-            frame->hd.type <= NGHTTP2_HEADERS ? stream(raw, frame->hd.stream_id) : nullptr) {
+            frame->hd.type <= NGHTTP2_HEADERS ? stream(own, frame->hd.stream_id) : nullptr) {
       to->received_.has_ended = ends_stream(frame);
       if (frame->hd.type == NGHTTP2_HEADERS) to->end_headers();
       to->changed.notify_all();
@@ -123,16 +121,16 @@ struct Http2Session::Callbacks {
       note_goaway(session(own), frame->goaway, "it does not keep to HTTP/2: ");
       if (session(own).has_announced_end_) nghttp2_submit_ping(raw, 0, kLastPing.data());
     }
-    if (Http2Stream* const from = ends_stream(frame) ? stream(raw, frame->hd.stream_id) : nullptr) {
+    if (Http2Stream* const from = ends_stream(frame) ? stream(own, frame->hd.stream_id) : nullptr) {
       from->has_sent_end_ = true;
       from->changed.notify_all();
     }
     return 0;
   }
 
-  static int not_sent(Raw raw, Frame frame, int error, void* /*own*/) {
+  static int not_sent(Raw /*raw*/, Frame frame, int error, void* own) {
     Http2Stream* const from =
-        frame->hd.type == NGHTTP2_HEADERS ? stream(raw, frame->hd.stream_id) : nullptr;
+        frame->hd.type == NGHTTP2_HEADERS ? stream(own, frame->hd.stream_id) : nullptr;
     if (from == nullptr || error != NGHTTP2_ERR_FRAME_SIZE_ERROR) return 0;
     from->received_.is_too_long = true;
     frame->headers.cat == NGHTTP2_HCAT_REQUEST ? from->close(Http2Code::internal_error)
@@ -140,8 +138,8 @@ struct Http2Session::Callbacks {
     return 0;
   }
 
-  static int closed(Raw raw, std::int32_t id, std::uint32_t code, void* /*own*/) {
-    if (Http2Stream* const ended = stream(raw, id))
+  static int closed(Raw /*raw*/, std::int32_t id, std::uint32_t code, void* own) {
+    if (Http2Stream* const ended = stream(own, id))
       ended->close(static_cast<Http2Code>(std::min(code, 255U)));
     return 0;
   }
@@ -189,6 +187,12 @@ Http2Session::Http2Session(HttpSide side, const Http2Options& options, std::size
 Http2Session::~Http2Session() {
   timers_.disarm(*this);
   nghttp2_session_del(raw_);
+}
+
+Http2Stream* Http2Session::find(std::int32_t id) {
+  if (latest_ == nullptr || latest_->id_ != id)
+    latest_ = static_cast<Http2Stream*>(nghttp2_session_get_stream_user_data(raw_, id));
+  return latest_;
 }
 
 void Http2Session::receive(std::string_view bytes) {

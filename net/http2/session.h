@@ -158,6 +158,7 @@ class Http2Session : private TimerNode {
   struct Callbacks;
 
   virtual void on_request(std::int32_t /*id*/) {}
+  [[nodiscard]] Http2Stream* find(std::int32_t id);
   void watch();
   void expired() override;
 
@@ -165,6 +166,7 @@ class Http2Session : private TimerNode {
   const std::size_t head_bytes_max_;
   TimerHeap& timers_ = Loop::current().timers();
   std::vector<Http2Stream*> streams_;
+  Http2Stream* latest_ = nullptr;  // that was found
   std::size_t wide_windows_ = 0;
   std::uint64_t sent_bytes_ = 0;
   std::int64_t overhead_ = 0;

@@ -15,11 +15,10 @@ constexpr std::size_t kWideWindowsMax = 8;
 
 // RFC 9113, section 8.2.2
 bool is_only_for_http1(std::string_view name) {
-  constexpr std::array<std::string_view, 7> kNames{
+  static constexpr std::array<std::string_view, 7> kNames{
       "Connection", "Host", "Keep-Alive", "Proxy-Connection", "TE", "Transfer-Encoding", "Upgrade"};
-  return std::ranges::any_of(kNames, [name](std::string_view each) {
-    return each.size() == name.size() && equals_ignoring_case(each, name);
-  });
+  return std::ranges::any_of(
+      kNames, [name](std::string_view each) { return equals_ignoring_case(each, name); });
 }
 
 // Valid until the next call. nghttp2 copies the texts, with names in lower case.
@@ -78,6 +77,7 @@ void Http2Stream::reset(Http2Code code) {
 void Http2Stream::close(std::optional<Http2Code> code) {
   if (std::exchange(is_closed_, true)) return;
   if (id_ > 0) nghttp2_session_set_stream_user_data(session.raw_, id_, nullptr);
+  if (session.latest_ == this) session.latest_ = nullptr;
   reset_code_ = code;
   if (Loop::current().tearing_down()) return;
   changed.notify_all();
@@ -109,7 +109,7 @@ void Http2Stream::add_header(std::string_view name, std::string_view value) {
   } else {
     std::string& lines = received_.has_head ? received_.trailers : received_.lines;
     if (lines.empty()) lines.reserve(256);
-    lines.append(name).append(": ").append(value).append("\r\n");
+    append_header(lines, name, value);
   }
 }
 
@@ -119,10 +119,8 @@ void Http2Stream::end_headers() {
     received_ = Received();
     return;
   }
-  if (!received_.authority.empty())
-    received_.lines.append("host: ").append(received_.authority).append("\r\n");
-  if (!received_.cookies.empty())
-    received_.lines.append("cookie: ").append(received_.cookies).append("\r\n");
+  if (!received_.authority.empty()) append_header(received_.lines, "host", received_.authority);
+  if (!received_.cookies.empty()) append_header(received_.lines, "cookie", received_.cookies);
   received_.has_head = true;
   on_head();
 }

@@ -112,11 +112,14 @@ TEST_F(GrpcCalls, MessagesHaveALimitAlsoWhenCompressed) {
 }
 
 TEST_F(GrpcCalls, GzipSavesBytesInBothDirections) {
+  server_options.http.compresses = true;  // which is not for calls
   run([](Client client) -> Task<> {
     auto request = with_zeros<proto::UnaryRequest>(500'000);
     request.set_size(500'000);
     GrpcCall call{.compresses = true};
+    call.metadata.add("accept-encoding", "gzip");
     co_await client.UnaryCall(request, call);
+    EXPECT_FALSE(call.headers.find("content-encoding"));
   });
   EXPECT_LT(network.counters().bytes_delivered, 20'000U);
 }
@@ -143,7 +146,8 @@ TEST_F(GrpcCalls, ExceptionsBecomeStatuses) {
   on_b.on_empty_call = [&](GrpcContext& call) -> Task<> {
     call.trailers.add("Details-Bin", "\xff");
     if (on_b.calls == 1) throw std::out_of_range("far");
-    co_await call.send_headers();
+    call.send_headers();
+    co_await yield();
     if (on_b.calls == 2) throw std::domain_error("");
     if (on_b.calls == 3) throw HttpError(404, "none");
     if (on_b.calls == 4) throw GrpcError(GrpcCode::aborted, " %" + std::string(100'000, '\n'));
