@@ -18,7 +18,9 @@
 #include <coracle/net/host_port.h>
 #include <coracle/net/http2.h>
 #include <coracle/runtime/backoff.h>
+#include <coracle/runtime/condition.h>
 #include <coracle/runtime/mutex.h>
+#include <coracle/runtime/task_group.h>
 
 namespace coracle::net {
 
@@ -35,6 +37,8 @@ struct GrpcChannelOptions {
   TimeSpan connect_timeout = std::chrono::seconds(5);
   // How long an address is left alone after it has failed.
   Backoff backoff{std::chrono::milliseconds(100), std::chrono::seconds(5)};
+  // The host that calls name, for proxies that route by it. It is copied. Empty: the address.
+  std::string_view authority{};
   // Keepalive.
   Http2Options http2{};
 };
@@ -58,6 +62,7 @@ class GrpcAnyStream {
   [[nodiscard]] virtual Task<bool> send(const google::protobuf::MessageLite& request) = 0;
   virtual void close_send() = 0;
   virtual void cancel() = 0;
+  [[nodiscard]] virtual Task<> await_headers() = 0;
   [[nodiscard]] virtual Task<bool> receive(google::protobuf::MessageLite& reply) = 0;
   [[nodiscard]] virtual Task<> finish(google::protobuf::MessageLite& reply) = 0;
 };
@@ -77,6 +82,9 @@ class GrpcStream {
   void close_send() { any_->close_send(); }
   // Ends the call with CANCELLED, unless it has ended.
   void cancel() { any_->cancel(); }
+
+  // Waits until GrpcCall::headers have arrived, or the call has ended.
+  [[nodiscard]] Task<> await_headers() { return any_->await_headers(); }
 
   //   Returns    nullopt if the call has ended with `ok`.
   //   Throws     any other status, after the replies before it.
@@ -100,13 +108,22 @@ class GrpcStream {
 };
 
 // Connections to the servers of a service, which are made when a call needs one. A call is repeated
-// only if it has no stream, and the server has said that it has not processed it. Belongs to one
+// only if the server has said that it has not processed it. Belongs to one
 // loop, and must outlive its calls.
 class GrpcChannel {
  public:
   // `addresses`: `HOST:PORT` or `unix:PATH`, or several with commas between them.
   //   Throws     Error if they are malformed.
   explicit GrpcChannel(std::string_view addresses, const GrpcChannelOptions& options = {});
+
+  // While this runs, it makes the connections instead of the calls: to all addresses at once, and
+  // whatever deadlines the calls have. They take a connection that is ready.
+  //   Returns    never.
+  //   Requires   that it does not run yet.
+  [[nodiscard]] Task<> connect_in_background();
+
+  // Is sent with each call that begins, unless that has the same key.
+  GrpcMetadata metadata;
 
   // Mechanism, for generated clients. The request is not borrowed.
   template <class Reply>
@@ -122,12 +139,15 @@ class GrpcChannel {
   }
 
  private:
+  friend class GrpcClientCall;
+
   struct Server {
     explicit Server(std::string_view given);
     std::string name;
     std::optional<HostPort> address;  // none for a Unix socket
     std::vector<std::shared_ptr<Http2ClientSession>> sessions;
     Mutex connecting;
+    bool has_task = false;
     Duration pause{};
     TimePoint rests_until{};
   };
@@ -135,21 +155,23 @@ class GrpcChannel {
   template <class Reply>
   Task<Reply> call_with(const char* path, std::string request, GrpcCall* details) {
     Reply reply;
-    co_await exchange(path, std::move(request), details, reply);
+    const std::unique_ptr<GrpcAnyStream> any = co_await begin(path, std::move(request), details);
+    co_await any->finish(reply);
     co_return reply;
   }
   template <class Request, class Reply>
   Task<GrpcStream<Request, Reply>> open_with(const char* path, std::string request,
                                              GrpcCall* details) {
-    std::unique_ptr<GrpcAnyStream> any = co_await begin(path, std::move(request), details, now());
+    std::unique_ptr<GrpcAnyStream> any = co_await begin(path, std::move(request), details);
     co_return GrpcStream<Request, Reply>(std::move(any));
   }
 
   [[nodiscard]] static std::string frame_of(const google::protobuf::MessageLite* request);
-  [[nodiscard]] Task<> exchange(const char* path, std::string request, GrpcCall* details,
-                                google::protobuf::MessageLite& reply);
   [[nodiscard]] Task<std::unique_ptr<GrpcAnyStream>> begin(const char* path, std::string request,
-                                                           GrpcCall* details, TimePoint began);
+                                                           GrpcCall* details);
+  [[nodiscard]] Task<Server*> choose_server(TimePoint deadline, bool waits);
+  [[nodiscard]] Task<Server*> await_background(bool waits);
+  void spawn_connections();
   [[nodiscard]] Task<Server*> find_server(bool waits);
   [[nodiscard]] Task<> connect(Server& server);
   [[nodiscard]] static std::shared_ptr<Http2ClientSession> session_of(Server& server);
@@ -158,6 +180,9 @@ class GrpcChannel {
   const GrpcChannelOptions options_;
   std::list<Server> servers_;  // in the order in which they are tried
   std::string trouble_;
+  const std::string authority_;
+  TaskGroup* background_ = nullptr;
+  Condition attempt_ended_;
 };
 
 }  // namespace coracle::net

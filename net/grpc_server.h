@@ -72,7 +72,8 @@ class GrpcWriter {
  public:
   explicit GrpcWriter(GrpcContext& call) : call_(&call) {}
 
-  // Waits while the client does not read.
+  // Waits while the client does not read. If the server lacks memory, a client that leaves a large
+  // reply unread for `silence_max` loses its call.
   //   Canceled   throws; the message is sent whole, or not at all.
   [[nodiscard]] Task<> send(const Reply& reply) const { return call_->send(reply); }
 

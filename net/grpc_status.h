@@ -43,7 +43,7 @@ enum class GrpcCode : std::uint8_t {
 // A call has ended with another status than `ok`. Handlers throw it, and clients catch it.
 class GrpcError : public Error {
  public:
-  // `ok` becomes `unknown`. A server sends the first 2 KB of the message.
+  // `ok` becomes `unknown`. A server sends the first 1,000 bytes of the message.
   GrpcError(GrpcCode status, std::string message);
 
   [[nodiscard]] GrpcCode status() const { return status_; }

@@ -105,6 +105,9 @@ class HeldBytes final : private TimerNode {
     void exempt();
     // Returns    whether more than half of bytes_max() is in use.
     [[nodiscard]] bool is_room_scarce() const { return all_.is_room_scarce(); }
+    [[nodiscard]] bool is_room_lacking() const {
+      return !all_.wishes_.empty() || all_.is_beyond(1);
+    }
     // Returns    whether a request should ask for all its room at once. Whoever waits in the middle
     //            of one keeps others from ending theirs; but slow clients should not keep room that
     //            they do not use yet.

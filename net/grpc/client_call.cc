@@ -3,37 +3,96 @@
 #include <array>
 
 #include <coracle/net/grpc/messages.h>
+#include <coracle/net/http/http_grammar.h>
 #include <coracle/runtime/timeout.h>
 
 namespace coracle::net {
 
-void GrpcClientCall::begin(bool is_secure, std::string_view authority, std::string_view path,
-                           std::string request) {
-  const TimePoint deadline = std::min(deadline_, current_deadline());
-  const std::string timeout = deadline == kNever ? "" : print_grpc_timeout(deadline - now());
-  const HttpHeaders metadata = details_ == nullptr ? HttpHeaders() : details_->metadata.encoded();
+GrpcClientCall::GrpcClientCall(GrpcChannel& channel, const char* path, GrpcCall* details)
+    : channel_(channel),
+      path_(path),
+      details_(details != nullptr ? *details : usual_),
+      deadline_(deadline_after(now(), details_.timeout)),
+      told_deadline_(std::min(deadline_, current_deadline())),
+      reader_(channel.options_.message_bytes_max) {
+  details_.headers = details_.trailers = GrpcMetadata();
+}
+
+Task<> GrpcClientCall::begin(std::string request) {
+  has_closed_ = !request.empty();
+  if (details_.compresses && has_closed_) co_await compress_aside(request);
+  sent_ = std::move(request);
+  co_await attempt();
+}
+
+Task<> GrpcClientCall::attempt() {
+  GrpcChannel::Server* const server =
+      co_await channel_.choose_server(deadline_, details_.waits_for_ready);
+  if (failure_) co_return;
+  stream_ = &attempts_.emplace_back(GrpcChannel::session_of(*server));
+  send_head(*server);
+  stream_->send_data(*sent_);
+  if (has_closed_) stream_->send_end();
+  stream_->session.flush();
+}
+
+bool GrpcClientCall::must_repeat() const {
+  constexpr std::size_t kAttempts = 4;
+  return stream_->reset_code() == Http2Code::refused_stream && !stream_->received().has_head &&
+         sent_ && !failure_ && attempts_.size() < kAttempts;
+}
+
+Task<> GrpcClientCall::await_change() {
+  if (!must_repeat()) {
+    co_await stream_->changed.wait_until(deadline_);
+    co_return;
+  }
+  const Mutex::Guard turn = co_await repeating_.lock();
+  try {
+    if (must_repeat()) co_await attempt();
+  } catch (const GrpcError& why) {
+    fail(why);
+  }
+}
+
+void GrpcClientCall::send_head(const GrpcChannel::Server& server) {
+  const std::string timeout =
+      told_deadline_ == kNever ? "" : print_grpc_timeout(told_deadline_ - now());
+  std::string lines;
+  for (const auto& [key, value] : details_.metadata.encoded()) append_header(lines, key, value);
+  for (const auto& [key, value] : channel_.metadata.encoded()) {
+    if (!details_.metadata.encoded().find(key)) append_header(lines, key, value);
+  }
+  const HttpHeaders metadata(lines);
+  std::string_view authority = channel_.authority_;
+  if (authority.empty()) authority = server.address ? std::string_view(server.name) : "localhost";
   const std::array<HttpHeader, 10> own{
       {{":method", "POST"},
-       {":scheme", is_secure ? "https" : "http"},
-       {":path", path},
+       {":scheme", channel_.options_.encryption != nullptr ? "https" : "http"},
+       {":path", path_},
        {":authority", authority},
        {"grpc-timeout", timeout},
        {"content-type", kGrpcType},
        {"te", "trailers"},
        {"grpc-accept-encoding", "identity,gzip"},
-       {"grpc-encoding", details_ != nullptr && details_->compresses ? "gzip" : ""},
+       {"grpc-encoding", details_.compresses ? "gzip" : ""},
        {"user-agent", metadata.find("user-agent").value_or("grpc-coracle")}}};
-  stream_.send_head(own, metadata, /*has_body=*/true);
-  if (details_ != nullptr) details_->headers = details_->trailers = GrpcMetadata();
-  if (request.empty()) return stream_.session.flush();
-  stream_.send_data(std::move(request));
-  close_send();
+  stream_->send_head(own, metadata, /*has_body=*/true);
+}
+
+void GrpcClientCall::cancel() {
+  if (!failure_ && !stream_->received().has_ended) failure_.emplace(GrpcCode::canceled, "");
+  stream_->cancel();
+}
+
+Task<> GrpcClientCall::await_headers() {
+  while (!take_head() && !has_succeeded()) co_await await_change();
 }
 
 void GrpcClientCall::close_send() {
   if (std::exchange(has_closed_, true)) return;
-  stream_.send_end();
-  stream_.session.flush();
+  stream_->send_end();
+  stream_->session.flush();
 }
 
 Task<bool> GrpcClientCall::send(const google::protobuf::MessageLite& request) {
@@ -41,14 +100,18 @@ Task<bool> GrpcClientCall::send(const google::protobuf::MessageLite& request) {
 }
 
 Task<bool> GrpcClientCall::send_frame(std::string frame) {
-  if (details_ != nullptr && details_->compresses) co_await compress_aside(frame);
+  if (details_.compresses) co_await compress_aside(frame);
   while (!has_succeeded() && !has_closed_) {
-    if (stream_.unsent_bytes() < Http2Stream::kUnsentBytesMax) {
-      stream_.send_data(std::move(frame));
-      stream_.session.flush();
+    if (!stream_->is_closed() && stream_->unsent_bytes() < Http2Stream::kUnsentBytesMax) {
+      constexpr std::size_t kRepeatedBytesMax = std::size_t{256} << 10;
+      if (sent_ && !sent_->empty() && sent_->size() + frame.size() > kRepeatedBytesMax)
+        sent_.reset();
+      if (sent_) sent_->append(frame);
+      stream_->send_data(std::move(frame));
+      stream_->session.flush();
       co_return true;
     }
-    co_await stream_.changed.wait_until(deadline_);
+    co_await await_change();
   }
   co_return false;
 }
@@ -59,7 +122,7 @@ Task<bool> GrpcClientCall::receive(google::protobuf::MessageLite& reply) {
       if (reader_.has_begun()) fail({GrpcCode::internal, "a reply is cut off"});
       co_return false;
     }
-    co_await stream_.changed.wait_until(deadline_);
+    co_await await_change();
   }
   co_return true;
 }
@@ -71,18 +134,24 @@ Task<> GrpcClientCall::finish(google::protobuf::MessageLite& reply) {
   if (!has_one || has_more) fail({GrpcCode::internal, "the server has not sent exactly one reply"});
 }
 
-bool GrpcClientCall::take_reply(google::protobuf::MessageLite& reply) {
-  const Http2Stream::Received& got = stream_.received();
+bool GrpcClientCall::take_head() {
+  const Http2Stream::Received& got = stream_->received();
   const HttpHeaders head(got.lines);
   if (failure_ || !got.has_head || got.is_too_long) return false;
   if (!std::exchange(has_seen_head_, true) && !head.find("grpc-status")) {
     if (got.status != 200 || !is_grpc(head)) fail(*grpc_status_in({}, got.status));
-    if (details_ != nullptr) details_->headers = GrpcMetadata(head);
+    if (&details_ != &usual_) details_.headers = GrpcMetadata(head);
   }
+  sent_.reset();
+  return true;
+}
+
+bool GrpcClientCall::take_reply(google::protobuf::MessageLite& reply) {
+  if (!take_head()) return false;
   try {
-    stream_.consume(reader_.add(stream_.input()));
+    stream_->consume(reader_.add(stream_->input()));
     if (!reader_.is_whole()) return false;
-    parse_grpc_message(reader_.take(head), reply);
+    parse_grpc_message(reader_.take(HttpHeaders(stream_->received().lines)), reply);
     return true;
   } catch (const GrpcError& malformed) {
     fail(malformed);
@@ -90,30 +159,30 @@ bool GrpcClientCall::take_reply(google::protobuf::MessageLite& reply) {
 }
 
 bool GrpcClientCall::has_succeeded() {
-  const Http2Stream::Received& got = stream_.received();
+  const Http2Stream::Received& got = stream_->received();
   if (failure_) throw GrpcError(*failure_);
-  if (got.is_too_long) fail({GrpcCode::resource_exhausted, stream_.failure().what()});
+  if (got.is_too_long) fail({GrpcCode::resource_exhausted, stream_->failure().what()});
   if (got.has_ended) {
     const HttpHeaders trailers(got.trailers.empty() ? got.lines : got.trailers);
-    if (details_ != nullptr) details_->trailers = GrpcMetadata(trailers);
-    stream_.cancel();
+    if (&details_ != &usual_) details_.trailers = GrpcMetadata(trailers);
+    stream_->cancel();
     if (const std::optional<GrpcError> status = grpc_status_in(trailers, got.status))
       throw GrpcError(*status);
     return true;
   }
   if (now() >= deadline_) fail({GrpcCode::deadline_exceeded, "the deadline has passed"});
-  if (!stream_.is_closed()) return false;
-  const Http2Code code = stream_.reset_code().value_or(Http2Code::refused_stream);
+  if (!stream_->is_closed() || must_repeat()) return false;
+  const Http2Code code = stream_->reset_code().value_or(Http2Code::refused_stream);
   throw GrpcError(code == Http2Code::refused_stream      ? GrpcCode::unavailable
                   : code == Http2Code::cancel            ? GrpcCode::canceled
                   : code == Http2Code::enhance_your_calm ? GrpcCode::resource_exhausted
                                                          : GrpcCode::internal,
-                  stream_.failure().what());
+                  stream_->reset_code() ? stream_->failure().subject() : stream_->failure().what());
 }
 
 void GrpcClientCall::fail(const GrpcError& why) {
   failure_ = why;
-  stream_.cancel();
+  stream_->cancel();
   throw GrpcError(why);
 }
 

@@ -1,4 +1,4 @@
-// One call of a client, on its stream.
+// One call of a client, on its stream. If the server refuses that, it begins again on another.
 #pragma once
 
 #include <coracle/net/grpc/wire.h>
@@ -10,33 +10,40 @@ namespace coracle::net {
 class GrpcClientCall final : public GrpcAnyStream {
  public:
   // `details` may be nullptr.
-  GrpcClientCall(const std::shared_ptr<Http2ClientSession>& session, GrpcCall* details,
-                 TimePoint deadline, std::size_t bytes_max)
-      : stream_(session), details_(details), deadline_(deadline), reader_(bytes_max) {}
+  GrpcClientCall(GrpcChannel& channel, const char* path, GrpcCall* details);
 
   // `request`: the frame of the only request; empty if there is a stream of them.
-  void begin(bool is_secure, std::string_view authority, std::string_view path,
-             std::string request);
-  [[nodiscard]] bool was_refused() const {
-    return stream_.reset_code() == Http2Code::refused_stream && !stream_.received().has_head;
-  }
+  [[nodiscard]] Task<> begin(std::string request);
 
   Task<bool> send(const google::protobuf::MessageLite& request) override;
   void close_send() override;
-  void cancel() override { stream_.cancel(); }
+  void cancel() override;
+  Task<> await_headers() override;
   Task<bool> receive(google::protobuf::MessageLite& reply) override;
   Task<> finish(google::protobuf::MessageLite& reply) override;
 
  private:
+  [[nodiscard]] Task<> attempt();
+  void send_head(const GrpcChannel::Server& server);
+  [[nodiscard]] bool must_repeat() const;
+  [[nodiscard]] Task<> await_change();
+  [[nodiscard]] bool take_head();
   [[nodiscard]] Task<bool> send_frame(std::string frame);
   [[nodiscard]] bool take_reply(google::protobuf::MessageLite& reply);
   // Returns    whether the call has ended with `ok`; throws any other end.
   [[nodiscard]] bool has_succeeded();
   [[noreturn]] void fail(const GrpcError& why);
 
-  Http2ClientStream stream_;
-  GrpcCall* const details_;
+  GrpcChannel& channel_;
+  const char* const path_;
+  GrpcCall usual_;
+  GrpcCall& details_;
   const TimePoint deadline_;
+  const TimePoint told_deadline_;  // or that of its first task
+  std::list<Http2ClientStream> attempts_;
+  Http2ClientStream* stream_ = nullptr;  // the last one
+  std::optional<std::string> sent_;      // while it may be repeated
+  Mutex repeating_;
   GrpcFrameReader reader_;
   std::optional<GrpcError> failure_;  // for which this side has ended it
   bool has_seen_head_ = false;

@@ -6,6 +6,7 @@
 #include <coracle/net/http/http_fields.h>
 #include <coracle/net/tcp.h>
 #include <coracle/net/unix.h>
+#include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/random.h>
 #include <coracle/runtime/sleep.h>
@@ -14,7 +15,7 @@
 namespace coracle::net {
 
 GrpcChannel::GrpcChannel(std::string_view addresses, const GrpcChannelOptions& options)
-    : options_(options) {
+    : options_(options), authority_(options.authority) {
   for (const std::string_view each : elements_of(addresses)) servers_.emplace_back(each);
   if (servers_.empty()) throw Error(EINVAL, "make", "a channel without an address");
 }
@@ -29,41 +30,73 @@ std::string GrpcChannel::frame_of(const google::protobuf::MessageLite* request) 
   return request == nullptr ? std::string() : grpc_frame(*request);
 }
 
-Task<> GrpcChannel::exchange(const char* path, std::string request, GrpcCall* details,
-                             google::protobuf::MessageLite& reply) {
-  constexpr int kAttempts = 4;
-  const TimePoint began = now();
-  for (int attempt = 1;; ++attempt) {
-    const std::unique_ptr<GrpcAnyStream> call = co_await begin(path, request, details, began);
-    try {
-      co_return co_await call->finish(reply);
-    } catch (const GrpcError&) {
-      if (attempt == kAttempts || !static_cast<GrpcClientCall&>(*call).was_refused()) throw;
+Task<std::unique_ptr<GrpcAnyStream>> GrpcChannel::begin(const char* path, std::string request,
+                                                        GrpcCall* details) {
+  auto call = std::make_unique<GrpcClientCall>(*this, path, details);
+  co_await call->begin(std::move(request));
+  co_return std::move(call);
+}
+
+Task<GrpcChannel::Server*> GrpcChannel::choose_server(TimePoint deadline, bool waits) {
+  Server* server = &servers_.front();
+  try {
+    while (server == nullptr || session_of(*server) == nullptr) {
+      Task<Server*> search = background_ != nullptr ? await_background(waits) : find_server(waits);
+      server = co_await with_deadline(deadline, std::move(search));
     }
+  } catch (const TimedOut&) {
+    const char* const hint = background_ == nullptr ? " (see connect_in_background())" : "";
+    throw GrpcError(GrpcCode::deadline_exceeded,
+                    "no server was reached in time" + (trouble_.empty() ? hint : ": " + trouble_));
+  }
+  if (options_.round_robin) move_to_end(*server);
+  while (!options_.round_robin && &servers_.front() != server) move_to_end(servers_.front());
+  co_return server;
+}
+
+Task<> GrpcChannel::connect_in_background() {
+  CORACLE_CHECK(background_ == nullptr, "a channel must have only one task that connects");
+  const ScopeGuard at_end([this] {
+    for (Server& each : servers_) each.has_task = false;
+    if (!Loop::current().tearing_down()) attempt_ended_.notify_all();
+  });
+  co_await task_group([this](TaskGroup& group) -> Task<> {
+    const ScopeGuard when_canceled([this] { background_ = nullptr; });
+    background_ = &group;
+    spawn_connections();
+    co_await sleep_until(kNever);
+  });
+}
+
+void GrpcChannel::spawn_connections() {
+  for (Server& each : servers_) {
+    if (session_of(each) != nullptr || now() < each.rests_until ||
+        std::exchange(each.has_task, true))
+      continue;
+    background_->spawn("connect", [this, server = &each]() -> Task<> {
+      co_await connect(*server);
+      server->has_task = false;
+      attempt_ended_.notify_all();
+    });
   }
 }
 
-Task<std::unique_ptr<GrpcAnyStream>> GrpcChannel::begin(const char* path, std::string request,
-                                                        GrpcCall* details, TimePoint began) {
-  const GrpcCall usual;
-  const GrpcCall& chosen = details == nullptr ? usual : *details;
-  const TimePoint deadline = deadline_after(began, chosen.timeout);
-  if (chosen.compresses && !request.empty()) co_await compress_aside(request);
-  Server* server = &servers_.front();
-  try {
-    while (session_of(*server) == nullptr)
-      server = co_await with_deadline(deadline, find_server(chosen.waits_for_ready));
-  } catch (const TimedOut&) {
-    throw GrpcError(GrpcCode::deadline_exceeded,
-                    "no server was reached in time" + (trouble_.empty() ? "" : ": " + trouble_));
+// Returns    nullptr if that task has ended.
+Task<GrpcChannel::Server*> GrpcChannel::await_background(bool waits) {
+  const TimePoint patience = deadline_after(now(), options_.connect_timeout);
+  while (background_ != nullptr) {
+    spawn_connections();
+    TimePoint next = kNever;
+    bool has_hope = waits;
+    for (Server& each : servers_) {
+      if (session_of(each) != nullptr) co_return &each;
+      if (!each.has_task) next = std::min(next, each.rests_until);
+      has_hope |= each.has_task && (each.pause == Duration::zero() || now() < patience);
+    }
+    if (!has_hope) throw GrpcError(GrpcCode::unavailable, trouble_);
+    co_await attempt_ended_.wait_until(next);
   }
-  if (options_.round_robin) move_to_end(*server);
-  auto call = std::make_unique<GrpcClientCall>(session_of(*server), details, deadline,
-                                               options_.message_bytes_max);
-  call->begin(options_.encryption != nullptr,
-              server->address ? std::string_view(server->name) : "localhost", path,
-              std::move(request));
-  co_return std::move(call);
+  co_return nullptr;
 }
 
 // Returns    nullptr if none has room: then there will be one more, so that long calls block no
@@ -129,6 +162,7 @@ Task<> GrpcChannel::connect(Server& server) {
       server.sessions.push_back(std::move(session));
     });
     server.pause = Duration::zero();
+    if (servers_.size() == 1) trouble_.clear();
   } catch (const Error& error) {
     trouble_ = server.name + ": " + error.what();
     rest();

@@ -30,6 +30,7 @@ class GrpcServerCall final : public GrpcContext {
 
   void send_headers() override {
     if (exchange_.has_begun_response()) return;
+    drop_if_too_long(headers);
     has_gzip_ = compresses && lists_token(request_.headers(), "grpc-accept-encoding", "gzip");
     if (has_gzip_) response_.add_header("grpc-encoding", "gzip");
     for (const auto& [key, value] : headers.encoded()) response_.add_header(key, value);
@@ -72,6 +73,7 @@ class GrpcServerCall final : public GrpcContext {
 
   // Without a reply or headers, one block of headers is all.
   void end(const std::optional<GrpcError>& failure) {
+    drop_if_too_long(trailers);
     if (headers.encoded().begin() != headers.encoded().end()) send_headers();
     const auto add = exchange_.has_begun_response() ? &HttpResponseStream::add_trailer
                                                     : &HttpResponseStream::add_header;
@@ -97,6 +99,15 @@ class GrpcServerCall final : public GrpcContext {
     exchange_.session.flush();
     if (is_full()) co_await exchange_.await_output(/*until_end=*/false);
     hold(held_);
+  }
+
+  // nghttp2 sends no more than 64 KiB, and the status must not be lost with them.
+  void drop_if_too_long(GrpcMetadata& metadata) {
+    std::size_t bytes = 0;
+    for (const auto& [key, value] : metadata.encoded()) bytes += key.size() + value.size() + 12;
+    if (bytes <= 60'000) return;
+    metadata = GrpcMetadata();
+    exchange_.log_failure("metadata of over 60 KB is left out");
   }
 
   [[nodiscard]] bool is_full() const {

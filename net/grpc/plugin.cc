@@ -37,6 +37,16 @@ std::string namespace_of(const std::string& package) {
                                         "::" + namespace_of(package.substr(dot + 1));
 }
 
+// A message or a method may have the usual name.
+std::string class_for(const pb::ServiceDescriptor& service, std::string suffix) {
+  const std::string name(service.name());
+  while (service.FindMethodByName(name + suffix) != nullptr ||
+         service.file()->pool()->FindFileContainingSymbol(std::string(service.full_name()) +
+                                                          suffix) != nullptr)
+    suffix += '_';
+  return name + suffix;
+}
+
 Variables variables_of(const pb::MethodDescriptor& method) {
   const std::string net = "::coracle::net::";
   const std::string request = pb::compiler::cpp::QualifiedClassName(method.input_type());
@@ -47,7 +57,7 @@ Variables variables_of(const pb::MethodDescriptor& method) {
   const std::string parameter = reads ? "" : "const " + request + "& request";
   return {
       {"net", net},
-      {"service", std::string(method.service()->name())},
+      {"base", class_for(*method.service(), "Base")},
       {"method", std::string(method.name())},
       {"name", identifier_for(std::string(method.name()))},
       {"path", "/" + std::string(method.service()->full_name()) + "/" + std::string(method.name())},
@@ -64,18 +74,19 @@ Variables variables_of(const pb::MethodDescriptor& method) {
 }
 
 void print_service(pb::io::Printer& out, const pb::ServiceDescriptor& service) {
-  const Variables own{{"service", std::string(service.name())},
+  const Variables own{{"base", class_for(service, "Base")},
+                      {"client", class_for(service, "Client")},
                       {"full", std::string(service.full_name())}};
   const auto for_methods = [&](const char* text) {
     for (int at = 0; at < service.method_count(); ++at)
       out.Print(variables_of(*service.method(at)), text);
   };
   out.Print(own, R"(
-class $service$Base : public ::coracle::net::GrpcService {
+class $base$ : public ::coracle::net::GrpcService {
  public:
-  $service$Base() : GrpcService("$full$") {
+  $base$() : GrpcService("$full$") {
 )");
-  for_methods("    add_grpc_method(\"$method$\", &$service$Base::$name$);\n");
+  for_methods("    add_grpc_method(\"$method$\", &$base$::$name$);\n");
   out.Print("  }\n");
   for_methods(R"(
   virtual ::coracle::Task<$returned$> $name$($net$GrpcContext&, $input$$output$) {
@@ -84,9 +95,9 @@ class $service$Base : public ::coracle::net::GrpcService {
 )");
   out.Print(own, R"(};
 
-class $service$Client {
+class $client$ {
  public:
-  explicit $service$Client(::coracle::net::GrpcChannel& channel) : channel_(&channel) {}
+  explicit $client$(::coracle::net::GrpcChannel& channel) : channel_(&channel) {}
 )");
   for_methods(R"(
   [[nodiscard]] ::coracle::Task<$result$> $name$($parameter$) const {

@@ -98,10 +98,10 @@ Duration parse_grpc_timeout(std::string_view text) {
   throw GrpcError(GrpcCode::internal, "grpc-timeout is malformed");
 }
 
-// Other clients refuse more than 8 KB of trailers, and HTTP/2 a space at either end.
+// nginx refuses more than 4 KB of headers, and HTTP/2 a space at either end.
 HttpHeaderList grpc_status_headers(const GrpcError& status) {
   std::string message = status.message();
-  shorten(message, 2000);
+  shorten(message, 1000);
   std::string encoded;
   for (std::size_t at = 0; at < message.size(); ++at) {
     const auto letter = static_cast<unsigned char>(message[at]);

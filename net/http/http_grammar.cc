@@ -36,10 +36,11 @@ bool is_token(std::string_view text) {
 void append_header(std::string& lines, std::string_view name, std::string_view value) {
   const std::size_t size = lines.size();
   lines.append(name.size() + value.size() + 4, '\n');
-  char* at = std::ranges::copy(name, &lines[size]).out;
+  char* at = &lines[size];
+  at += name.copy(at, name.size());
   *at++ = ':';
   *at++ = ' ';
-  *std::ranges::copy(value, at).out = '\r';
+  at[value.copy(at, value.size())] = '\r';
 }
 
 bool is_header_value(std::string_view text) {

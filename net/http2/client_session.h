@@ -32,6 +32,9 @@ class Http2ClientSession final : public Http2Session,
  private:
   class Layer;
 
+  std::uint32_t traffic() override { return core_.transport().traffic(); }
+  std::size_t unacknowledged_bytes() override { return core_.unacknowledged_bytes(); }
+
   StreamCore& core_;
   Layer* layer_;  // belongs to the core
   std::string out_;

@@ -165,7 +165,7 @@ Task<> Http2Exchange::await_output(bool until_end) {
         (stream_.unsent_bytes() > 0 &&
          (unacknowledged == 0 || stream_.unacknowledged_bytes() + least <= unacknowledged));
     const bool may_pause =
-        !call_type_.empty() && (unsent <= HeldBytes::kFreeBytes || !held_.is_room_scarce());
+        !call_type_.empty() && (unsent <= HeldBytes::kFreeBytes || !held_.is_room_lacking());
     if (unsent_bytes() + least <= unsent || (has_window() && is_read) || may_pause) continue;
     reset(Http2Code::enhance_your_calm);
     session.flush();

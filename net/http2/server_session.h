@@ -18,6 +18,8 @@ class Http2ServerSession final : public Http2Session {
   [[nodiscard]] const std::string& peer_name() const override { return stream_.peer_name(); }
 
  private:
+  std::uint32_t traffic() override { return stream_.traffic(); }
+  std::size_t unacknowledged_bytes() override { return stream_.unacknowledged_bytes(); }
   void on_request(std::int32_t id) override;
   [[nodiscard]] Task<> read_all(std::string buffer);
   [[nodiscard]] Task<> write_all();

@@ -261,11 +261,20 @@ void Http2Session::watch() {
   if (due != kNever) timers_.arm(*this, due);
 }
 
+// On a slow link, a ping may wait behind much else.
 void Http2Session::expired() {
-  if (awaits_pong_) return end(ETIMEDOUT, "it does not answer a ping");
+  if (awaits_pong_) {
+    const std::uint32_t moved = traffic() - traffic_;
+    if (moved == 0 || before_ping_ == 0) return end(ETIMEDOUT, "it does not answer a ping");
+    traffic_ += moved;
+    before_ping_ -= std::min<std::size_t>(before_ping_, moved);
+    return timers_.arm(*this, deadline_after(now(), options_.ping_timeout));
+  }
   if (streams_.empty()) return;
   if (now() - heard_at_ < Duration(options_.ping_after)) return watch();
   awaits_pong_ = true;
+  before_ping_ = unacknowledged_bytes();
+  traffic_ = traffic();
   timers_.arm(*this, deadline_after(now(), options_.ping_timeout));
   nghttp2_submit_ping(raw_, 0, nullptr);
   flush();

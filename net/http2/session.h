@@ -157,6 +157,9 @@ class Http2Session : private TimerNode {
   friend class Http2Stream;
   struct Callbacks;
 
+  // As in Stream.
+  [[nodiscard]] virtual std::uint32_t traffic() = 0;
+  [[nodiscard]] virtual std::size_t unacknowledged_bytes() = 0;
   virtual void on_request(std::int32_t /*id*/) {}
   [[nodiscard]] Http2Stream* find(std::int32_t id);
   void watch();
@@ -171,6 +174,8 @@ class Http2Session : private TimerNode {
   std::uint64_t sent_bytes_ = 0;
   std::int64_t overhead_ = 0;
   TimePoint heard_at_ = now();
+  std::size_t before_ping_ = 0;  // bytes that were still on their way
+  std::uint32_t traffic_ = 0;    // at that time
   bool awaits_pong_ = false;
   bool has_announced_end_ = false;
   bool has_settings_ = false;

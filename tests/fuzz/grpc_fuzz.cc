@@ -42,7 +42,7 @@ void read_headers(const std::string& value) try {
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  if (size == 0 || size > 2000) return 0;
+  if (size == 0 || size > 1000) return 0;
   const std::string text(data + 1, data + size);
   CORACLE_CHECK(messages_in(text, size) == messages_in(text, 1 + data[0] % 32),
                 "pieces must not matter");

@@ -110,5 +110,73 @@ TEST_F(GrpcChannels, TakesUnixSockets) {
   EXPECT_EQ(on_c.calls, 1);
 }
 
+TEST_F(GrpcChannels, InTheBackgroundConnectingCostsNoCall) {
+  use_both();
+  channel_options.round_robin = true;
+  network.set_default_link({.latency = exactly(100ms)});
+  network.cut(a, b);
+  at(15s, [&] { network.heal(); });
+  run([&](Client client, GrpcChannel& channel) -> Task<> {
+    co_await task_group([&](TaskGroup& group) -> Task<> {
+      group.spawn("connect", &GrpcChannel::connect_in_background, &channel);
+      co_await sleep_for(1s);
+      GrpcCall call{.timeout = 300ms};
+      for (int i = 0; i < 150; ++i) co_await client.EmptyCall(Empty(), call);
+      at(since_begin(), [&] {
+        b.crash();
+        c.crash();
+      });
+      co_await sleep_for(1s);
+      co_await expect_outcome("UNAVAILABLE", client.EmptyCall(Empty()));
+      group.cancel();
+    });
+    co_await expect_outcome("UNAVAILABLE", client.EmptyCall(Empty()));
+  });
+  EXPECT_GT(on_b.calls, 10);
+}
+
+TEST_F(GrpcChannels, AStreamThatWasRefusedIsRepeated) {
+  set_latency(1s);
+  server_options.http.idle_max = 10s;
+  run([](Client client) -> Task<> {
+    co_await client.EmptyCall(Empty());
+    co_await sleep_for(8500ms);
+    auto stream = co_await client.StreamingInputCall();
+    const auto send_all = [&]() -> Task<> {
+      for (int i = 0; i < 20; ++i) co_await stream.send(with_zeros<proto::Piece>(20'000));
+      stream.close_send();
+    };
+    co_await when_all(send_all(), stream.await_headers());
+    const proto::Total total = co_await stream.finish();
+    EXPECT_EQ(total.size(), 400'000);
+  });
+}
+
+TEST_F(GrpcChannels, APingMayWaitBehindASlowTransfer) {
+  channel_options.http2 = server_options.http2 = {.ping_after = 10s, .ping_timeout = 5s};
+  network.set_default_link({.bytes_per_second = 20'000});
+  run([](Client client) -> Task<> {
+    auto request = with_zeros<proto::UnaryRequest>(2'000'000);
+    request.set_size(2'000'000);
+    co_await expect_outcome("OK", client.UnaryCall(request));
+  });
+}
+
+TEST_F(GrpcChannels, HasMetadataAndAnAuthority) {
+  channel_options.authority = "shop";
+  on_b.on_empty_call = [](GrpcContext& call) -> Task<> {
+    call.trailers.add("long", std::string(100'000, 'x'));  // must not cost the status
+    throw GrpcError(GrpcCode::aborted, *call.metadata().find("a") + *call.metadata().find("b") +
+                                           std::string(*call.request().header("Host")));
+  };
+  run([](Client client, GrpcChannel& channel) -> Task<> {
+    GrpcCall call;
+    channel.metadata.add("a", "1");
+    channel.metadata.add("b", "2");
+    call.metadata.add("b", "3");
+    co_await expect_outcome("ABORTED: 13shop", client.EmptyCall(Empty(), call));
+  });
+}
+
 }  // namespace
 }  // namespace coracle::net
