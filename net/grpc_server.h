@@ -198,12 +198,17 @@ class GrpcServer final : public ConnectionServer {
 
  private:
   using Handler = std::function<Task<>(GrpcContext&)>;
+  struct Method {
+    Handler handler;
+    std::size_t bytes_max;
+    HeldBytes::Estimate reply_size{};
+  };
 
   GrpcServer(HttpServer* given, const GrpcServerOptions& options);
   [[nodiscard]] bool speaks_http2() const override { return true; }
-  void add_method(const std::string& path, Handler handler);
-  [[nodiscard]] Task<> answer(const Handler& handler, HeldBytes::Estimate& reply_size,
-                              HttpRequest& request, HttpResponseStream& response);
+  // The default is for built-in methods.
+  void add_method(const std::string& path, Handler handler, std::size_t bytes_max = 2048);
+  [[nodiscard]] Task<> answer(Method& method, HttpRequest& request, HttpResponseStream& response);
   [[nodiscard]] GrpcError status_for(const std::exception& thrown, const HttpRequest& request);
   // built_in_services.cc
   [[nodiscard]] Task<> report_health(GrpcContext& call, bool watches);

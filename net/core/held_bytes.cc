@@ -45,7 +45,7 @@ HeldBytes::Share::Share(HeldBytes& all, Stream& stream, std::function<void()> gi
 HeldBytes::Share::~Share() { update(0, 0); }
 
 bool HeldBytes::Share::try_take(std::size_t bytes, Use use) {
-  if (all_.has_its_half(*this, bytes, use)) return false;
+  if (all_.has_its_half(*this, bytes)) return false;
   if (!all_.admits(*this, bytes, use)) return false;
   count_more(bytes, use);
   all_.watch();
@@ -82,7 +82,8 @@ Task<> HeldBytes::Share::wait_for(Wish& wish) {
 
 bool HeldBytes::Share::add(std::size_t bytes) {
   const bool may_be_refused = bytes > kFreeBytes && !is_exempt_ && all_.exceeds_ != this;
-  if (may_be_refused && all_.is_beyond(kResponsesUpTo)) return false;
+  if (may_be_refused && all_.is_beyond(kResponsesUpTo - (all_.has_its_half(*this, bytes) ? 1 : 0)))
+    return false;
   hold(bytes_ + bytes);
   return true;
 }
@@ -121,8 +122,8 @@ void HeldBytes::Share::exempt() {
 }
 
 void HeldBytes::Share::note_progress() {
-  const std::uint32_t traffic = stream_.traffic();
-  const bool is_awaited = is_receiving_ || stream_.unsent_bytes() > 0;
+  const std::uint32_t traffic = received_ != nullptr ? *received_ : stream_.traffic();
+  const bool is_awaited = is_receiving_ || (received_ == nullptr && stream_.unsent_bytes() > 0);
   if (is_awaited && progressed_at_ != kNever && traffic - traffic_ < kProgressBytes) return;
   traffic_ = traffic;
   progressed_at_ = now();
@@ -134,7 +135,7 @@ void HeldBytes::Share::break_connection() {
     log_warn("{} peer={} reason=\"{}: {} bytes are waiting\" count={}", all_.event_,
              stream_.peer_name(), all_.fault_, bytes_, count);
   }
-  stream_.stop_sending(ENOBUFS);
+  if (received_ == nullptr) stream_.stop_sending(ENOBUFS);
   if (give_up_) give_up_();
 }
 
@@ -147,8 +148,10 @@ bool HeldBytes::is_beyond(std::size_t times) const {
 }
 
 // Each other stream counts as no larger than this one, and one alone holds up nothing.
-bool HeldBytes::has_its_half(const Share& share, std::size_t bytes, Use use) const {
-  if (use != Use::guess || bytes <= kFreeBytes || !is_room_scarce()) return false;
+bool HeldBytes::has_its_half(const Share& share, std::size_t bytes) const {
+  if (share.received_ == nullptr || share.bytes_ > kFreeBytes || exceeds_ == &share ||
+      bytes <= kFreeBytes || !is_room_scarce())
+    return false;
   std::size_t held = 0;
   for (const Share* holder : holders_) {
     if (holder != &share && &holder->stream_ == &share.stream_)
@@ -174,7 +177,7 @@ bool HeldBytes::admits(const Share& share, std::size_t bytes, Use use) const {
 void HeldBytes::grant_wishes() {
   for (auto wish = wishes_.begin(); wish != wishes_.end();) {
     if ((*wish)->estimate != nullptr) (*wish)->bytes = (*wish)->estimate->bytes();
-    if (has_its_half((*wish)->share, (*wish)->bytes, (*wish)->use())) {
+    if (has_its_half((*wish)->share, (*wish)->bytes)) {
       ++wish;
       continue;
     }
@@ -205,7 +208,7 @@ void HeldBytes::watch() {
 // A broken connection frees its bytes when its tasks run next.
 void HeldBytes::expired() {
   const bool is_lacking = is_beyond(1) || std::ranges::any_of(wishes_, [this](const Wish* wish) {
-                            return !has_its_half(wish->share, wish->bytes, wish->use());
+                            return !has_its_half(wish->share, wish->bytes);
                           });
   for (Share* holder : std::vector(holders_.begin(), holders_.end())) {
     if (holder->is_broken_) continue;
@@ -219,7 +222,7 @@ void HeldBytes::expired() {
   grant_wishes();
   if (now() - exceeds_since_ >= kGuessEvery && !is_beyond(kGuessesUpTo)) {
     const auto guess = std::ranges::find_if(wishes_, [this](const Wish* wish) {
-      return wish->use() == Use::guess && !has_its_half(wish->share, wish->bytes, Use::guess);
+      return wish->use() == Use::guess && !has_its_half(wish->share, wish->bytes);
     });
     if (guess != wishes_.end()) grant(guess, /*exceeds=*/true);
   }

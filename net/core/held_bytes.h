@@ -11,8 +11,8 @@
 //   the limit; if it turns out small, the next follows at once.
 // - While memory is lacking, clients that hold some and make no progress lose their connection.
 //
-// In HTTP/2, each stream has a Share. A connection that holds half of the limit in responses waits
-// before it has further ones of that size made, and leaves the rest to others.
+// In HTTP/2, each stream has a Share. A connection that holds half of the limit waits before it
+// begins further messages of that size, and leaves the rest to others.
 #pragma once
 
 #include <algorithm>
@@ -101,6 +101,8 @@ class HeldBytes final : private TimerNode {
     void set_receiving(bool is_receiving) { is_receiving_ = is_receiving; }
 
     [[nodiscard]] std::size_t bytes() const { return bytes_; }
+    // For one of many streams: only `received` counts as its progress, and only `give_up` ends it.
+    void share_connection(const std::uint32_t& received) { received_ = &received; }
     // From now on this connection neither counts, nor waits, nor is broken.
     void exempt();
     // Returns    whether more than half of bytes_max() is in use.
@@ -131,6 +133,7 @@ class HeldBytes final : private TimerNode {
     const std::function<void()> give_up_;
     std::size_t bytes_ = 0;
     std::size_t guessed_ = 0;
+    const std::uint32_t* received_ = nullptr;
     std::size_t counted_ = 0;  // both, or 0 if they are free
     TimePoint guessed_at_{};
     TimePoint progressed_at_ = kNever;  // not looked at yet
@@ -150,7 +153,7 @@ class HeldBytes final : private TimerNode {
   // Returns    whether all but the largest holder have more than this multiple of the limit.
   [[nodiscard]] bool is_beyond(std::size_t times) const;
   [[nodiscard]] bool admits(const Share& share, std::size_t bytes, Use use) const;
-  [[nodiscard]] bool has_its_half(const Share& share, std::size_t bytes, Use use) const;
+  [[nodiscard]] bool has_its_half(const Share& share, std::size_t bytes) const;
   void grant_wishes();
   std::list<Wish*>::iterator grant(std::list<Wish*>::iterator wish, bool exceeds);
   // Looks at the holders regularly, as long as room is scarce.

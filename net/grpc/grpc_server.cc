@@ -4,6 +4,7 @@
 #include <coracle/net/http/http_fields.h>
 #include <coracle/net/http2/server_exchange.h>
 #include <coracle/runtime/quote.h>
+#include <coracle/runtime/sleep.h>
 #include <coracle/runtime/timeout.h>
 
 namespace coracle::net {
@@ -39,15 +40,16 @@ class GrpcServerCall final : public GrpcContext {
 
   // A request counts as held until the next one is asked for.
   Task<bool> receive(google::protobuf::MessageLite& message, bool is_due) override {
-    if (is_due && reply_size_.bytes() > HeldBytes::kFreeBytes)
-      co_await exchange_.guess(reply_size_);
     if (!reader_.has_begun()) hold(0);
     for (;;) {
+      if (reply_size_.bytes() > HeldBytes::kFreeBytes && !exchange_.has_guessed() &&
+          !reader_.has_begun() && !exchange_.input().empty())
+        co_await exchange_.guess(reply_size_);
       exchange_.consume(reader_.add(exchange_.input()));
       if (reader_.is_whole()) break;
-      if (const std::size_t bytes = reader_.announced(); bytes > held_) {
-        if (!exchange_.held().try_take(bytes, HeldBytes::Use::request))
-          co_await exchange_.held().take(bytes);
+      if (const std::size_t bytes = reader_.announced();
+          bytes > held_ && reader_.arrived() >= HeldBytes::kFreeBytes / 2) {
+        if (!exchange_.held().try_take(bytes, HeldBytes::Use::request)) co_await await_room(bytes);
         hold(bytes);
       } else if (exchange_.received().has_ended) {
         if (is_due || reader_.has_begun())
@@ -58,6 +60,10 @@ class GrpcServerCall final : public GrpcContext {
       } else {
         co_await exchange_.changed.wait();
       }
+    }
+    if (reader_.may_inflate_much()) {
+      const Mutex::Guard turn = co_await exchange_.session.heavy_work.lock();
+      co_await yield();
     }
     const std::string bytes = reader_.take(request_.headers());
     if (bytes.size() > held_ && !exchange_.held().add(bytes.size() - held_))
@@ -87,6 +93,13 @@ class GrpcServerCall final : public GrpcContext {
   std::optional<std::string_view> timeout;
 
  private:
+  Task<> await_room(std::size_t bytes) {
+    const bool has_room = co_await try_for(std::chrono::seconds(30), exchange_.held().take(bytes));
+    if (has_room) co_return;
+    exchange_.log_failure("it still waits for memory that other calls hold: raise held_bytes_max");
+    co_await exchange_.held().take(bytes);
+  }
+
   Task<> send_frame(std::string frame) {
     send_headers();
     if (has_gzip_ && compresses) co_await compress_aside(frame);
@@ -214,8 +227,9 @@ void GrpcServer::add(GrpcService& service) {
   services_.push_back(service.name_);
   if (!serving_.contains(service.name_)) set_serving(service.name_, true);
   for (const auto& method : service.methods_)
-    add_method("/" + service.name_ + "/" + method.first,
-               [&](GrpcContext& call) { return method.second(service, call); });
+    add_method(
+        "/" + service.name_ + "/" + method.first,
+        [&](GrpcContext& call) { return method.second(service, call); }, message_bytes_max_);
 }
 
 void GrpcServer::set_serving(std::string_view service, bool is_serving) {
@@ -223,18 +237,17 @@ void GrpcServer::set_serving(std::string_view service, bool is_serving) {
   health_changed_.notify_all();
 }
 
-void GrpcServer::add_method(const std::string& path, Handler handler) {
-  http_.post(path, [this, handler = std::move(handler), reply_size = HeldBytes::Estimate()](
+void GrpcServer::add_method(const std::string& path, Handler handler, std::size_t bytes_max) {
+  http_.post(path, [this, method = Method{std::move(handler), bytes_max}](
                        HttpRequest& request, HttpResponseStream& response) mutable {
-    return answer(handler, reply_size, request, response);
+    return answer(method, request, response);
   });
 }
 
-Task<> GrpcServer::answer(const Handler& handler, HeldBytes::Estimate& reply_size,
-                          HttpRequest& request, HttpResponseStream& response) {
+Task<> GrpcServer::answer(Method& method, HttpRequest& request, HttpResponseStream& response) {
   if (!is_grpc_call(request))
     throw HttpError(415, "this is gRPC, which needs HTTP/2 and application/grpc");
-  GrpcServerCall call(request, response, message_bytes_max_, reply_size);
+  GrpcServerCall call(request, response, method.bytes_max, method.reply_size);
   std::optional<GrpcError> failure;
   const auto report = [&](GrpcCode status) {
     if (is_fault_of_server(status)) HttpExchange::of(request).count_as_failed();
@@ -244,10 +257,10 @@ Task<> GrpcServer::answer(const Handler& handler, HeldBytes::Estimate& reply_siz
     if (call.timeout) {
       const Duration left = parse_grpc_timeout(*call.timeout) - (now() - request.arrived());
       bool in_time = left > Duration::zero();
-      if (in_time) in_time = co_await try_for(left, [&] { return handler(call); });
+      if (in_time) in_time = co_await try_for(left, [&] { return method.handler(call); });
       if (!in_time) failure.emplace(GrpcCode::deadline_exceeded, "the deadline has passed");
     } else {
-      co_await handler(call);
+      co_await method.handler(call);
     }
   } catch (const Canceled&) {
     report(GrpcCode::canceled);

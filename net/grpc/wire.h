@@ -34,6 +34,9 @@ class GrpcFrameReader {
   [[nodiscard]] bool is_whole() const {
     return prefix_.size() == kGrpcPrefixBytes && message_.size() == announced_;
   }
+  [[nodiscard]] std::size_t arrived() const { return message_.size(); }
+  // Returns    whether the message may inflate to more than some 250 KB.
+  [[nodiscard]] bool may_inflate_much() const { return prefix_[0] != 0 && announced_ > 250; }
   // `headers`: of its sender.
   [[nodiscard]] std::string take(HttpHeaders headers);
 

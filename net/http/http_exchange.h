@@ -54,6 +54,7 @@ class HttpExchange {
   void count_as_failed() { has_failed_ = true; }
   // Waits until there is room for a large response.
   [[nodiscard]] Task<> guess(const HeldBytes::Estimate& size);
+  [[nodiscard]] bool has_guessed() const { return guessed_bytes_ > 0; }
   void end_guess() {
     if (guessed_bytes_ > 0) held_.end_guess(std::exchange(guessed_bytes_, 0));
   }

@@ -78,19 +78,20 @@ Task<std::size_t> Http2Exchange::read_body(std::span<std::byte> into) {
   co_return take(into);
 }
 
-// Uploads share their connection, so only silence counts, and not a lowest rate.
+// Uploads share their connection, so one may wait while others proceed.
 Task<> Http2Exchange::await_input() {
   if (std::exchange(must_continue_, false)) {
     send_continue();
     session.flush();
   }
-  const TimePoint deadline = deadline_after(now(), options_.silence_max);
   held_.set_receiving(true);
   const ScopeGuard at_end([this] { held_.set_receiving(false); });
   while (input().empty() && !received().has_ended) {
     if (is_closed()) throw failure();
-    const bool in_time = co_await changed.wait_until(deadline);
-    if (!in_time) throw HttpError(408, "the body of the request did not arrive in time");
+    const std::uint64_t by_all = session.received_bytes();
+    const bool in_time = co_await changed.wait_until(deadline_after(now(), options_.silence_max));
+    if (!in_time && session.received_bytes() - by_all < least_per_period())
+      throw HttpError(408, "the body of the request did not arrive in time");
   }
 }
 
@@ -145,11 +146,12 @@ Task<> Http2Exchange::end_body(std::string_view rest) {
   return await_output(/*until_end=*/true);
 }
 
-// A stream whose window is open only waits for the others.
+// A stream whose window is open only waits for the others. A closed one opens only when the client
+// has read much of what it has.
 Task<> Http2Exchange::await_output(bool until_end) {
   const Duration period = options_.silence_max;
-  const auto least = static_cast<std::size_t>(period / kTimePerByte);
-  for (;;) {
+  const std::size_t least = least_per_period();
+  for (TimePoint moved_at = now();;) {
     const TimePoint deadline = deadline_after(now(), period);
     const std::size_t unsent = unsent_bytes();
     const std::uint64_t sent_by_all = session.sent_bytes();
@@ -164,9 +166,15 @@ Task<> Http2Exchange::await_output(bool until_end) {
         session.sent_bytes() - sent_by_all >= least ||
         (stream_.unsent_bytes() > 0 &&
          (unacknowledged == 0 || stream_.unacknowledged_bytes() + least <= unacknowledged));
+    if (unsent_bytes() + least <= unsent || (has_window() && is_read)) {
+      moved_at = now();
+      continue;
+    }
+    constexpr std::uint64_t kReadAheadBytesMax = 600'000;
     const bool may_pause =
-        !call_type_.empty() && (unsent <= HeldBytes::kFreeBytes || !held_.is_room_lacking());
-    if (unsent_bytes() + least <= unsent || (has_window() && is_read) || may_pause) continue;
+        !call_type_.empty() ||
+        std::cmp_less((now() - moved_at) / kTimePerByte, std::min(sent_ever(), kReadAheadBytesMax));
+    if (may_pause && (unsent <= HeldBytes::kFreeBytes || !held_.is_room_lacking())) continue;
     reset(Http2Code::enhance_your_calm);
     session.flush();
   }

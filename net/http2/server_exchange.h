@@ -10,7 +10,9 @@ class Http2Exchange final : public Http2Stream, public HttpExchange {
  public:
   Http2Exchange(Http2Session& of, std::int32_t id, HttpServer& server, Stream& stream,
                 Event& stopping)
-      : Http2Stream(of, id), HttpExchange(server, stream, stopping) {}
+      : Http2Stream(of, id), HttpExchange(server, stream, stopping) {
+    held_.share_connection(received().body_bytes);
+  }
 
   // It is too large for the fast path of malloc.
   static void* operator new(std::size_t bytes) { return FramePool::allocate(bytes); }
@@ -41,6 +43,9 @@ class Http2Exchange final : public Http2Stream, public HttpExchange {
  private:
   [[nodiscard]] Task<> check_and_answer();
   [[nodiscard]] Task<> drop_rest();
+  [[nodiscard]] std::size_t least_per_period() const {
+    return static_cast<std::size_t>(Duration(options_.silence_max) / kTimePerByte) + 1;
+  }
   void on_close() override;
   void send_status(const HttpResponse& head, std::optional<std::uint64_t> length, bool has_body);
 

@@ -29,6 +29,8 @@ Task<> Http2ServerSession::run(std::string early) {
     group.spawn("write frames", &Http2ServerSession::write_all, this);
     group.spawn("watch the server", &Http2ServerSession::await_stop, this);
     co_await await_end();
+    while (running_ > 0 && Duration(limits_.after_leaving_max) == Duration::max())
+      co_await changed_.wait();
     group.cancel();
   });
   // A slow client still reads, and its window updates must not cause a reset.
@@ -55,6 +57,7 @@ Task<> Http2ServerSession::answer(std::unique_ptr<Http2Exchange> exchange) {
   ++running_;
   if (!exchange->is_closed()) co_await exchange->run();
   --running_;
+  if (has_ended()) changed_.notify_all();
   exchange.reset();
   if (streams().empty()) idle_since_ = now();
 }

@@ -14,6 +14,8 @@ namespace {
 // Streams have their own windows. That of the connection is given back at once, so that a stream
 // which nobody reads holds up no other.
 constexpr std::int32_t kConnectionWindow = 16 << 20;
+// What the kernel of a slow reader may have acknowledged in advance.
+constexpr std::size_t kPeerBufferBytes = std::size_t{32} << 20;
 constexpr std::array<std::uint8_t, 8> kLastPing{1};
 
 std::string_view view_of(const std::uint8_t* bytes, std::size_t size) {
@@ -82,6 +84,8 @@ struct Http2Session::Callbacks {
   static int data(Raw raw, std::uint8_t /*flags*/, std::int32_t id, Bytes bytes, std::size_t size,
                   void* own) {
     if (Http2Stream* const to = stream(own, id)) {
+      to->received_.body_bytes += static_cast<std::uint32_t>(size);
+      session(own).received_bytes_ += size;
       to->input_.append(view_of(bytes, size));
       to->changed.notify_all();
     }
@@ -177,10 +181,13 @@ Http2Session::Http2Session(HttpSide side, const Http2Options& options, std::size
       &raw_, callbacks.get(), this, chosen);
   nghttp2_option_del(chosen);
   if (failed != 0) throw std::bad_alloc();
-  const nghttp2_settings_entry setting{
-      is_server ? NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS : NGHTTP2_SETTINGS_ENABLE_PUSH,
-      is_server ? options.streams_max : 0};
-  nghttp2_submit_settings(raw_, 0, &setting, 1);
+  // HTTP/2 counts 32 more bytes for each header.
+  const std::array<nghttp2_settings_entry, 2> settings{
+      {{is_server ? NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS : NGHTTP2_SETTINGS_ENABLE_PUSH,
+        is_server ? options.streams_max : 0},
+       {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE,
+        2 * static_cast<std::uint32_t>(std::min<std::size_t>(head_bytes_max, 1 << 20))}}};
+  nghttp2_submit_settings(raw_, 0, settings.data(), settings.size());
   nghttp2_session_set_local_window_size(raw_, 0, 0, kConnectionWindow);
 }
 
@@ -274,6 +281,7 @@ void Http2Session::expired() {
   if (now() - heard_at_ < Duration(options_.ping_after)) return watch();
   awaits_pong_ = true;
   before_ping_ = unacknowledged_bytes();
+  if (before_ping_ > Http2Stream::kUnsentBytesMax) before_ping_ += kPeerBufferBytes;
   traffic_ = traffic();
   timers_.arm(*this, deadline_after(now(), options_.ping_timeout));
   nghttp2_submit_ping(raw_, 0, nullptr);

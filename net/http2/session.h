@@ -14,6 +14,7 @@
 #include <coracle/net/http/http_parser.h>
 #include <coracle/net/http2.h>
 #include <coracle/runtime/condition.h>
+#include <coracle/runtime/mutex.h>
 
 struct nghttp2_session;  // NOLINT(readability-identifier-naming): nghttp2's
 
@@ -44,7 +45,8 @@ class Http2Stream {
     std::string lines{};
     std::string cookies{};
     std::string trailers{};
-    std::size_t bytes = 0;  // of the latest block
+    std::size_t bytes = 0;         // of the latest block
+    std::uint32_t body_bytes = 0;  // wraps around
     bool is_too_long = false;
     bool has_head = false;
     bool has_ended = false;
@@ -75,6 +77,7 @@ class Http2Stream {
   void reset(Http2Code code);
 
   [[nodiscard]] std::size_t unsent_bytes() const { return output_.size() - sent_; }
+  [[nodiscard]] std::uint64_t sent_ever() const { return sent_ever_; }
   [[nodiscard]] bool has_sent_end() const { return has_sent_end_; }
   [[nodiscard]] bool has_window() const;
   [[nodiscard]] bool is_closed() const { return is_closed_; }
@@ -106,6 +109,7 @@ class Http2Stream {
   std::uint64_t consumed_ever_ = 0;
   std::string output_;
   std::size_t sent_ = 0;
+  std::uint64_t sent_ever_ = 0;
   std::optional<HttpHeaders> end_;
   std::optional<Http2Code> reset_code_;
   bool has_wide_window_ = false;
@@ -119,8 +123,12 @@ class Http2Session : private TimerNode {
   // Sends what is queued, now or soon.
   virtual void flush() = 0;
   [[nodiscard]] virtual const std::string& peer_name() const = 0;
-  // Returns    how many bytes of bodies have been sent.
+  // Return     how many bytes of bodies have been sent, and received.
   [[nodiscard]] std::uint64_t sent_bytes() const { return sent_bytes_; }
+  [[nodiscard]] std::uint64_t received_bytes() const { return received_bytes_; }
+
+  // For work that costs far more than its bytes, so that other connections get their turn.
+  Mutex heavy_work;
 
  protected:
   Http2Session(HttpSide side, const Http2Options& options, std::size_t head_bytes_max);
@@ -172,6 +180,7 @@ class Http2Session : private TimerNode {
   Http2Stream* latest_ = nullptr;  // that was found
   std::size_t wide_windows_ = 0;
   std::uint64_t sent_bytes_ = 0;
+  std::uint64_t received_bytes_ = 0;
   std::int64_t overhead_ = 0;
   TimePoint heard_at_ = now();
   std::size_t before_ping_ = 0;  // bytes that were still on their way

@@ -197,6 +197,7 @@ void Http2Stream::resume() {
 std::ptrdiff_t Http2Stream::provide(std::span<char> into, std::uint32_t& flags) {
   const std::size_t bytes = output_.copy(into.data(), into.size(), sent_);
   sent_ += bytes;
+  sent_ever_ += bytes;
   session.sent_bytes_ += bytes;
   compact(output_, sent_);
   if (output_.empty() && end_) {

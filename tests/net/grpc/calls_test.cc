@@ -137,6 +137,58 @@ TEST_F(GrpcCalls, LargeCallsTakeTurnsWhenMemoryIsShort) {
   });
 }
 
+TEST_F(GrpcCalls, OneConnectionLeavesMemoryToOthers) {
+  server_options.http.held_bytes_max = 2 << 20;
+  run([&](Client client) -> Task<> {
+    auto large = with_zeros<proto::UnaryRequest>(400'000);
+    large.set_size(400'000);
+    for (const bool wants_reply : {true, false}) {
+      GrpcChannel greedy(addresses);
+      auto request = with_zeros<proto::StreamRequest>(wants_reply ? 0 : 400'000);
+      request.add_wishes()->set_size(400'000);
+      request.mutable_wishes(0)->set_interval_us(wants_reply ? 0 : 1'000'000'000);
+      std::vector<GrpcStream<proto::StreamRequest, proto::Piece>> streams;
+      for (int i = 0; i < 60; ++i) {
+        streams.push_back(co_await Client(greedy).FullDuplexCall());
+        co_await streams.back().send(request);
+        co_await sleep_for(10ms);
+      }
+      co_await sleep_for(10s);
+      GrpcCall call{.timeout = 100ms};
+      co_await expect_outcome("OK", client.UnaryCall(large, call));
+    }
+  });
+}
+
+TEST_F(GrpcCalls, AStalledRequestLosesOnlyItsStreamWhenMemoryLacks) {
+  using namespace std::literals;
+  server_options.http.held_bytes_max = 1 << 20;
+  on_b.on_empty_call = taking(20s);
+  run([&](Client client) -> Task<> {
+    const Http2 http2({.without_tls = true});
+    HttpClient raw({.http2 = &http2});
+    const std::string url = "http://" + addresses + "/grpc.testing.TestService/EmptyCall";
+    const auto stall = [&]() -> Task<> {
+      bool has_begun = false;
+      HttpClientRequest request("POST", url);
+      request.set_header("Content-Type", "application/grpc")
+          .set_body([&](std::span<std::byte> into) -> Task<std::size_t> {
+            into[2] = std::byte{15};  // almost 1 MiB
+            if (!std::exchange(has_begun, true)) co_return into.size();
+            co_await sleep_for(100ms);
+            co_return 1;
+          });
+      const std::error_code code = co_await code_of(raw.send(request));
+      EXPECT_EQ(code, std::errc::connection_reset);
+    };
+    const auto upload = [&]() -> Task<> {
+      co_await sleep_for(1s);
+      co_await with_timeout(8s, client.UnaryCall(with_zeros<proto::UnaryRequest>(900'000)));
+    };
+    co_await when_all(stall(), stall(), upload(), raw.post(url, "\0\0\0\0\0"s, "application/grpc"));
+  });
+}
+
 TEST_F(GrpcCalls, ExceptionsBecomeStatuses) {
   prepare = [](GrpcServer& server) {
     server.on_exception<std::out_of_range>(GrpcCode::out_of_range);
@@ -214,6 +266,8 @@ TEST_F(GrpcCalls, HealthFollowsTheServerUntilItStops) {
     EXPECT_EQ(said, "\0\0\0\0\2\b\2"s + "0");
     said = co_await send_raw("/grpc.health.v1.Health/Check", "\0\0\0\0\3\n\1y"s);
     EXPECT_EQ(said, "5");
+    said = co_await send_raw("/grpc.health.v1.Health/Check", "\0\0\1\0\0"s);
+    EXPECT_EQ(said, "8");
     said = co_await send_raw("/grpc.health.v1.Health/Watch", "\0\0\0\0\0"s);
     EXPECT_EQ(said, "\0\0\0\0\2\b\1\0\0\0\0\2\b\2"s + "14");
   });

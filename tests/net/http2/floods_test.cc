@@ -195,5 +195,12 @@ TEST_F(Http2Frames, MalformedRequestsEndOnlyTheirStream) {
   }
 }
 
+TEST_F(Http2Frames, AnUploadMayWaitForAnother) {
+  std::vector<std::string> parts(60, frame(kData, 0, 1, std::string(2000, 'x')));
+  parts.front() = kPreface + ask_for(1, "/body", 4) + ask_for(3, "/body", 4);
+  parts.back() = frame(kData, 1, 3, "second");
+  EXPECT_EQ(count_of(send(parts, 1s).text, "second"), 1);
+}
+
 }  // namespace
 }  // namespace coracle::net

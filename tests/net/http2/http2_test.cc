@@ -190,5 +190,35 @@ TEST(Http2Tls, IsChosenIfBothSidesHaveIt) {
   }
 }
 
+TEST_P(BothVersions, AClientMayReadSlowly) {
+  std::size_t all = 0;
+  run([&](HttpClient& client) -> Task<> {
+    HttpDownload download = co_await client.open(HttpClientRequest("GET", url("/large")));
+    std::vector<std::byte> part(10'000);
+    while (const std::size_t bytes = co_await download.read(part)) {
+      all += bytes;
+      co_await sleep_for(static_cast<int>(bytes) * 100us);
+    }
+  });
+  EXPECT_EQ(all, 3'000'000U);
+}
+
+TEST(Http2Server, HandlersMayOutliveTheirConnection) {
+  int status = 0;
+  HttpWorld hosts(
+      [&](HttpServer& server) {
+        add_all_kinds(server);
+        server.on_response(
+            [&](const HttpRequest&, HttpResponse& response) { status = response.status(); });
+      },
+      {.after_leaving_max = Duration::max(), .http2 = &kAssumed});
+  hosts.run_client(
+      [&](HttpClient& client) -> Task<> { co_await try_for(1s, client.get(hosts.url("/slow"))); },
+      {.http2 = &kAssumed});
+  hosts.world.run_for(10s);
+  EXPECT_EQ(status, 200);
+  EXPECT_EQ(hosts.network.sockets_of(hosts.b), 1U);
+}
+
 }  // namespace
 }  // namespace coracle::net
