@@ -16,16 +16,17 @@ MUST = 1.15
 HEADINGS = ["connections", "server", "requests/s", "CPU us/request", "CPU ratio"]
 
 
-def measure(server: Server, connections: int, in_flight: int, requests: int) -> dict[str, float]:
+def measure(server: Server, connections: int, in_flight: int, requests: int, reply_bytes: int = 14,
+            path: str = "/", more: tuple[str, ...] = ()) -> dict[str, float]:
     with server:
         before = cpu_ns(server.process.pid)
         printed = subprocess.run(
             ["h2load", f"-n{requests}", f"-c{connections}", f"-m{max(1, in_flight // connections)}",
-             f"http://127.0.0.1:{server.port}/"],
+             *more, f"http://127.0.0.1:{server.port}{path}"],
             check=True, capture_output=True, text=True, preexec_fn=pin(0)).stdout
         used = cpu_ns(server.process.pid) - before
     rate = re.search(r"([\d.]+) req/s", printed)
-    if not rate or f" {requests} succeeded" not in printed:
+    if not rate or f"({requests * reply_bytes}) data" not in printed:
         raise RuntimeError(f"not all requests were answered:\n{printed}")
     return {"per_second": float(rate.group(1)), "cpu_us": used / requests / 1000}
 

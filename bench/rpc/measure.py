@@ -9,9 +9,11 @@ import os
 import shutil
 import statistics
 import subprocess
+import tempfile
 
 from bench import chart, options, projects, record, table
 from bench.echo.server import Server, load
+from bench.http import http2
 from bench.rounds import ratios, take_turns
 
 YARDSTICK = "coracle"
@@ -42,7 +44,8 @@ def parse() -> argparse.Namespace:
 
 def has_grpc() -> bool:
     """Whether all that the peer is built with is installed."""
-    return all(map(shutil.which, ["protoc", "grpc_cpp_plugin", "pkg-config"])) and subprocess.run(
+    programs = ["protoc", "grpc_cpp_plugin", "pkg-config", "h2load"]
+    return all(map(shutil.which, programs)) and subprocess.run(
         ["pkg-config", "--exists", "grpc++", "protobuf"], check=False).returncode == 0
 
 
@@ -73,6 +76,22 @@ def measure_setting(chosen: argparse.Namespace, servers: dict[str, tuple[str, st
     return take_turns(list(servers), chosen.rounds, measure)
 
 
+def measure_with_h2load(chosen: argparse.Namespace, servers: dict[str, tuple[str, str]],
+                        connections: int, in_flight: int) -> dict[str, list[Figures]]:
+    """The same for both gRPC servers, with a client that is faster than they are."""
+    message = subprocess.run(["protoc", "--encode=bench.rpc.Message", f"{GRPC}/echo.proto"],
+                             input=b'text: "%s"' % (b"x" * chosen.bytes), capture_output=True,
+                             check=True).stdout
+    with tempfile.NamedTemporaryFile(buffering=0) as file:
+        size = file.write(len(message).to_bytes(5, "big") + message)
+        more = (f"-d{file.name}", "-Hcontent-type: application/grpc", "-Hte: trailers",
+                "-Hgrpc-timeout: 10S")
+        calls = int(chosen.seconds * (5_000 if in_flight == 1 else 40_000))
+        return take_turns(["grpc", OUR_GRPC], chosen.rounds, lambda who: http2.measure(
+            Server(servers[who][0]), min(connections, in_flight), in_flight, calls, size,
+            "/bench.rpc.Echo/Call", more))
+
+
 def summarize(connections: int, in_flight: int,
               taken: dict[str, list[Figures]]) -> list[list[object]]:
     rows: list[list[object]] = []
@@ -97,8 +116,10 @@ def main() -> None:
         summary = summarize(connections, in_flight, taken)
         rows += summary
         if OUR_GRPC in taken:
+            busy = measure_with_h2load(chosen, servers, connections, in_flight)
             shares.append([connections, in_flight,
-                           statistics.median(ratios(taken, OUR_GRPC, "grpc", "cpu_ns"))])
+                           statistics.median(ratios(taken, OUR_GRPC, "grpc", "cpu_ns")),
+                           statistics.median(ratios(busy, OUR_GRPC, "grpc", "cpu_us"))])
         raw += [[connections, in_flight, who, number, *figure.values()]
                 for who, figures in taken.items() for number, figure in enumerate(figures)]
         groups.append((f"{connections} connections, {in_flight} in flight",
@@ -108,7 +129,7 @@ def main() -> None:
                HEADINGS, rows)
     if shares:
         table.show("Coracle's gRPC server: CPU ratio to grpc++ in the same round",
-                   ["connections", "in flight", "CPU ratio"], shares,
+                   ["connections", "in flight", "client: grpc++", "client: h2load"], shares,
                    targets="required 0.5 with 64 in flight, and below 1 with one; goal 0.25")
     table.save(os.path.join(chosen.out, "rpc.csv"), HEADINGS, rows)
     table.save(os.path.join(chosen.out, "rpc_rounds.csv"),
