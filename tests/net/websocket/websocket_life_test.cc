@@ -215,23 +215,25 @@ TEST(WebSockets, EndTheCallsOfOtherTasks) {
   for (const bool compresses : {false, true}) {
     WebSocketWorld world({.compresses = compresses}, only_wait);
     int ended = 0;
-    const auto send = [&](WebSocket* socket) -> Task<> {
+    WebSocket* shared = nullptr;  // as in a list of members
+    const auto send = [&]() -> Task<> {
       try {
-        for (;;) co_await socket->send(std::string(100'000, 'x'));
+        for (;;) co_await shared->send(std::string(100'000, 'x'));
       } catch (const Error&) {
         ++ended;
       }
     };
-    const auto receive = [&](WebSocket* socket) -> Task<> {
-      co_await socket->receive();
+    const auto receive = [&]() -> Task<> {
+      co_await shared->receive();
       ++ended;
     };
     world.run_client([&](HttpClient& client) {
       return task_group([&](TaskGroup& others) -> Task<> {
         co_await try_for(5ms, client.websocket(world.address,
                                                [&](WebSocket& socket) {
-                                                 others.spawn("send", send, &socket);
-                                                 others.spawn("receive", receive, &socket);
+                                                 shared = &socket;
+                                                 others.spawn("send", send);
+                                                 others.spawn("receive", receive);
                                                  return only_wait(socket);
                                                },
                                                {.compresses = true}));
