@@ -1,5 +1,5 @@
-# coracle_add_grpc(TARGET a.proto b/c.proto ... [IMPORT_DIRS folder ...]): compiles the files into a target
-# of the current directory, which can then include "a.coracle.h" and "b/c.coracle.h", and links Coracle::grpc.
+# coracle_add_grpc(TARGET a.proto ... [IMPORT_DIRS folder ...]): compiles the files into a target
+# of the current directory, which can then include "a.coracle.h", and links Coracle::grpc.
 # A file is named relative to the first of IMPORT_DIRS that has it; the current source directory comes last.
 function(coracle_add_grpc target)
   cmake_parse_arguments(PARSE_ARGV 1 grpc "" "" "IMPORT_DIRS")

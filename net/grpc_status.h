@@ -34,7 +34,7 @@ enum class GrpcCode : std::uint8_t {
   internal,
   unavailable,
   data_loss,
-  unauthenticated
+  unauthenticated,
 };
 
 // Returns    the usual name: `NOT_FOUND`.

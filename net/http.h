@@ -1,4 +1,4 @@
-// HTTP/1.1, for services and their clients. The guide is docs/guide/http.md.
+// HTTP, for services and their clients. The guide is docs/guide/http.md.
 //
 //   net::HttpServer server;
 //   server.get("/hello/{name}", [](net::HttpRequest& request) -> net::HttpResponse {

@@ -174,6 +174,12 @@ bool HeldBytes::admits(const Share& share, std::size_t bytes, Use use) const {
   return among_equals <= bytes_max_ / 4;
 }
 
+bool HeldBytes::is_room_lacking(const Stream* connection) const {
+  return is_beyond(1) || std::ranges::any_of(wishes_, [&](const Wish* wish) {
+           return &wish->share.stream_ == connection || !has_its_half(wish->share, wish->bytes);
+         });
+}
+
 void HeldBytes::grant_wishes() {
   for (auto wish = wishes_.begin(); wish != wishes_.end();) {
     if ((*wish)->estimate != nullptr) (*wish)->bytes = (*wish)->estimate->bytes();
@@ -207,9 +213,7 @@ void HeldBytes::watch() {
 
 // A broken connection frees its bytes when its tasks run next.
 void HeldBytes::expired() {
-  const bool is_lacking = is_beyond(1) || std::ranges::any_of(wishes_, [this](const Wish* wish) {
-                            return !has_its_half(wish->share, wish->bytes);
-                          });
+  const bool is_lacking = is_room_lacking(nullptr);
   for (Share* holder : std::vector(holders_.begin(), holders_.end())) {
     if (holder->is_broken_) continue;
     holder->note_progress();

@@ -107,9 +107,9 @@ class HeldBytes final : private TimerNode {
     void exempt();
     // Returns    whether more than half of bytes_max() is in use.
     [[nodiscard]] bool is_room_scarce() const { return all_.is_room_scarce(); }
-    [[nodiscard]] bool is_room_lacking() const {
-      return !all_.wishes_.empty() || all_.is_beyond(1);
-    }
+    [[nodiscard]] bool is_broken() const { return is_broken_; }
+    // Returns    whether somebody could use what it holds.
+    [[nodiscard]] bool is_room_lacking() const { return all_.is_room_lacking(&stream_); }
     // Returns    whether a request should ask for all its room at once. Whoever waits in the middle
     //            of one keeps others from ending theirs; but slow clients should not keep room that
     //            they do not use yet.
@@ -154,6 +154,8 @@ class HeldBytes final : private TimerNode {
   [[nodiscard]] bool is_beyond(std::size_t times) const;
   [[nodiscard]] bool admits(const Share& share, std::size_t bytes, Use use) const;
   [[nodiscard]] bool has_its_half(const Share& share, std::size_t bytes) const;
+  // Whoever waits only for its own connection counts only for `connection`.
+  [[nodiscard]] bool is_room_lacking(const Stream* connection) const;
   void grant_wishes();
   std::list<Wish*>::iterator grant(std::list<Wish*>::iterator wish, bool exceeds);
   // Looks at the holders regularly, as long as room is scarce.

@@ -4,6 +4,7 @@
 
 #include <coracle/net/grpc/messages.h>
 #include <coracle/net/http/http_grammar.h>
+#include <coracle/runtime/combinators.h>
 #include <coracle/runtime/timeout.h>
 
 namespace coracle::net {
@@ -29,7 +30,8 @@ Task<> GrpcClientCall::attempt() {
   GrpcChannel::Server* const server =
       co_await channel_.choose_server(deadline_, details_.waits_for_ready);
   if (failure_) co_return;
-  stream_ = &attempts_.emplace_back(GrpcChannel::session_of(*server));
+  ++attempts_;
+  stream_ = std::make_shared<Http2ClientStream>(GrpcChannel::session_of(*server));
   send_head(*server);
   stream_->send_data(*sent_);
   if (has_closed_) stream_->send_end();
@@ -39,19 +41,20 @@ Task<> GrpcClientCall::attempt() {
 bool GrpcClientCall::must_repeat() const {
   constexpr std::size_t kAttempts = 4;
   return stream_->reset_code() == Http2Code::refused_stream && !stream_->received().has_head &&
-         sent_ && !failure_ && attempts_.size() < kAttempts;
+         sent_ && !failure_ && attempts_ < kAttempts;
 }
 
 Task<> GrpcClientCall::await_change() {
   if (!must_repeat()) {
-    co_await stream_->changed.wait_until(deadline_);
+    const auto awaited = stream_;  // another task may replace it
+    co_await awaited->changed.wait_until(deadline_);
     co_return;
   }
   const Mutex::Guard turn = co_await repeating_.lock();
   try {
-    if (must_repeat()) co_await attempt();
+    if (must_repeat()) co_await when_any(attempt(), canceled_.wait());
   } catch (const GrpcError& why) {
-    fail(why);
+    fail(failure_.value_or(why));
   }
 }
 
@@ -82,6 +85,7 @@ void GrpcClientCall::send_head(const GrpcChannel::Server& server) {
 
 void GrpcClientCall::cancel() {
   if (!failure_ && !stream_->received().has_ended) failure_.emplace(GrpcCode::canceled, "");
+  canceled_.set();
   stream_->cancel();
 }
 

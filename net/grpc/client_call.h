@@ -40,10 +40,11 @@ class GrpcClientCall final : public GrpcAnyStream {
   GrpcCall& details_;
   const TimePoint deadline_;
   const TimePoint told_deadline_;  // or that of its first task
-  std::list<Http2ClientStream> attempts_;
-  Http2ClientStream* stream_ = nullptr;  // the last one
-  std::optional<std::string> sent_;      // while it may be repeated
+  std::size_t attempts_ = 0;
+  std::shared_ptr<Http2ClientStream> stream_;
+  std::optional<std::string> sent_;  // while it may be repeated
   Mutex repeating_;
+  Event canceled_;
   GrpcFrameReader reader_;
   std::optional<GrpcError> failure_;  // for which this side has ended it
   bool has_seen_head_ = false;

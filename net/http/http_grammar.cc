@@ -35,7 +35,14 @@ bool is_token(std::string_view text) {
 
 void append_header(std::string& lines, std::string_view name, std::string_view value) {
   const std::size_t size = lines.size();
-  lines.append(name.size() + value.size() + 4, '\n');
+  const std::size_t more = name.size() + value.size() + 4;
+  if (size > 0 && size + more > lines.capacity()) {  // `name` and `value` may point into it
+    std::string larger;
+    larger.reserve(2 * (size + more));
+    lines = std::move(larger.append(lines).append(name).append(": ").append(value).append("\r\n"));
+    return;
+  }
+  lines.append(more, '\n');
   char* at = &lines[size];
   at += name.copy(at, name.size());
   *at++ = ':';

@@ -55,9 +55,11 @@ void HttpHeaderList::set(std::string_view name, std::string_view value) {
       if (equals_ignoring_case(header.name, name)) continue;
       append_header(others, header.name, header.value);
     }
+    append_header(others, name, value);
     lines_ = std::move(others);
+  } else {
+    append_header(lines_, name, value);
   }
-  add(name, value);
 }
 
 void HttpHeaderList::add(std::string_view name, std::string_view value) {

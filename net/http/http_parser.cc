@@ -167,6 +167,10 @@ HttpParser::Parsed HttpParser::execute(std::span<const char> bytes) {
   if (state_->is_complete) {
     parsed.used = static_cast<std::size_t>(llhttp_get_error_pos(&state_->parser) - bytes.data());
   } else if (error != HPE_OK) {
+    // If it is also too long, that is the reason, however the bytes were split.
+    if (const char* at = llhttp_get_error_pos(&state_->parser);
+        at >= bytes.data() && at <= bytes.data() + bytes.size())
+      state_->allows(static_cast<std::size_t>(at - bytes.data()));
     parsed.failure = error == HPE_INVALID_METHOD ? Failure::method : Failure::other;
     return parsed;
   }

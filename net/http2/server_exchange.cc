@@ -22,6 +22,7 @@ Task<> Http2Exchange::run() {
   }
   if (is_closed()) co_return;
   if (has_sent_end()) co_await drop_rest();
+  if (held_.is_broken()) reset(Http2Code::enhance_your_calm);
   reset(has_sent_end() ? Http2Code::no_error : Http2Code::internal_error);
   session.flush();
 }
@@ -90,7 +91,9 @@ Task<> Http2Exchange::await_input() {
     if (is_closed()) throw failure();
     const std::uint64_t by_all = session.received_bytes();
     const bool in_time = co_await changed.wait_until(deadline_after(now(), options_.silence_max));
-    if (!in_time && session.received_bytes() - by_all < least_per_period())
+    if (in_time) continue;
+    if (session.received_bytes() - by_all < least_per_period() ||
+        (held_.bytes() > HeldBytes::kFreeBytes && held_.is_room_lacking()))
       throw HttpError(408, "the body of the request did not arrive in time");
   }
 }

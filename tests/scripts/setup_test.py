@@ -25,7 +25,7 @@ class Setup(unittest.TestCase):
         (self.tree / "cmake").mkdir()
         (self.tree / "bin").mkdir()
         shutil.copy(ROOT / "cmake/setup", self.tree / "cmake")
-        for name in "bash env awk grep cat mkdir mktemp rm dirname".split():
+        for name in "bash env awk grep cat mkdir mktemp touch rm dirname".split():
             (self.tree / "bin" / name).symlink_to(shutil.which(name))
         self.stand_in("id", "echo 0")
 

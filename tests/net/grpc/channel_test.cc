@@ -178,5 +178,22 @@ TEST_F(GrpcChannels, HasMetadataAndAnAuthority) {
   });
 }
 
+TEST_F(GrpcChannels, CancelEndsTheWaitForAnotherAttempt) {
+  set_latency(1s);
+  at(10s, [&] { b.signal(SIGTERM); });
+  server_options.http.after_stopping_max = 10ms;
+  run([](Client client) -> Task<> {
+    co_await client.EmptyCall(Empty());
+    co_await sleep_until(TimePoint(10s));
+    GrpcCall call{.waits_for_ready = true};
+    auto stream = co_await client.FullDuplexCall(call);
+    const auto cancel_later = [&]() -> Task<> {
+      co_await sleep_for(1min);
+      stream.cancel();
+    };
+    co_await when_all(expect_outcome("CANCELLED", stream.receive()), cancel_later());
+  });
+}
+
 }  // namespace
 }  // namespace coracle::net

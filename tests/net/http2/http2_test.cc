@@ -220,5 +220,14 @@ TEST(Http2Server, HandlersMayOutliveTheirConnection) {
   EXPECT_EQ(hosts.network.sockets_of(hosts.b), 1U);
 }
 
+TEST(HttpHeaderLists, TakeTheirOwnValues) {
+  HttpHeaderList list;
+  const std::string value(100, 'x');
+  list.add("a", value);
+  for (int i = 0; i < 10; ++i) list.add("b", *list.view().find("a"));
+  list.set("a", *list.view().find("a"));
+  for (const HttpHeader& each : list.view()) EXPECT_EQ(each.value, value);
+}
+
 }  // namespace
 }  // namespace coracle::net
