@@ -10,6 +10,8 @@
 
 #include <llhttp.h>
 
+#include <coracle/net/http/http_grammar.h>
+
 namespace coracle::net {
 
 struct HttpParser::State {
@@ -77,15 +79,24 @@ struct HttpParser::State {
     return state.has_too_much_framing ? HPE_USER : 0;
   }
 
+  // llhttp accepts an empty name.
+  static int on_trailer_complete(llhttp_t* parser) {
+    std::string& lines = of(parser).trailers;
+    const std::string_view line = std::string_view(lines).substr(lines.rfind('\n') + 1);
+    const std::size_t colon = line.find(':');
+    if (colon != line.npos && is_token(line.substr(0, colon)) && is_header_value(line))
+      return on_trailer(parser, "\r\n", 2);
+    lines.resize(lines.size() - line.size());
+    return 0;
+  }
+
   // The same callbacks would slow down each header.
   static const llhttp_settings_t& callbacks_after_head() {
     static const llhttp_settings_t settings = [] {
       llhttp_settings_t made = callbacks();
       made.on_header_field = made.on_header_value = on_trailer;
       made.on_header_field_complete = [](llhttp_t* parser) { return on_trailer(parser, ":", 1); };
-      made.on_header_value_complete = [](llhttp_t* parser) {
-        return on_trailer(parser, "\r\n", 2);
-      };
+      made.on_header_value_complete = on_trailer_complete;
       return made;
     }();
     return settings;

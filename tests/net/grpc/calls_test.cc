@@ -156,6 +156,9 @@ TEST_F(GrpcCalls, OneConnectionLeavesMemoryToOthers) {
       co_await sleep_for(10s);
       GrpcCall call{.timeout = 100ms};
       co_await expect_outcome("OK", client.UnaryCall(large, call));
+      EXPECT_EQ(finished.find("RESOURCE"), finished.npos) << "the others wait";
+      co_await sleep_for(1min);
+      if (wants_reply) co_await expect_outcome("RESOURCE_EXHAUSTED", streams.front().receive());
     }
   });
 }

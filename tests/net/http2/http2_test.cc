@@ -229,5 +229,19 @@ TEST(HttpHeaderLists, TakeTheirOwnValues) {
   for (const HttpHeader& each : list.view()) EXPECT_EQ(each.value, value);
 }
 
+TEST(HttpTrailers, NeedAName) {
+  HttpWorld hosts([](HttpServer& server) {
+    server.post("/", [](HttpRequest& request) -> Task<std::string> {
+      std::string seen = co_await request.body();
+      for (const HttpHeader& each : request.trailers()) seen += each.value;
+      co_return seen;
+    });
+  });
+  const std::string answer = hosts.ask(request_with("POST", "/", "Transfer-Encoding: chunked\r\n") +
+                                       "0\r\na: 1\r\n: 2\r\nb: 3\r\n\r\n");
+  EXPECT_TRUE(body_of(answer) == "13" || status_of(answer) == 400)
+      << answer;  // by the version of llhttp
+}
+
 }  // namespace
 }  // namespace coracle::net
