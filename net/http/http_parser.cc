@@ -147,7 +147,8 @@ HttpParser::Parsed HttpParser::parse(std::span<char> bytes) {
 // blanks at the end of a line.
 HttpParser::Parsed HttpParser::parse_tolerantly(std::span<char> bytes) {
   State& state = *state_;
-  if ((state.parser.flags & F_CHUNKED) == 0) return parse(bytes);
+  // A trailer Transfer-Encoding may clear the first flag.
+  if ((state.parser.flags & (F_CHUNKED | F_TRAILING)) == 0) return parse(bytes);
   state.front = bytes.data();
   Parsed parsed;
   while (parsed.used < bytes.size() && parsed.failure == Failure::none && !state.is_complete) {
@@ -157,11 +158,12 @@ HttpParser::Parsed HttpParser::parse_tolerantly(std::span<char> bytes) {
     std::string_view next(bytes.data() + parsed.used, std::max<std::size_t>(data, 1));
     parsed.used += next.size();
     const char previous = std::exchange(state.previous, data == 0 ? next.front() : '\0');
-    if (state.previous == ' ') continue;
+    const bool is_in_trailer = !state.trailers.empty() && state.trailers.back() != '\n';
+    if (state.previous == ' ' && !(is_in_trailer && previous == ' ')) continue;
     const std::array<char, 2> with_blank = {' ', state.previous};
     if (state.previous == '\n' && previous != '\r') {
       next = "\r\n";
-    } else if (previous == ' ' && state.previous != '\r') {
+    } else if (previous == ' ' && state.previous != '\r' && state.previous != ' ') {
       next = {with_blank.data(), with_blank.size()};
     }
     parsed.failure = execute(next).failure;

@@ -92,7 +92,7 @@ TEST_P(BothVersions, HaveTrailersInBothDirections) {
   for (const std::size_t size : {0U, 200'000U}) {
     std::size_t sent = 0;
     HttpClientRequest request("POST", url("/echo"));
-    request.add_trailer("Sum", [&] { return std::to_string(sent); });
+    request.add_trailer("Sum", [&] { return "a   " + std::to_string(sent); });
     request.set_body([&](std::span<std::byte> buffer) -> Task<std::size_t> {
       const std::size_t bytes = std::min(buffer.size(), size - sent);
       sent += bytes;
@@ -100,7 +100,7 @@ TEST_P(BothVersions, HaveTrailersInBothDirections) {
     });
     const HttpResponse response = answer_to(request);
     EXPECT_EQ(response.body().size(), size);
-    EXPECT_EQ(response.trailers().find("Sum"), std::to_string(size));
+    EXPECT_EQ(response.trailers().find("Sum"), "a   " + std::to_string(size));
   }
 }
 
