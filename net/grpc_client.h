@@ -142,7 +142,8 @@ class GrpcChannel {
   friend class GrpcClientCall;
 
   struct Server {
-    explicit Server(std::string_view given);
+    Server(GrpcChannel& of, std::string_view given);
+    GrpcChannel& channel;
     std::string name;
     std::optional<HostPort> address;  // none for a Unix socket
     std::vector<std::shared_ptr<Http2ClientSession>> sessions;

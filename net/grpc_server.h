@@ -198,6 +198,9 @@ class GrpcServer final : public ConnectionServer {
 
  private:
   using Handler = std::function<Task<>(GrpcContext&)>;
+  struct OwnHttp final : HttpServer {  // clang warns about destroying one that is not final
+    using HttpServer::HttpServer;
+  };
   struct Method {
     Handler handler;
     std::size_t bytes_max;
@@ -216,7 +219,7 @@ class GrpcServer final : public ConnectionServer {
 
   const std::size_t message_bytes_max_;
   const Http2 http2_;
-  const std::unique_ptr<HttpServer> own_http_;
+  std::optional<OwnHttp> own_http_;
   HttpServer& http_;
   std::vector<std::unique_ptr<GrpcService>> kept_;
   std::vector<std::string> services_;

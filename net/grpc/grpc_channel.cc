@@ -16,12 +16,14 @@ namespace coracle::net {
 
 GrpcChannel::GrpcChannel(std::string_view addresses, const GrpcChannelOptions& options)
     : options_(options), authority_(options.authority) {
-  for (const std::string_view each : elements_of(addresses)) servers_.emplace_back(each);
+  for (const std::string_view each : elements_of(addresses)) servers_.emplace_back(*this, each);
   if (servers_.empty()) throw Error(EINVAL, "make", "a channel without an address");
 }
 
-GrpcChannel::Server::Server(std::string_view given)
-    : name(given.substr(given.starts_with("dns:///") ? 7 : 0)), address(HostPort::parse(name)) {
+GrpcChannel::Server::Server(GrpcChannel& of, std::string_view given)
+    : channel(of),
+      name(given.substr(given.starts_with("dns:///") ? 7 : 0)),
+      address(HostPort::parse(name)) {
   if (!address && !name.starts_with("unix:"))
     throw Error(EINVAL, "use the address", quote(given) + " (it must be HOST:PORT or unix:PATH)");
 }
@@ -73,10 +75,11 @@ void GrpcChannel::spawn_connections() {
     if (session_of(each) != nullptr || now() < each.rests_until ||
         std::exchange(each.has_task, true))
       continue;
-    background_->spawn("connect", [this, server = &each]() -> Task<> {
-      co_await connect(*server);
+    // Not `this`: the channel outlives the group, but the checks of spawn() cannot know that.
+    background_->spawn("connect", [server = &each]() -> Task<> {
+      co_await server->channel.connect(*server);
       server->has_task = false;
-      attempt_ended_.notify_all();
+      server->channel.attempt_ended_.notify_all();
     });
   }
 }
@@ -115,11 +118,13 @@ void GrpcChannel::move_to_end(const Server& server) {
 Task<GrpcChannel::Server*> GrpcChannel::find_server(bool waits) {
   for (;;) {
     std::vector<Server*> order;
-    for (Server& each : servers_) order.push_back(&each);
     // One call is enough to try an address that has failed before.
-    std::ranges::stable_partition(order, [](const Server* each) {
-      return each->pause == Duration::zero() || !each->connecting.locked();
-    });
+    for (const bool comes_last : {false, true}) {
+      for (Server& each : servers_) {
+        if (comes_last == (each.pause > Duration::zero() && each.connecting.locked()))
+          order.push_back(&each);
+      }
+    }
     TimePoint next = kNever;
     for (Server* server : order) {
       if (session_of(*server) == nullptr) co_await connect(*server);

@@ -204,8 +204,7 @@ GrpcServer::GrpcServer(const GrpcServerOptions& options) : GrpcServer(nullptr, o
 GrpcServer::GrpcServer(HttpServer* given, const GrpcServerOptions& options)
     : message_bytes_max_(options.message_bytes_max),
       http2_(options.http2),
-      own_http_(given == nullptr ? std::make_unique<HttpServer>(options.http) : nullptr),
-      http_(given == nullptr ? *own_http_ : *given) {
+      http_(given == nullptr ? own_http_.emplace(options.http) : *given) {
   if (http_.options_.http2 == nullptr) http_.options_.http2 = &http2_;
   http_.on_response(errors_as_grpc);
   http_.on_exception<GrpcError>([](const HttpRequest& request, const GrpcError& status) {
