@@ -1,4 +1,5 @@
 // A service with the mistake that the variable MISTAKE names, for services_test.py.
+#include <cstdio>
 #include <cstdlib>
 #include <ctime>
 #include <iostream>
@@ -34,6 +35,11 @@ struct Picker {
 CORACLE_FIELDS(Picker, picks)
 
 int main(int argc, char** argv) {
+  // Fails once as the other process, if that file exists.
+  const char* const once = std::getenv("FAILS_ONCE");
+  if (once != nullptr && std::string_view(argv[argc - 1]).starts_with("--save-baseline") &&
+      std::remove(once) == 0)
+    return 1;
   raft::Service<Picker> picker("picker");
   picker.command<Pick>("pick");
   picker.random_request([](const Picker&, Random& random) { return Pick{random.below(10'000)}; });

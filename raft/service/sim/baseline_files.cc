@@ -21,9 +21,14 @@ Task<std::string> baseline_of_child(std::vector<std::string> arguments, std::str
   ProcessOptions options(this_program(), arguments);
   options.input = options.output = options.error = ChildStream::null;
   options.own_group = true;
-  Process process = Process::spawn(options);
-  const ExitStatus status = co_await process.wait();
-  if (!status.success()) co_return "";
+  // A clock that ticks during its run makes it fail, and may not tick during ours.
+  constexpr int kAttempts = 5;
+  for (int attempt = 1;; ++attempt) {
+    Process process = Process::spawn(options);
+    const ExitStatus status = co_await process.wait();
+    if (status.success()) break;
+    if (attempt == kAttempts) co_return "";
+  }
   co_await sleep_for(std::chrono::seconds(1));
   co_return co_await read_file(path, kAnySize);
 }
