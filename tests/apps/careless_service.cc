@@ -1,5 +1,4 @@
 // A service with the mistake that the variable MISTAKE names, for services_test.py.
-#include <cstdio>
 #include <cstdlib>
 #include <ctime>
 #include <iostream>
@@ -13,6 +12,9 @@ using namespace coracle;
 const std::string kMistake = std::getenv("MISTAKE");
 const std::uint64_t kHashSeed = std::random_device()();
 
+bool is_other_process = false;
+std::uint64_t ticks = 0;
+
 struct Pick {
   std::uint64_t from = 0;
 };
@@ -24,6 +26,7 @@ struct Picker {
   std::uint64_t apply(Pick pick, raft::Step& /*step*/) {
     std::cerr << "some output for debugging\n";
     if (kMistake == "refusal") throw raft::Refused("never");
+    if (kMistake.starts_with("rare")) return is_other_process ? ++ticks : 0;
     if (kMistake == "seconds") return static_cast<std::uint64_t>(std::time(nullptr));
     if (kMistake != "order") return ++picks;
     const auto hash = [](std::uint64_t value) { return Random(kHashSeed ^ value).next(); };
@@ -35,11 +38,8 @@ struct Picker {
 CORACLE_FIELDS(Picker, picks)
 
 int main(int argc, char** argv) {
-  // Fails once as the other process, if that file exists.
-  const char* const once = std::getenv("FAILS_ONCE");
-  if (once != nullptr && std::string_view(argv[argc - 1]).starts_with("--save-baseline") &&
-      std::remove(once) == 0)
-    return 1;
+  is_other_process = std::string_view(argv[argc - 1]).starts_with("--save-baseline");
+  if (is_other_process && kMistake == "rare exit") return 3;
   raft::Service<Picker> picker("picker");
   picker.command<Pick>("pick");
   picker.random_request([](const Picker&, Random& random) { return Pick{random.below(10'000)}; });

@@ -278,12 +278,10 @@ class Careless(WithService):
         for mistake in ("order", "seconds"):
             self.assertRegex(self.simulate(mistake), r"entry \d+ \(pick")
 
-    def test_compares_although_the_other_process_fails_once(self):
-        once = self.folder / "once"
-        once.touch()
-        with unittest.mock.patch.dict("os.environ", FAILS_ONCE=str(once)):
-            self.assertRegex(self.simulate("order"), r"entry \d+ \(pick")
-        self.assertFalse(once.exists())
+    def test_reports_what_fails_only_in_the_other_process(self):
+        self.assertRegex(self.simulate("rare tick"),
+                         r"one of two runs: .*entry \d+ \(pick.*\n1 passed, 1 failed")
+        self.assertIn("one of two runs: exit status 3", self.simulate("rare exit"))
 
     def test_warns_of_a_command_that_never_succeeds(self):
         self.assertIn("`pick` has never succeeded", self.simulate("refusal", status=0))

@@ -16,24 +16,42 @@
 namespace coracle::service_detail {
 namespace {
 
-Task<std::string> baseline_of_child(std::vector<std::string> arguments, std::string path) {
-  arguments.push_back("--save-baseline=" + path);
-  ProcessOptions options(this_program(), arguments);
-  options.input = options.output = options.error = ChildStream::null;
-  options.own_group = true;
-  // A clock that ticks during its run makes it fail, and may not tick during ours.
-  constexpr int kAttempts = 5;
-  for (int attempt = 1;; ++attempt) {
-    Process process = Process::spawn(options);
-    const ExitStatus status = co_await process.wait();
-    if (status.success()) break;
-    if (attempt == kAttempts) co_return "";
+constexpr std::string_view kSeedHasFailed = "all seeds must pass first: ";
+
+struct ChildRun {
+  std::string baseline;
+  std::string failure;
+};
+
+// The service may have printed much before.
+std::string failure_of_child(const ProcessOutput& child) {
+  for (const std::string& mark : {std::string(kSeedHasFailed), program_name() + ": "}) {
+    const std::size_t at = child.error.rfind(mark);
+    if (at == std::string::npos) continue;
+    const std::size_t begin = at + mark.size();
+    return child.error.substr(begin, child.error.find('\n', begin) - begin);
   }
-  co_await sleep_for(std::chrono::seconds(1));
-  co_return co_await read_file(path, kAnySize);
+  return child.status.signal != 0 ? fmt::format("signal {}", child.status.signal)
+                                  : fmt::format("exit status {}", child.status.code);
 }
 
-Task<std::string> baseline_of_child(std::vector<std::string> arguments) {
+Task<ChildRun> baseline_of_child(std::vector<std::string> arguments, std::string path) {
+  arguments.push_back("--save-baseline=" + path);
+  ProcessOptions options(this_program(), arguments);
+  options.own_group = true;
+  const std::string no_input;
+  const ProcessOutput child = co_await run_process(options, no_input, kAnySize);
+  ChildRun run;
+  if (child.status.success()) {
+    co_await sleep_for(std::chrono::seconds(1));
+    run.baseline = co_await read_file(path, kAnySize);
+  } else {
+    run.failure = "in one of two runs: " + failure_of_child(child);
+  }
+  co_return run;
+}
+
+Task<ChildRun> baseline_of_child(std::vector<std::string> arguments) {
   const std::string directory = co_await make_temporary_directory(program_name() + "-simulate-");
   co_return co_await with_cleanup(baseline_of_child(arguments, directory + "/baseline"),
                                   remove_tree(directory));
@@ -48,7 +66,7 @@ int save_baseline(const Definition& service, const std::vector<std::string>& scr
   for (const std::string& script : scripts) {
     ServiceLoad load(service);
     const std::string failure = play_here(script, load);
-    if (!failure.empty()) throw Mistake("all seeds must pass first: " + failure);
+    if (!failure.empty()) throw Mistake(std::string(kSeedHasFailed) + failure);
     commands += runs.emplace_back(load.log()).size();
   }
   const std::string content = make_baseline(service, std::move(runs));
@@ -63,15 +81,15 @@ int compare_with_baseline(const Definition& service, const std::string& path) {
   return mistake.empty() ? 0 : 1;
 }
 
-std::string compare_with_another_process(const Definition& service,
-                                         std::vector<std::string> arguments) {
-  const std::string baseline = run_command(baseline_of_child(std::move(arguments)));
-  if (baseline.empty()) return {};
+Comparison compare_with_another_process(const Definition& service,
+                                        std::vector<std::string> arguments) {
+  const auto [baseline, failure] = run_command(baseline_of_child(std::move(arguments)));
+  if (!failure.empty()) return {.difference = {}, .failure = failure};
   for (const std::string& name : commands_without_success(service, baseline)) {
     fmt::print(stderr, "{}: `{}` has never succeeded in the first seeds: see random_request()\n",
                program_name(), name);
   }
-  return check_baseline(service, baseline, Author::same_program);
+  return {.difference = check_baseline(service, baseline, Author::same_program), .failure = {}};
 }
 
 }  // namespace coracle::service_detail

@@ -14,12 +14,17 @@ namespace coracle::service_detail {
                                 const std::string& path);
 [[nodiscard]] int compare_with_baseline(const Definition& service, const std::string& path);
 
+// Both are empty if all is well.
+struct Comparison {
+  std::string difference;  // the first one
+  std::string failure;     // of the other process: nothing was compared
+};
+
 // All simulated servers share one process, and with it addresses, global variables and the seeds of
 // hash functions. So another process runs `arguments`, and this one repeats its commands a second
 // later. Also warns of commands that have never succeeded there.
-//   Returns    the first difference; an empty text if there is none, or if that process has failed.
 //   Requires   no current loop.
-[[nodiscard]] std::string compare_with_another_process(const Definition& service,
-                                                       std::vector<std::string> arguments);
+[[nodiscard]] Comparison compare_with_another_process(const Definition& service,
+                                                      std::vector<std::string> arguments);
 
 }  // namespace coracle::service_detail

@@ -244,6 +244,14 @@ class Tally {
     std::fflush(stderr);
   }
 
+  // Counts as a failure of the first seed, unless a seed has failed, which tells more.
+  void suspect(const std::string& line) {
+    if (line.empty() || failed_ > 0) return;
+    ++failed_;
+    clear_line();
+    fmt::print("{}\n", line);
+  }
+
   // Clears the progress line and prints the totals: of the seeds that have ended, if others have
   // not.
   void close() {
@@ -315,7 +323,7 @@ Task<> run_jobs(const SimulateFlags& flags, Tally& tally) {
 }
 
 //   Returns    the exit code.
-Task<int> run_all(const SimulateFlags& flags) {
+Task<int> run_all(const SimulateFlags& flags, std::string suspicion = {}) {
   Tally tally(flags);
   try {
     co_await run_jobs(flags, tally);
@@ -323,13 +331,14 @@ Task<int> run_all(const SimulateFlags& flags) {
     tally.close();
     throw;
   }
+  tally.suspect(suspicion);
   tally.close();
   co_return tally.failed() == 0 ? 0 : 1;
 }
 
 // ---- A service ----
 
-// Returns    the exit code, unless the seeds are to be run now.
+// Returns    the exit code, unless there is nothing special to do for a service.
 std::optional<int> check_service(const SimulateFlags& flags) {
   const Definition& service = *flags.service;
   if (const std::string why = why_not_simulated(service); !why.empty()) throw std::logic_error(why);
@@ -344,10 +353,12 @@ std::optional<int> check_service(const SimulateFlags& flags) {
   const std::string command = fmt::format("{} --seeds {}", flags.command_for(flags.seed),
                                           std::min<std::uint64_t>(flags.seeds, 3));
   std::istringstream words(command.substr(program_name().size()));
-  const std::string mistake =
+  const auto [difference, failure] =
       compare_with_another_process(service, {std::istream_iterator<std::string>(words), {}});
-  if (mistake.empty()) return std::nullopt;
-  fmt::print("{}   # {}\n0 passed, 1 failed\n", command, mistake);
+  // A clock that has ticked during that run may not tick during these.
+  if (!failure.empty()) return run_command(run_all(flags, command + "   # " + failure));
+  if (difference.empty()) return std::nullopt;
+  fmt::print("{}   # {}\n0 passed, 1 failed\n", command, difference);
   return 1;
 }
 
