@@ -26,14 +26,11 @@ std::string print_head(const HttpClientRequest& request, const HttpUrl& url, Htt
   text.append(hop.is_to_proxy ? " http://" + url.authority : " ")
       .append(url.target)
       .append(" HTTP/1.1\r\n");
-  const auto add = [&](std::string_view name, std::string_view value) {
-    text.append(name).append(": ").append(value).append("\r\n");
-  };
-  if (!request.headers().find("Host")) add("Host", url.authority);
+  if (!request.headers().find("Host")) append_header(text, "Host", url.authority);
   const HttpHeaderList headers = headers_to_send(request, url, length);
-  for (const HttpHeader& header : headers.view()) add(header.name, header.value);
-  for (const HttpHeader& header : hop.headers) add(header.name, header.value);
-  if (!length) add("Transfer-Encoding", "chunked");
+  for (const HttpHeader& header : headers.view()) append_header(text, header.name, header.value);
+  for (const HttpHeader& header : hop.headers) append_header(text, header.name, header.value);
+  if (!length) append_header(text, "Transfer-Encoding", "chunked");
   return text.append("\r\n");
 }
 
