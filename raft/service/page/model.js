@@ -61,6 +61,7 @@ export class Cluster {
 
   apply(record) {
     if (record.t > this.time) this.time = record.t;
+    if (record.is !== 'message') this.latest = record;
     switch (record.is) {
       case 'start': return this.start(record);
       case 'timing': this.timing = record; return;

@@ -53,19 +53,18 @@ export class Ring {
     new ResizeObserver(() => { this.arrange(); this.redraw?.(); }).observe(box);
   }
 
-  // Returns whether an arc is running down.
-  draw(cluster, time, chosen) {
-    this.redraw = () => this.draw(cluster, time, chosen);
+  draw(cluster, chosen) {
+    this.redraw = () => this.draw(cluster, chosen);
     const members = cluster.members();
     const ids = members.map((server) => server.id);
     if (ids.join() !== this.ids?.join()) this.change(ids, cluster.about.controls);
     this.drawLinks(cluster);
-    let runs = false;
-    for (const server of members) {
-      this.drawServer(cluster, server, server.id === chosen);
-      if (this.drawArc(cluster, server, time)) runs = true;
-    }
-    return runs;
+    for (const server of members) this.drawServer(cluster, server, server.id === chosen);
+  }
+
+  // Returns whether one of them is running down.
+  drawArcs(cluster, time) {
+    return this.ids.filter((id) => this.drawArc(cluster, cluster.servers.get(id), time)).length > 0;
   }
 
   change(ids, controls) {

@@ -19,7 +19,12 @@ const INVITATION = 'One server leads, and the others copy its log. What if the l
 export class View {
   // `changed()` asks for a new frame. Live: `command(text)` sends a command, and `showTasks(id)` asks
   // a server for its tasks. Recorded: `jump(time)` shows another moment.
-  constructor({ command, showTasks, jump, changed }) {
+  constructor({ command, showTasks, jump, changed: requestFrame }) {
+    const changed = () => {
+      this.isStale = true;
+      requestFrame();
+    };
+    byId('server').addEventListener('change', changed);
     this.flights = new Flights(byId('messages'));
     this.latency = new Latency(byId('latency'));
     this.logs = new Logs(byId('logs'), changed);
@@ -37,25 +42,33 @@ export class View {
 
   // Returns whether something is still moving.
   draw(cluster, time, now, slow) {
-    this.cluster = cluster;
+    // In most frames only messages and arcs move.
+    const isNew = cluster !== this.cluster || cluster.latest !== this.latest || this.isStale;
+    Object.assign(this, { cluster, latest: cluster.latest, isStale: false });
+    if (isNew) this.drawState(cluster);
+    const reads = this.drawCaption(cluster, now);
+    show(byId('slow'), slow);
+    const runs = this.ring.drawArcs(cluster, time) && time !== this.time;
+    this.time = time;
+    const flies = this.flights.draw(this.ring, now);
+    if (isNew || this.logsWait) this.logsWait = this.logs.draw(cluster, now);
+    const writes = this.client.draw(cluster, now);
+    this.timeline.draw(cluster, this.caption);
+    this.announcer.draw(cluster, this.trouble, now);
+    return runs || flies || this.logsWait || writes || reads || slow;
+  }
+
+  drawState(cluster) {
     const leader = cluster.leader();
     const chosen = cluster.members().some((server) => server.id === this.chosen) ? this.chosen
       : leader?.id ?? cluster.members()[0]?.id;
     this.drawHeader(cluster, leader);
     this.drawLinks(cluster.about);
-    const reads = this.drawCaption(cluster, now);
-    show(byId('slow'), slow);
-    const runs = this.ring.draw(cluster, time, chosen) && time !== this.time;
-    this.time = time;
-    const flies = this.flights.draw(this.ring, now);
+    this.trouble = this.drawTrouble(cluster);
     this.panel.draw(cluster, chosen);
+    this.ring.draw(cluster, chosen);
     this.latency.draw(cluster);
     show(byId('latency').querySelector('[data-action=csv]'), Boolean(cluster.gaps));
-    const waits = this.logs.draw(cluster, now);
-    const writes = this.client.draw(cluster, now);
-    this.timeline.draw(cluster, this.caption);
-    this.announcer.draw(cluster, this.drawTrouble(cluster), now);
-    return runs || flies || waits || writes || reads || slow;
   }
 
   drawHeader(cluster, leader) {

@@ -1,13 +1,11 @@
 // How the page writes numbers, times and servers.
 
-const WHOLE = new Intl.NumberFormat('en-US', { maximumFractionDigits: 0 });  // slow to create
-
 export const ASIDE = /^(\(|The script: )/;  // single messages that are lost, and statements
 
 // Three significant digits, like the tables of the benchmarks.
 export function milliseconds(ms) {
   if (!Number.isFinite(ms)) return '–';
-  if (ms >= 100) return WHOLE.format(ms);
+  if (ms >= 100) return count(ms);
   return ms >= 10 ? ms.toFixed(1) : ms.toFixed(2);
 }
 
@@ -16,8 +14,9 @@ export function setting(ms) {
   return String(Number(ms.toPrecision(3)));
 }
 
+// Intl.NumberFormat is slow to create, and would delay the first picture.
 export function count(number) {
-  return WHOLE.format(number);
+  return String(Math.round(number)).replace(/\B(?=(\d{3})+$)/g, ',');
 }
 
 // A time since the start. A page may also know what happened before that.
