@@ -39,6 +39,11 @@ test('a vote that takes a millisecond takes a second on the page', () => {
   assert.ok(launched[2][1] >= launched[0][1] + 400);
 });
 
+test('a leader is not seen asking for votes', () => {
+  const shown = (role) => play([up(1, { role }), up(2), message('pre_vote', 1, 2, 1, 2, { lost: true })], 3).launched.length;
+  assert.deepEqual([shown('pre-candidate'), shown('leader')], [1, 0]);
+});
+
 test('at a high speed, nothing waits', () => {
   assert.equal(play(ELECTION, 3, { speed: 10 }).took, 0);
 });

@@ -5,7 +5,7 @@ import test from 'node:test';
 import { gunzipSync } from 'node:zlib';
 
 import { wayOf } from '../../raft/service/page/client.js';
-import { cellOf } from '../../raft/service/page/logs.js';
+import { cellOf, isTorn } from '../../raft/service/page/logs.js';
 import { Past } from '../../raft/service/page/past.js';
 import { phasesOf, whyNoLeader } from '../../raft/service/page/reasons.js';
 import { Recording, parseRecords } from '../../raft/service/page/recording.js';
@@ -24,6 +24,16 @@ test('a cell knows its term, its command and how far it has come', () => {
   assert.equal(cells({ ...one, state: 'down' }), '(snapshot) in a snapshot,1 on disk,1c on disk,3d on disk,,');
   assert.equal(briefly('submit {"id":"a,b","tries":3}'), 'submit a,b 3');
   assert.equal(briefly('x={"a":1}'), 'x={"a":1}');
+});
+
+test('pictures of different moments are recognized', () => {
+  const has = (id, last, fields) => server(id, { last, commit: 4, log: [[1, 2]], term: 2, voters: [1, 2, 3], ...fields });
+  const torn = (...records) => isTorn(atEnd([{ is: 'start', t: 0, sampled: true }, has(1, 5, { role: 'leader' }), has(2, 4), has(3, 4), ...records]));
+  assert.equal(torn(), false);
+  assert.equal(torn(has(1, 5, { commit: 5 })), true);
+  assert.equal(torn(has(1, 5, { commit: 5 }), has(2, 5)), false);
+  assert.equal(torn(has(2, 6)), true);
+  assert.equal(torn(has(2, 6, { log: [[1, 1]] })), false);
 });
 
 test('without a leader, the page says what helps', () => {

@@ -1,5 +1,5 @@
 // The way of a client's latest request, and how long each write has taken.
-import { set, setText, svg } from './elements.js';
+import { keepHeight, set, setText, svg } from './elements.js';
 import { newestFirst } from './model.js';
 import { ASIDE, fullName, milliseconds, nameOf, plural, setting } from './words.js';
 
@@ -20,6 +20,7 @@ export class ClientPanel {
   constructor(box, changed) {
     this.box = box;
     [this.sends, this.way, this.answer] = box.querySelectorAll('dd');
+    keepHeight(this.sends.parentNode);
     this.summary = box.querySelector('.hint');
     this.drawing = box.querySelector('svg');
     this.grid = svg('path', { class: 'grid' });

@@ -26,6 +26,12 @@ export function download(name, text, type) {
   URL.revokeObjectURL(link.href);
 }
 
+// For text that changes often: what stands below it must not jump up and down.
+export function keepHeight(element) {
+  new ResizeObserver(([{ contentRect }]) => { element.style.minHeight = `${contentRect.height}px`; }).observe(element);
+  addEventListener('resize', () => { element.style.minHeight = ''; });
+}
+
 // These functions leave an element alone if nothing changes: then the browser has nothing to draw.
 
 // `undefined`, `null` and `false` remove the attribute.

@@ -17,6 +17,17 @@ export function cellOf(server, index) {
   return { term, text: server.commands[server.last - index] ?? '', stored, stage };
 }
 
+// Live servers are pictured at different moments. Together, the pictures may show what Raft never does: an entry
+// that is committed without a majority, or that a follower has before its leader.
+export function isTorn(cluster) {
+  const leader = cluster.leader();
+  if (!leader || !(cluster.about.live || cluster.about.sampled)) return false;
+  const members = cluster.members();
+  const commit = Math.max(...members.map((server) => server.commit));
+  return 2 * members.filter(({ last }) => last >= commit).length <= leader.voters.length ||
+    members.some(({ last, log }) => last > leader.last && log.at(-1)?.[1] === leader.term);
+}
+
 export class Logs {
   constructor(box, changed) {
     this.box = box;
@@ -38,7 +49,7 @@ export class Logs {
       `${server.commit} ${server.applied} ${server.first} ${server.snapshot} ${server.log.at(-1)} ${server.holds} ${server.commands}`).join();
     if (seen === this.seen || !this.width) return false;
     const last = Math.max(0, ...members.map((server) => server.last));
-    if (now - this.drawn < (last - this.last > CELLS_MAX ? 1000 : last > this.last ? 250 : 0)) return true;
+    if (now - this.drawn < (last - this.last > CELLS_MAX || isTorn(cluster) ? 1000 : last > this.last ? 250 : 0)) return true;
     Object.assign(this, { seen, last, drawn: now });
 
     this.hasState ||= members.some((server) => server.holds);

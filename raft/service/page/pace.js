@@ -120,6 +120,8 @@ export class Pace {
   sample(cluster, record, now) {
     const { kind, from, to, entries } = record;
     const lost = record.lost || cluster.servers.get(to)?.state !== 'up';
+    // A demo learns only after seconds that such a request was lost.
+    if (lost && kind.endsWith('vote') && cluster.servers.get(from)?.role === 'leader') return;
     const key = `${kind} ${from} ${to}`;
     const last = this.shown.get(key) ?? -Infinity;
     let start = now;

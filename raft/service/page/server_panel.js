@@ -1,5 +1,5 @@
 // One server in detail: what it says about itself, and what can be done to it.
-import { html, keep, set, setText, show } from './elements.js';
+import { html, keep, keepHeight, set, setText, show } from './elements.js';
 import { releasesDiffer } from './release.js';
 import { count, fullName, shortName } from './words.js';
 
@@ -47,6 +47,7 @@ export class ServerPanel {
     this.command = command;
     this.showTasks = showTasks;
     [this.title, this.text, this.actions, this.links, , this.tasks] = box.children;
+    keepHeight(this.text);
     this.buttons = new Map();
     this.other = this.links.querySelector('select');
     this.options = new Map();

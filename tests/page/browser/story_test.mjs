@@ -33,6 +33,20 @@ demoTest('an entry goes from memory to the state, and stays text', async (page, 
   await see(page, `${row(other)} [data-stage=applied]`, 'x=<b>ü');
 });
 
+demoTest('a shorter request does not move what is below it', async (page, demo) => {
+  await seeLeader(page);
+  const heightWith = async (command) => {
+    await demo.command(command);
+    await see(page, '#client dl', new RegExp(`${command.slice(0, 7)}.*after`));
+    return page.$eval('#client dl', async (list) => {
+      for (let frame = 0; frame < 2; frame++) await new Promise(requestAnimationFrame);
+      return list.offsetHeight;
+    });
+  };
+  const long = await heightWith(`set x ${'w'.repeat(100)}`);
+  assert.equal(await heightWith('set y 1'), long);
+});
+
 demoTest('a load shows what a hung leader costs; the page is rewound and saved', async (page, demo) => {
   const first = await seeLeader(page);
   await page.click('text="Start a steady load"');
