@@ -1,5 +1,5 @@
 // How long the cluster was without a leader: the last time, and the distribution of all.
-import { html, keep, set, setText, show, svg } from './elements.js';
+import { arrangeChildren, html, keep, set, setText, show, svg } from './elements.js';
 import { expectedMean } from './election_model.js';
 import { paperFigures, shareWithin } from './paper.js';
 import { phasesOf } from './reasons.js';
@@ -18,20 +18,23 @@ export class Latency {
     this.table = box.querySelector('tbody');
     this.heading = box.querySelector('th');
     this.rows = new Map();
-    new ResizeObserver(() => { this.seen = undefined; this.redraw?.(); }).observe(this.drawing);
+    new ResizeObserver(([{ contentRect }]) => {
+      this.size = contentRect;
+      this.redraw?.();
+    }).observe(this.drawing);
   }
 
   draw(cluster) {
     const seen = [cluster.gaps, cluster.commits, cluster.timing, cluster.members().length];
     if (this.seen?.every((value, i) => value === seen[i])) return;
     this.seen = seen;
-    this.redraw = () => this.draw(cluster);
     this.drawLast(cluster);
     const groups = GROUPS.map((group) => ({ ...group, times: timesOf(cluster, group) }));
     const paper = paperFigures(rangeOf(cluster.timing));
     const model = expectedMean(cluster.timing, cluster.members().length);
     this.drawTable(groups, paper, model, rangeOf(cluster.timing));
-    this.drawDistribution(groups, paper, model, cluster.gaps);
+    this.redraw = () => this.drawDistribution(groups, paper, model, cluster.gaps);
+    this.redraw();
   }
 
   drawLast(cluster) {
@@ -56,9 +59,9 @@ export class Latency {
     if (Number.isFinite(model)) rows.push(['model', 'Calculated', { mean: model }]);
     keep(this.rows, rows.map(([id]) => id), (id) => html('tr', { 'data-series': id },
       html('th', { scope: 'row' }), html('td'), html('td'), html('td'), html('td')));
+    arrangeChildren(this.table, rows.map(([id]) => this.rows.get(id)));
     for (const [id, title, figures] of rows) {
       const row = this.rows.get(id);
-      this.table.append(row);
       const { count, p50, p99, mean } = figures;
       const cells = [title, count ?? (id === 'paper' || id === 'model' ? '' : 0),
         ...[p50, p99, mean].map((ms) => (ms === undefined ? '' : milliseconds(ms)))];
@@ -67,8 +70,7 @@ export class Latency {
   }
 
   drawDistribution(groups, paper, model, last) {
-    const width = this.drawing.clientWidth;
-    const height = this.drawing.clientHeight;
+    const { width, height } = this.size ?? {};
     if (!width) return;
     const longest = Math.max(1000, ...groups.flatMap((group) => group.times));
     const decades = Math.ceil(Math.log10(longest) - 1e-9);

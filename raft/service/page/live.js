@@ -16,6 +16,7 @@ const HIDDEN_MS = 60_000;
 export class Live {
   // `blank` is the HTML of this page.
   constructor(blank) {
+    this.connect();  // first, so that the answer comes while the page is built
     this.past = new Past({});
     this.cluster = new Cluster();
     this.records = [];  // that are not applied yet
@@ -32,7 +33,6 @@ export class Live {
       past: () => ({ records: this.past.recorded(), time: this.pace.time || 0 }),
       save: () => download('recording.html', this.past.page(blank, this.player.recording?.records), 'text/html'),
     });
-    this.connect();
     document.addEventListener('visibilitychange', () => this.restOrGoOn());
   }
 
@@ -88,6 +88,7 @@ export class Live {
   }
 
   draw(now) {
+    if (this.offset === undefined) return false;  // nothing has arrived yet
     const { pace, records, cluster } = this;
     const present = performance.now() - this.offset;
     if (this.player.recording) {

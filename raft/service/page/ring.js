@@ -50,7 +50,12 @@ export class Ring {
     this.links = new Map();
     this.arcs = new Map();
     this.places = new Map();
-    new ResizeObserver(() => { this.arrange(); this.redraw?.(); }).observe(box);
+    this.size = { width: 0, height: 0 };  // asking for it would force a layout
+    new ResizeObserver(([{ contentRect }]) => {
+      this.size = contentRect;
+      this.arrange();
+      this.redraw?.();
+    }).observe(box);
   }
 
   draw(cluster, chosen) {
@@ -102,7 +107,7 @@ export class Ring {
     if (!this.ids) return;
     const count = this.ids.length;
     set(this.box, 'class', count > 5 && 'many');
-    const { clientWidth: width, clientHeight: height } = this.box;
+    const { width, height } = this.size;
     this.narrow = width < 440;
     const radius = this.radius = (this.narrow ? 17 : 26) - (count > 7 ? 4 : 0);
     this.box.style.setProperty('--radius', `${radius}px`);
