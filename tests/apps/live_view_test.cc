@@ -107,6 +107,15 @@ TEST_F(LiveViewTest, MeasuresAFailover) {
   });
 }
 
+TEST_F(LiveViewTest, ANewTermComesWithoutTheOldVoteAndLeader) {
+  watch([&](LiveView& view) -> Task<> {
+    const raft::ServerId leader = co_await view.settled();
+    co_await isolate(view, leader, true);
+    const std::string received = co_await show(view, 2s);
+    EXPECT_NE(received.find(R"("role":"follower","term":2,"vote":0,"leader":0})"), received.npos);
+  });
+}
+
 // Nobody is told that a link was cut: connections stay open, and timeouts decide.
 TEST_F(LiveViewTest, ACutLinkHidesTheLeader) {
   watch([&](LiveView& view) -> Task<> {

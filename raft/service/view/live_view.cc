@@ -195,8 +195,12 @@ void LiveView::take(Server& server, const ObservedEvent& event) {
                {{"about", event.about}, {"server", server.id}, {"text", event.text}});
   }
   if (at < 0) return;  // from before: that is history, and not measured
-  feed_.tell(Worth::passing, "server", at,
-             {{"id", server.id}, {"role", event.role}, {"term", event.term}});
+  Json fields{{"id", server.id}, {"role", event.role}, {"term", event.term}};
+  if (event.term > server.picture.term) {  // its vote and its leader are those of an earlier term
+    const bool stands = event.role == "candidate" || event.role == "leader";
+    fields.update({{"vote", stands ? server.id : raft::kNobody}, {"leader", raft::kNobody}});
+  }
+  feed_.tell(Worth::passing, "server", at, fields);
   if (event.kind == "first_commit") feed_.tell(Worth::fact, event.kind, at, {{"term", event.term}});
   open_gap_.happened(server.id, event.kind, event.term, at);
   add_gap();
