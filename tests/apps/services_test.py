@@ -280,8 +280,12 @@ class Careless(WithService):
 
     def test_reports_what_fails_only_in_the_other_process(self):
         self.assertRegex(self.simulate("rare tick"),
-                         r"one of two runs: .*entry \d+ \(pick.*\n1 passed, 1 failed")
-        self.assertIn("one of two runs: exit status 3", self.simulate("rare exit"))
+                         r"(?s)one of two runs: .*entry \d+ \(pick.*\n1 passed, 1 failed")
+        self.assertIn("has ended with status 3", self.simulate("rare exit"))
+
+    def test_the_other_process_understands_all_flags(self):
+        said = self.simulate("refusal", "--faults", "", "--seed", 2**64 - 2, status=0)
+        self.assertIn("2 passed, 0 failed", said)
 
     def test_warns_of_a_command_that_never_succeeds(self):
         self.assertIn("`pick` has never succeeded", self.simulate("refusal", status=0))

@@ -5,7 +5,7 @@ import test from 'node:test';
 import { gunzipSync } from 'node:zlib';
 
 import { wayOf } from '../../raft/service/page/client.js';
-import { cellOf, isTorn } from '../../raft/service/page/logs.js';
+import { Logs, cellOf, isTorn } from '../../raft/service/page/logs.js';
 import { Past } from '../../raft/service/page/past.js';
 import { phasesOf, whyNoLeader } from '../../raft/service/page/reasons.js';
 import { Recording, parseRecords } from '../../raft/service/page/recording.js';
@@ -28,12 +28,15 @@ test('a cell knows its term, its command and how far it has come', () => {
 
 test('pictures of different moments are recognized', () => {
   const has = (id, last, fields) => server(id, { last, commit: 4, log: [[1, 2]], term: 2, voters: [1, 2, 3], ...fields });
-  const torn = (...records) => isTorn(atEnd([{ is: 'start', t: 0, sampled: true }, has(1, 5, { role: 'leader' }), has(2, 4), has(3, 4), ...records]));
+  const pictured = (...records) => atEnd([{ is: 'start', t: 0, sampled: true }, has(1, 5, { role: 'leader' }), has(2, 4), has(3, 4), ...records]);
+  const torn = (...records) => isTorn(pictured(...records));
   assert.equal(torn(), false);
   assert.equal(torn(has(1, 5, { commit: 5 })), true);
   assert.equal(torn(has(1, 5, { commit: 5 }), has(2, 5)), false);
   assert.equal(torn(has(2, 6)), true);
   assert.equal(torn(has(2, 6, { log: [[1, 1]] })), false);
+  const waits = Logs.prototype.draw.call({ width: 500, drawn: 0 }, pictured(has(2, 6)), 60_000);
+  assert.equal(waits, true, 'also after a quiet minute');
 });
 
 test('without a leader, the page says what helps', () => {

@@ -28,8 +28,12 @@ export function download(name, text, type) {
 
 // For text that changes often: what stands below it must not jump up and down.
 export function keepHeight(element) {
-  new ResizeObserver(([{ contentRect }]) => { element.style.minHeight = `${contentRect.height}px`; }).observe(element);
-  addEventListener('resize', () => { element.style.minHeight = ''; });
+  let width = innerWidth;
+  new ResizeObserver(([{ contentRect }]) => { element.style.minHeight = `min(${contentRect.height}px, 10em)`; }).observe(element);
+  addEventListener('resize', () => {
+    if (width !== innerWidth) element.style.minHeight = '';
+    width = innerWidth;
+  });
 }
 
 // These functions leave an element alone if nothing changes: then the browser has nothing to draw.

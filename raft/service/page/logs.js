@@ -48,8 +48,10 @@ export class Logs {
     const seen = this.width + members.map((server) => `${server.id} ${server.state} ${server.last} ${server.durable} ` +
       `${server.commit} ${server.applied} ${server.first} ${server.snapshot} ${server.log.at(-1)} ${server.holds} ${server.commands}`).join();
     if (seen === this.seen || !this.width) return false;
+    this.tornSince = isTorn(cluster) ? this.tornSince ?? now : undefined;
+    if (now - this.tornSince < 1000 && this.drawn > -Infinity) return true;
     const last = Math.max(0, ...members.map((server) => server.last));
-    if (now - this.drawn < (last - this.last > CELLS_MAX || isTorn(cluster) ? 1000 : last > this.last ? 250 : 0)) return true;
+    if (now - this.drawn < (last - this.last > CELLS_MAX ? 1000 : last > this.last ? 250 : 0)) return true;
     Object.assign(this, { seen, last, drawn: now });
 
     this.hasState ||= members.some((server) => server.holds);

@@ -25,14 +25,13 @@ struct ChildRun {
 
 // The service may have printed much before.
 std::string failure_of_child(const ProcessOutput& child) {
-  for (const std::string& mark : {std::string(kSeedHasFailed), program_name() + ": "}) {
-    const std::size_t at = child.error.rfind(mark);
-    if (at == std::string::npos) continue;
-    const std::size_t begin = at + mark.size();
-    return child.error.substr(begin, child.error.find('\n', begin) - begin);
-  }
-  return child.status.signal != 0 ? fmt::format("signal {}", child.status.signal)
-                                  : fmt::format("exit status {}", child.status.code);
+  const std::string said = child.error.substr(0, child.error.find_last_not_of('\n') + 1);
+  if (const std::size_t at = said.rfind(kSeedHasFailed); at != said.npos)
+    return "in one of two runs: " + said.substr(at + kSeedHasFailed.size());
+  const bool is_killed = child.status.signal != 0;
+  return fmt::format("the second process has ended with {} {}: {}", is_killed ? "signal" : "status",
+                     is_killed ? child.status.signal : child.status.code,
+                     said.substr(said.rfind('\n') + 1));
 }
 
 Task<ChildRun> baseline_of_child(std::vector<std::string> arguments, std::string path) {
@@ -46,7 +45,7 @@ Task<ChildRun> baseline_of_child(std::vector<std::string> arguments, std::string
     co_await sleep_for(std::chrono::seconds(1));
     run.baseline = co_await read_file(path, kAnySize);
   } else {
-    run.failure = "in one of two runs: " + failure_of_child(child);
+    run.failure = failure_of_child(child);
   }
   co_return run;
 }

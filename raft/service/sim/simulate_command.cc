@@ -122,7 +122,8 @@ struct SimulateFlags {
   [[nodiscard]] std::string command_for(std::uint64_t one_seed) const {
     std::string text = fmt::format("{} simulate --seed {}", program_name(), one_seed);
     if (nodes) text += fmt::format(" --nodes {}", *nodes);
-    text += fmt::format(" --time {} --faults {}", print_duration(time), faults);
+    text += fmt::format(" --time {} --faults {}", print_duration(time),
+                        faults.empty() ? "none" : faults);
     if (operations != kOperations) text += fmt::format(" --operations {}", operations);
     return text;
   }
@@ -292,7 +293,7 @@ Task<std::string> write_page(SimulateFlags flags, std::uint64_t seed) {
 Task<> run_seeds(const SimulateFlags& flags, Tally& tally, std::uint64_t& next) {
   SimulateFlags plain = flags;
   if (flags.seeds > 1) plain.html.clear();
-  while (next < flags.seed + flags.seeds) {
+  while (next - flags.seed < flags.seeds) {
     const std::uint64_t seed = next++;
     Outcome outcome = co_await play(plain, seed, flags.drawn(seed).text());
     const bool has_page = !outcome.failure.empty() && !flags.html.empty();

@@ -33,6 +33,12 @@ demoTest('an entry goes from memory to the state, and stays text', async (page, 
   await see(page, `${row(other)} [data-stage=applied]`, 'x=<b>ü');
 });
 
+demoTest('a page without events offers no actions', async (page) => {
+  await page.addInitScript(() => { window.EventSource = EventTarget; });
+  await page.reload();
+  await see(page, '#server[hidden]');
+});
+
 demoTest('a shorter request does not move what is below it', async (page, demo) => {
   await seeLeader(page);
   const heightWith = async (command) => {
@@ -43,8 +49,8 @@ demoTest('a shorter request does not move what is below it', async (page, demo) 
       return list.offsetHeight;
     });
   };
-  const long = await heightWith(`set x ${'w'.repeat(100)}`);
-  assert.equal(await heightWith('set y 1'), long);
+  const long = await heightWith(`set x ${'w'.repeat(50)}`);
+  assert.equal(await heightWith('set y 1'), Math.min(long, 150));
 });
 
 demoTest('a load shows what a hung leader costs; the page is rewound and saved', async (page, demo) => {
