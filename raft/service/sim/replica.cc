@@ -5,6 +5,7 @@
 #include <coracle/raft/client_codec.h>
 #include <coracle/raft/durable_state_machine.h>
 #include <coracle/raft/service/sim/report.h>
+#include <coracle/runtime/error.h>
 #include <coracle/runtime/sim/simulation.h>
 
 namespace coracle::service_detail {
