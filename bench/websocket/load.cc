@@ -66,6 +66,18 @@ std::vector<int> readable_of(int poller) {
   return ready;
 }
 
+// Servers ping those who only listen.
+//   Returns    whether the next frame was a ping.
+bool answer_ping(int client) {
+  char frame[2 + 127];
+  if (recv(client, frame, 2, MSG_PEEK | MSG_WAITALL) != 2 || frame[0] != '\x89') return false;
+  const auto size = static_cast<std::size_t>(frame[1] & 127);
+  demand(recv(client, frame, 2 + size, MSG_WAITALL) > 0, "no ping");
+  std::string pong{'\x8a', static_cast<char>(128 + size), 0, 0, 0, 0};
+  send_all(client, pong.append(frame + 2, size));
+  return true;
+}
+
 std::string frame_of(const std::string& kind, std::size_t size, const std::string& mask) {
   const std::string words = kind == "unicode" ? "Grüße, 世界 😀 " : R"({"id":17,"name":"job"},)";
   std::string payload;
@@ -102,6 +114,7 @@ int main(int count, char** given) {
       send_all(clients[at], message);
     for (std::size_t due = clients.size(); received < due;) {
       for (const int client : readable_of(poller)) {
+        if (!is_echo && answer_ping(client)) continue;
         demand(recv(client, answer.data(), answer.size(), MSG_WAITALL) == std::ssize(answer) &&
                    answer == expected,
                "wrong answer");
