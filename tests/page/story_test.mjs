@@ -33,6 +33,7 @@ test('pictures of different moments are recognized', () => {
   assert.equal(torn(), false);
   assert.equal(torn(has(1, 5, { commit: 5 })), true);
   assert.equal(torn(has(1, 5, { commit: 5 }), has(2, 5)), false);
+  assert.equal(torn(has(1, 5, { commit: 5 }), has(2, 5, { durable: 4 })), true);
   assert.equal(torn(has(2, 6)), true);
   assert.equal(torn(has(2, 6, { log: [[1, 1]] })), false);
   const waits = Logs.prototype.draw.call({ width: 500, drawn: 0 }, pictured(has(2, 6)), 60_000);

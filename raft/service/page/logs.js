@@ -18,13 +18,13 @@ export function cellOf(server, index) {
 }
 
 // Live servers are pictured at different moments. Together, the pictures may show what Raft never does: an entry
-// that is committed without a majority, or that a follower has before its leader.
+// that is committed without a majority on disk, or that a follower has before its leader.
 export function isTorn(cluster) {
   const leader = cluster.leader();
   if (!leader || !(cluster.about.live || cluster.about.sampled)) return false;
   const members = cluster.members();
   const commit = Math.max(...members.map((server) => server.commit));
-  return 2 * members.filter(({ last }) => last >= commit).length <= leader.voters.length ||
+  return 2 * members.filter(({ last, durable }) => (durable ?? last) >= commit).length <= leader.voters.length ||
     members.some(({ last, log }) => last > leader.last && log.at(-1)?.[1] === leader.term);
 }
 
