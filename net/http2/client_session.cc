@@ -104,14 +104,14 @@ class Http2ClientSession::Layer final : public StreamLayer {
     constexpr std::size_t kQueuedFramesMax = 100'000;
     if (session == nullptr) return;
     session->receive({reinterpret_cast<const char*>(buffer_for_below().data()), bytes});
-    session->flush();
+    session->send_now();
     if (session->queued_frames() > kQueuedFramesMax) session->end(ENOBUFS, "it does not read");
   }
   void ended_below(int error) override {
     if (session != nullptr) session->end(error != 0 ? error : ECONNRESET);
   }
   void flushed_below(int error) override {
-    if (session != nullptr) error != 0 ? session->end(error) : session->flush();
+    if (session != nullptr) error != 0 ? session->end(error) : session->send_now();
   }
   void finished_below(int /*error*/) override {}
 };
@@ -122,7 +122,7 @@ Task<std::shared_ptr<Http2ClientSession>> Http2ClientSession::open(Stream stream
   stream.set_linger(Duration::zero());  // no request is left by then
   const auto session =
       std::make_shared<Http2ClientSession>(stream.give_core(), options, head_bytes_max);
-  session->flush();
+  session->send_now();
   session->layer_->begin();
   while (!session->has_settings() && !session->has_ended()) co_await session->changed_.wait();
   if (!session->has_settings())
@@ -139,11 +139,16 @@ Http2ClientSession::Http2ClientSession(StreamCore& core, const Http2Options& opt
       layer_(new Layer(*this)) {}
 
 Http2ClientSession::~Http2ClientSession() {
+  timers_.disarm(flush_);
   layer_->session = nullptr;
   core_.release();
 }
 
 void Http2ClientSession::flush() {
+  if (!flush_.armed() && !Loop::current().tearing_down()) timers_.arm(flush_, now());
+}
+
+void Http2ClientSession::send_now() {
   if (Loop::current().tearing_down()) return;
   if (core_.is_inherited()) return end(ECANCELED, "connected before fork()");
   while (!layer_->is_full_below()) {

@@ -20,7 +20,9 @@ class Http2ClientSession final : public Http2Session,
   Http2ClientSession(StreamCore& core, const Http2Options& options, std::size_t head_bytes_max);
   ~Http2ClientSession() override;
 
+  // Sends after the tasks that are ready, so that their requests share a write.
   void flush() override;
+  void send_now();
   [[nodiscard]] const std::string& peer_name() const override { return core_.name(); }
   [[nodiscard]] bool is_open() const override { return takes_requests() && !core_.is_inherited(); }
   [[nodiscard]] bool has_room() const override {
@@ -31,6 +33,12 @@ class Http2ClientSession final : public Http2Session,
 
  private:
   class Layer;
+  struct Flush final : coracle::TimerNode {
+    explicit Flush(Http2ClientSession& of) : session(of) {}
+    void expired() override { session.send_now(); }
+
+    Http2ClientSession& session;
+  };
 
   std::uint32_t traffic() override { return core_.transport().traffic(); }
   std::size_t unacknowledged_bytes() override { return core_.unacknowledged_bytes(); }
@@ -38,6 +46,7 @@ class Http2ClientSession final : public Http2Session,
   StreamCore& core_;
   Layer* layer_;  // belongs to the core
   std::string out_;
+  Flush flush_{*this};
 };
 
 // A stream that keeps its connection, and tells the server when it is given up.
@@ -47,10 +56,12 @@ class Http2ClientStream : private std::shared_ptr<Http2ClientSession>, public Ht
       : shared_ptr(of), Http2Stream(*of) {}
   ~Http2ClientStream() override { cancel(); }
 
+  // What has been flushed is sent first, as far as the connection takes it.
   void cancel() {
     if (is_closed()) return;
+    (*this)->send_now();
     Http2Stream::reset(Http2Code::cancel);
-    session.flush();
+    (*this)->send_now();
   }
 };
 

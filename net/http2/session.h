@@ -158,6 +158,7 @@ class Http2Session : private TimerNode {
   }
 
   const Http2Options options_;
+  TimerHeap& timers_ = Loop::current().timers();
   // Is notified when the peer's settings arrive, and at the end.
   Condition changed_;
 
@@ -175,7 +176,6 @@ class Http2Session : private TimerNode {
 
   nghttp2_session* raw_ = nullptr;
   const std::size_t head_bytes_max_;
-  TimerHeap& timers_ = Loop::current().timers();
   std::vector<Http2Stream*> streams_;
   Http2Stream* latest_ = nullptr;  // that was found
   std::size_t wide_windows_ = 0;

@@ -97,6 +97,30 @@ TEST_F(GrpcChannels, LongCallsBlockNoOthers) {
   });
 }
 
+TEST_F(GrpcChannels, CallsAndMessagesThatAreReadyTogetherShareAWrite) {
+  run([&](Client client) -> Task<> {
+    co_await client.EmptyCall(Empty());
+    co_await sleep_for(1s);
+    const std::uint64_t before = network.counters().segments_sent;
+    std::vector<Task<Empty>> calls;
+    for (int i = 0; i < 20; ++i) calls.push_back(client.EmptyCall({}));
+    co_await when_all(std::move(calls));
+    auto stream = co_await client.StreamingInputCall();
+    for (int i = 0; i < 20; ++i) co_await stream.send(with_zeros<proto::Piece>(10));
+    const proto::Total total = co_await stream.finish();
+    EXPECT_EQ(total.size(), 200);
+    EXPECT_EQ(network.counters().segments_sent - before, 4U);
+  });
+}
+
+TEST_F(GrpcChannels, ACallThatIsDroppedAtOnceStillArrives) {
+  run([](Client client) -> Task<> {
+    auto stream = co_await client.StreamingInputCall();
+    co_await stream.send(with_zeros<proto::Piece>(10'000));
+  });
+  EXPECT_GT(network.counters().bytes_delivered, 10'000U);
+}
+
 TEST_F(GrpcChannels, TakesUnixSockets) {
   for (const char* wrong : {"", "host", "http://a:1", "a:1,b"})
     EXPECT_THROW(GrpcChannel{wrong}, Error) << wrong;
