@@ -20,6 +20,8 @@ if(TARGET coracle_grpc)
   coracle_bench(http2_coracle SOURCES http/http2_coracle.cc USES http2)
   coracle_bench(grpc_coracle SOURCES rpc/grpc_coracle.cc)
   coracle_add_grpc(grpc_coracle rpc/grpc/echo.proto)
+  coracle_bench(grpc_load_coracle SOURCES rpc/grpc_load_coracle.cc)
+  coracle_add_grpc(grpc_load_coracle rpc/grpc/echo.proto)
 endif()
 
 # Its compile time is measured, not its speed.

@@ -1,4 +1,4 @@
-// What the clients for Coracle and for gRPC share: their options, and what they print. Both are
+// What the clients for Coracle and for gRPC share: their options, and what they print. All are
 // called like this, and keep a constant number of calls in flight:
 //
 //   load --port P --connections N --in-flight N --bytes B --seconds S [--warmup S] --server-pid P
@@ -69,9 +69,10 @@ class Progress {
   // Prints the figures of the time since `begin`, as one line of key=value pairs.
   void print_since(const Progress& begin) const {
     const auto calls = static_cast<double>(calls_ - begin.calls_);
-    std::printf("calls=%.0f per_second=%.1f cpu_ns=%.1f\n", calls,
+    std::printf("calls=%.0f per_second=%.1f cpu_ns=%.1f client_cpu_ns=%.1f\n", calls,
                 calls * 1e9 / static_cast<double>(now_ns_ - begin.now_ns_),
-                static_cast<double>(cpu_ns_ - begin.cpu_ns_) / calls);
+                static_cast<double>(cpu_ns_ - begin.cpu_ns_) / calls,
+                static_cast<double>(client_cpu_ns_ - begin.client_cpu_ns_) / calls);
   }
 
  private:
@@ -84,6 +85,7 @@ class Progress {
   std::uint64_t calls_;
   std::int64_t now_ns_;
   std::int64_t cpu_ns_ = 0;  // of all threads of the server
+  std::int64_t client_cpu_ns_ = read(CLOCK_PROCESS_CPUTIME_ID);
 };
 
 }  // namespace bench::rpc

@@ -21,6 +21,7 @@ HEADINGS = ["connections", "in flight", "server", "calls/s", "CPU us/call", "CPU
             "ratio p25", "ratio p75"]
 OUR_GRPC = "coracle grpc"
 GRPC = "bench/rpc/grpc"  # a CMake project
+CLIENT_HEADINGS = ["connections", "in flight", "client", "calls/s", "CPU us/call", "CPU ratio"]
 
 Figures = dict[str, float]  # what a client prints
 
@@ -92,6 +93,25 @@ def measure_with_h2load(chosen: argparse.Namespace, servers: dict[str, tuple[str
             "/bench.rpc.Echo/Call", more))
 
 
+def compare_grpc(chosen: argparse.Namespace, servers: dict[str, tuple[str, str]], connections: int,
+                 in_flight: int, taken: dict[str, list[Figures]]
+                 ) -> tuple[list[object], list[list[object]]]:
+    """A row that compares both gRPC servers under each client, and rows that compare clients."""
+    ours = os.path.join(chosen.binaries, "grpc_load_coracle")
+    called = measure_setting(chosen, {"grpc": (servers["grpc"][0], ours),
+                                      OUR_GRPC: (servers[OUR_GRPC][0], ours),
+                                      "grpc++ client": servers[OUR_GRPC]}, connections, in_flight)
+    busy = measure_with_h2load(chosen, servers, connections, in_flight)
+    shares = [statistics.median(ratios(rounds, OUR_GRPC, "grpc", key))
+              for rounds, key in ((taken, "cpu_ns"), (called, "cpu_ns"), (busy, "cpu_us"))]
+    return [connections, in_flight, *shares], [
+        [connections, in_flight, name,
+         statistics.median(each["per_second"] for each in called[who]),
+         statistics.median(each["client_cpu_ns"] for each in called[who]) / 1000,
+         statistics.median(ratios(called, who, "grpc++ client", "client_cpu_ns"))]
+        for name, who in (("grpc++", "grpc++ client"), ("coracle", OUR_GRPC))]
+
+
 def summarize(connections: int, in_flight: int,
               taken: dict[str, list[Figures]]) -> list[list[object]]:
     rows: list[list[object]] = []
@@ -111,15 +131,15 @@ def main() -> None:
     raw: list[list[object]] = []
     groups = []
     shares = []
+    clients = []
     for connections, in_flight in itertools.product(chosen.connections, chosen.in_flight):
         taken = measure_setting(chosen, servers, connections, in_flight)
         summary = summarize(connections, in_flight, taken)
         rows += summary
         if OUR_GRPC in taken:
-            busy = measure_with_h2load(chosen, servers, connections, in_flight)
-            shares.append([connections, in_flight,
-                           statistics.median(ratios(taken, OUR_GRPC, "grpc", "cpu_ns")),
-                           statistics.median(ratios(busy, OUR_GRPC, "grpc", "cpu_us"))])
+            of_servers, of_clients = compare_grpc(chosen, servers, connections, in_flight, taken)
+            shares.append(of_servers)
+            clients += of_clients
         raw += [[connections, in_flight, who, number, *figure.values()]
                 for who, figures in taken.items() for number, figure in enumerate(figures)]
         groups.append((f"{connections} connections, {in_flight} in flight",
@@ -129,10 +149,13 @@ def main() -> None:
                HEADINGS, rows)
     if shares:
         table.show("Coracle's gRPC server: CPU ratio to grpc++ in the same round",
-                   ["connections", "in flight", "client: grpc++", "client: h2load"], shares,
+                   ["connections", "in flight", "client: grpc++", "client: coracle",
+                    "client: h2load"], shares,
                    targets="required 0.5 with 64 in flight, and below 1 with one; goal 0.25")
+        table.show("The client's CPU time for calls to Coracle's gRPC server; ratio to grpc++ in "
+                   "the same round", CLIENT_HEADINGS, clients)
     table.save(os.path.join(chosen.out, "rpc.csv"), HEADINGS, rows)
     table.save(os.path.join(chosen.out, "rpc_rounds.csv"),
-               ["connections", "in flight", "server", "round", "calls", "per_second", "cpu_ns"],
-               raw)
+               ["connections", "in flight", "server", "round", "calls", "per_second", "cpu_ns",
+                "client_cpu_ns"], raw)
     chart.bars(os.path.join(chosen.out, "rpc.svg"), "RPC: server's CPU per call", "us", groups)
