@@ -97,6 +97,7 @@ class GrpcStream {
   }
 
   // For a call with one reply: calls close_send(), and waits for that reply and the status.
+  //   Canceled   loses nothing, and does not cancel the call.
   [[nodiscard]] Task<Reply> finish() {
     Reply reply;
     co_await any_->finish(reply);

@@ -28,9 +28,9 @@ Task<> GrpcClientCall::begin(std::string request) {
 
 Task<> GrpcClientCall::attempt() {
   GrpcChannel::Server* const server =
-      co_await channel_.choose_server(deadline_, details_.waits_for_ready);
+      co_await channel_.choose_server(deadline(), details_.waits_for_ready);
   if (failure_) co_return;
-  ++attempts_;
+  if (stream_ != nullptr && !stream_->connection().is_used_up()) ++refusals_;
   stream_ = std::make_shared<Http2ClientStream>(GrpcChannel::session_of(*server));
   send_head(*server);
   stream_->send_data(*sent_);
@@ -38,16 +38,21 @@ Task<> GrpcClientCall::attempt() {
   stream_->session.flush();
 }
 
+// A task that is under the deadline itself is canceled then, and should see only that.
+TimePoint GrpcClientCall::deadline() const {
+  return current_deadline() <= told_deadline_ ? deadline_ : told_deadline_;
+}
+
 bool GrpcClientCall::must_repeat() const {
-  constexpr std::size_t kAttempts = 4;
+  constexpr std::size_t kRefusalsMax = 3;
   return stream_->reset_code() == Http2Code::refused_stream && !stream_->received().has_head &&
-         sent_ && !failure_ && attempts_ < kAttempts;
+         sent_ && !failure_ && (refusals_ < kRefusalsMax || stream_->connection().is_used_up());
 }
 
 Task<> GrpcClientCall::await_change() {
   if (!must_repeat()) {
     const auto awaited = stream_;  // another task may replace it
-    co_await awaited->changed.wait_until(deadline_);
+    co_await awaited->changed.wait_until(deadline());
     co_return;
   }
   const Mutex::Guard turn = co_await repeating_.lock();
@@ -113,14 +118,17 @@ Task<bool> GrpcClientCall::send_frame(std::string frame) {
       if (sent_) sent_->append(frame);
       stream_->send_data(std::move(frame));
       stream_->session.flush();
+      co_await YieldPoint();
       co_return true;
     }
+    gather_reply();  // a server that answers early reads no more, and its status follows the reply
     co_await await_change();
   }
   co_return false;
 }
 
 Task<bool> GrpcClientCall::receive(google::protobuf::MessageLite& reply) {
+  co_await YieldPoint();
   while (!take_reply(reply)) {
     if (has_succeeded()) {
       if (reader_.has_begun()) fail({GrpcCode::internal, "a reply is cut off"});
@@ -133,9 +141,10 @@ Task<bool> GrpcClientCall::receive(google::protobuf::MessageLite& reply) {
 
 Task<> GrpcClientCall::finish(google::protobuf::MessageLite& reply) {
   close_send();
-  const bool has_one = co_await receive(reply);
-  const bool has_more = co_await receive(reply);
-  if (!has_one || has_more) fail({GrpcCode::internal, "the server has not sent exactly one reply"});
+  const auto has_several = [this] { return gather_reply() && !stream_->input().empty(); };
+  while (!has_several() && !has_succeeded()) co_await await_change();
+  if (has_several() || !take_reply(reply))
+    fail({GrpcCode::internal, "the server has not sent exactly one reply"});
 }
 
 bool GrpcClientCall::take_head() {
@@ -150,11 +159,19 @@ bool GrpcClientCall::take_head() {
   return true;
 }
 
-bool GrpcClientCall::take_reply(google::protobuf::MessageLite& reply) {
+bool GrpcClientCall::gather_reply() {
   if (!take_head()) return false;
   try {
     stream_->consume(reader_.add(stream_->input()));
-    if (!reader_.is_whole()) return false;
+    return reader_.is_whole();
+  } catch (const GrpcError& too_long) {
+    fail(too_long);
+  }
+}
+
+bool GrpcClientCall::take_reply(google::protobuf::MessageLite& reply) {
+  if (!gather_reply()) return false;
+  try {
     parse_grpc_message(reader_.take(HttpHeaders(stream_->received().lines)), reply);
     return true;
   } catch (const GrpcError& malformed) {
@@ -174,7 +191,7 @@ bool GrpcClientCall::has_succeeded() {
       throw GrpcError(*status);
     return true;
   }
-  if (now() >= deadline_) fail({GrpcCode::deadline_exceeded, "the deadline has passed"});
+  if (now() >= deadline()) fail({GrpcCode::deadline_exceeded, "the deadline has passed"});
   if (!stream_->is_closed() || must_repeat()) return false;
   const Http2Code code = stream_->reset_code().value_or(Http2Code::refused_stream);
   throw GrpcError(code == Http2Code::refused_stream      ? GrpcCode::unavailable

@@ -25,10 +25,13 @@ class GrpcClientCall final : public GrpcAnyStream {
  private:
   [[nodiscard]] Task<> attempt();
   void send_head(const GrpcChannel::Server& server);
+  [[nodiscard]] TimePoint deadline() const;
   [[nodiscard]] bool must_repeat() const;
   [[nodiscard]] Task<> await_change();
   [[nodiscard]] bool take_head();
   [[nodiscard]] Task<bool> send_frame(std::string frame);
+  // Returns    whether the next reply is whole.
+  bool gather_reply();
   [[nodiscard]] bool take_reply(google::protobuf::MessageLite& reply);
   // Returns    whether the call has ended with `ok`; throws any other end.
   [[nodiscard]] bool has_succeeded();
@@ -40,7 +43,7 @@ class GrpcClientCall final : public GrpcAnyStream {
   GrpcCall& details_;
   const TimePoint deadline_;
   const TimePoint told_deadline_;  // or that of its first task
-  std::size_t attempts_ = 0;
+  std::size_t refusals_ = 0;       // of earlier attempts
   std::shared_ptr<Http2ClientStream> stream_;
   std::optional<std::string> sent_;  // while it may be repeated
   Mutex repeating_;

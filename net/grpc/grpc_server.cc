@@ -10,6 +10,8 @@
 namespace coracle::net {
 namespace {
 
+constexpr Duration kCancelJitter = std::chrono::milliseconds(2);
+
 class GrpcServerCall final : public GrpcContext {
  public:
   GrpcServerCall(HttpRequest& request, HttpResponseStream& response, std::size_t bytes_max,
@@ -40,6 +42,7 @@ class GrpcServerCall final : public GrpcContext {
 
   // A request counts as held until the next one is asked for.
   Task<bool> receive(google::protobuf::MessageLite& message, bool is_due) override {
+    if (!is_due) co_await YieldPoint();
     if (!reader_.has_begun()) hold(0);
     for (;;) {
       if (reply_size_.bytes() > HeldBytes::kFreeBytes && !exchange_.has_guessed() &&
@@ -112,6 +115,7 @@ class GrpcServerCall final : public GrpcContext {
     exchange_.session.flush();
     if (is_full()) co_await exchange_.await_output(/*until_end=*/false);
     hold(held_);
+    co_await YieldPoint();
   }
 
   // nghttp2 sends no more than 64 KiB, and the status must not be lost with them.
@@ -248,13 +252,20 @@ Task<> GrpcServer::answer(Method& method, HttpRequest& request, HttpResponseStre
     throw HttpError(415, "this is gRPC, which needs HTTP/2 and application/grpc");
   GrpcServerCall call(request, response, method.bytes_max, method.reply_size);
   std::optional<GrpcError> failure;
+  TimePoint gives_up_at = kNever;
   const auto report = [&](GrpcCode status) {
     if (is_fault_of_server(status)) HttpExchange::of(request).count_as_failed();
     for (const auto& hook : hooks_) hook(call, status);
   };
+  const auto report_end = [&] {
+    report(now() >= gives_up_at ? GrpcCode::deadline_exceeded : GrpcCode::canceled);
+  };
   try {
     if (call.timeout) {
-      const Duration left = parse_grpc_timeout(*call.timeout) - (now() - request.arrived());
+      const Duration timeout = parse_grpc_timeout(*call.timeout);
+      // A client cancels at its own deadline, which it has told us rounded up.
+      gives_up_at = deadline_after(request.arrived(), timeout - timeout / 50 - kCancelJitter);
+      const Duration left = timeout - (now() - request.arrived());
       bool in_time = left > Duration::zero();
       if (in_time) in_time = co_await try_for(left, [&] { return method.handler(call); });
       if (!in_time) failure.emplace(GrpcCode::deadline_exceeded, "the deadline has passed");
@@ -262,11 +273,11 @@ Task<> GrpcServer::answer(Method& method, HttpRequest& request, HttpResponseStre
       co_await method.handler(call);
     }
   } catch (const Canceled&) {
-    report(GrpcCode::canceled);
+    report_end();
     throw;
   } catch (const std::exception& thrown) {
     if (call.is_closed()) {
-      report(GrpcCode::canceled);
+      report_end();
       throw;
     }
     failure = status_for(thrown, request);

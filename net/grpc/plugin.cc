@@ -20,8 +20,9 @@ using Variables = std::map<std::string, std::string>;
 // As protobuf does, it adds `_` to a keyword.
 std::string identifier_for(const std::string& name) {
   constexpr std::string_view kKeywords =
-      " alignas alignof and and_eq asm auto bitand bitor bool break case catch char class compl "
-      "concept const const_cast consteval constexpr constinit continue decltype default delete do "
+      " alignas alignof and and_eq asm auto bitand bitor bool break case catch char char8_t "
+      "char16_t char32_t class co_await co_return co_yield compl concept const const_cast "
+      "consteval constexpr constinit continue decltype default delete do "
       "double dynamic_cast else enum explicit export extern false float for friend goto if inline "
       "int long mutable namespace new noexcept not not_eq nullptr operator or or_eq private "
       "protected public register reinterpret_cast requires return short signed sizeof static "
@@ -47,6 +48,16 @@ std::string class_for(const pb::ServiceDescriptor& service, std::string suffix) 
   return name + suffix;
 }
 
+// The generated classes have members of their own.
+std::string function_for(const pb::MethodDescriptor& method) {
+  const std::string given(method.name());
+  std::string name = identifier_for(given);
+  while (name == "GrpcService" || name == "add_grpc_method" || name == "channel_" ||
+         (name != given && method.service()->FindMethodByName(name) != nullptr))
+    name += '_';
+  return name;
+}
+
 Variables variables_of(const pb::MethodDescriptor& method) {
   const std::string net = "::coracle::net::";
   const std::string request = pb::compiler::cpp::QualifiedClassName(method.input_type());
@@ -59,7 +70,7 @@ Variables variables_of(const pb::MethodDescriptor& method) {
       {"net", net},
       {"base", class_for(*method.service(), "Base")},
       {"method", std::string(method.name())},
-      {"name", identifier_for(std::string(method.name()))},
+      {"name", function_for(method)},
       {"path", "/" + std::string(method.service()->full_name()) + "/" + std::string(method.name())},
       {"returned", writes ? "" : reply},
       {"input", reads ? net + "GrpcReader<" + request + ">" : "const " + request + "&"},

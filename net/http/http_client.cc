@@ -182,7 +182,7 @@ Task<HttpDownload> HttpClient::begin(std::shared_ptr<const HttpClientRequest> re
 Task<std::unique_ptr<HttpResponseSource>> HttpClient::begin_shared(
     std::shared_ptr<const HttpClientRequest> request, const HttpUrl& url, bool may_repeat) {
   constexpr int kAttempts = 4;
-  for (int attempt = 1;; ++attempt) {
+  for (int attempt = 1;;) {
     const std::shared_ptr<Mutex> turns = turns_for(url);
     std::optional<Mutex::Guard> turn;
     if (shared_->find(url) == nullptr) turn.emplace(co_await turns->lock());
@@ -206,7 +206,8 @@ Task<std::unique_ptr<HttpResponseSource>> HttpClient::begin_shared(
       const bool was_refused =
           error.code() == std::errc::connection_refused && !request->body_source();
       const bool was_stale = may_repeat && was_used && attempt == 1 && !connection->is_open();
-      if (attempt == kAttempts || !(was_refused || was_stale)) throw;
+      if (was_refused && connection->is_used_up()) continue;
+      if (attempt++ == kAttempts || !(was_refused || was_stale)) throw;
     }
   }
 }

@@ -19,6 +19,9 @@ class HttpSharedConnection {
   // Return     whether it takes further requests; and whether it takes one now.
   [[nodiscard]] virtual bool is_open() const = 0;
   [[nodiscard]] virtual bool has_room() const = 0;
+  // Returns    whether it has refused requests only because it has served enough others, as nginx
+  // does after 1,000. Repeating those is progress, however often it is needed.
+  [[nodiscard]] virtual bool is_used_up() const = 0;
 
   //   Throws     Error; ECONNREFUSED if the server has not processed the request.
   [[nodiscard]] virtual Task<std::unique_ptr<HttpResponseSource>> exchange(

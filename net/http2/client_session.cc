@@ -41,6 +41,7 @@ class Http2Download final : public HttpResponseSource {
   }
 
   Task<std::size_t> read(std::span<std::byte> into) override {
+    co_await YieldPoint();
     while (stream_.input().empty() && !stream_.received().has_ended) co_await advance();
     co_return stream_.take(into);
   }
@@ -66,6 +67,7 @@ class Http2Download final : public HttpResponseSource {
     if (!uploads_) trailers_ = trailers_to_send(*request_);
     uploads_ ? stream_.send_data(std::move(piece)) : stream_.send_end(trailers_.view());
     stream_.session.flush();
+    co_await YieldPoint();
   }
 
   HttpHeaderList trailers_;

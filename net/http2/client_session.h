@@ -28,6 +28,7 @@ class Http2ClientSession final : public Http2Session,
   [[nodiscard]] bool has_room() const override {
     return streams().size() < std::max<std::size_t>(peer_streams_max(), 1);
   }
+  [[nodiscard]] bool is_used_up() const override { return has_had_its_share(); }
   Task<std::unique_ptr<HttpResponseSource>> exchange(
       std::shared_ptr<const HttpClientRequest> request, const HttpUrl& url) override;
 
@@ -56,6 +57,7 @@ class Http2ClientStream : private std::shared_ptr<Http2ClientSession>, public Ht
       : shared_ptr(of), Http2Stream(*of) {}
   ~Http2ClientStream() override { cancel(); }
 
+  [[nodiscard]] const Http2ClientSession& connection() const { return *get(); }
   // What has been flushed is sent first, as far as the connection takes it.
   void cancel() {
     if (is_closed()) return;

@@ -75,6 +75,7 @@ Task<> Http2Exchange::drop_rest() {
 // ---- The request ----
 
 Task<std::size_t> Http2Exchange::read_body(std::span<std::byte> into) {
+  co_await YieldPoint();
   if (input().empty() && !received().has_ended) co_await await_input();
   co_return take(into);
 }
@@ -140,6 +141,7 @@ Task<> Http2Exchange::write_piece(std::string_view piece) {
   if (unsent_bytes() >= kUnsentBytesMax || is_closed()) co_await await_output(/*until_end=*/false);
   send_data(std::string(piece));
   session.flush();
+  co_await YieldPoint();
 }
 
 Task<> Http2Exchange::end_body(std::string_view rest) {

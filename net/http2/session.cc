@@ -98,7 +98,7 @@ struct Http2Session::Callbacks {
                 quote(view_of(frame.opaque_data, frame.opaque_data_len), 100);
   }
 
-  static int received(Raw /*raw*/, Frame frame, void* own) {
+  static int received(Raw raw, Frame frame, void* own) {
     Http2Session& self = session(own);
     if (Http2Stream* const to =
             frame->hd.type <= NGHTTP2_HEADERS ? stream(own, frame->hd.stream_id) : nullptr) {
@@ -109,6 +109,10 @@ struct Http2Session::Callbacks {
       self.changed_.notify_all();
     } else if (frame->hd.type == NGHTTP2_GOAWAY) {
       note_goaway(self, frame->goaway, "it says ");
+      const auto last = static_cast<std::uint32_t>(frame->goaway.last_stream_id);
+      self.has_taken_some_ = last > 0 && last < nghttp2_session_get_next_stream_id(raw);
+    } else if (frame->hd.type == NGHTTP2_RST_STREAM) {
+      self.has_refused_ |= frame->rst_stream.error_code == NGHTTP2_REFUSED_STREAM;
     } else if (frame->hd.type == NGHTTP2_PING && self.has_announced_end_ &&
                (frame->hd.flags & NGHTTP2_FLAG_ACK) != 0 &&
                frame->ping.opaque_data[0] == kLastPing[0]) {
@@ -170,6 +174,8 @@ Http2Session::Http2Session(HttpSide side, const Http2Options& options, std::size
   nghttp2_option* chosen = nullptr;
   if (nghttp2_option_new(&chosen) != 0) throw std::bad_alloc();
   nghttp2_option_set_no_auto_window_update(chosen, 1);
+  // gRPC's libraries send values that end with a space. HttpHeaders trims them.
+  nghttp2_option_set_no_rfc9113_leading_and_trailing_ws_validation(chosen, 1);
   // These count by the real clock, and disconnect honest clients that cancel much: see
   // take_overhead().
   nghttp2_option_set_stream_reset_rate_limit(chosen, kUnlimited, 0);

@@ -149,6 +149,9 @@ class Http2Session : private TimerNode {
   [[nodiscard]] Error failure() const;
   [[nodiscard]] bool has_settings() const { return has_settings_; }
   [[nodiscard]] bool takes_requests() const;
+  // Returns    whether the server has said with GOAWAY that it takes some requests, and has refused
+  // only those after them.
+  [[nodiscard]] bool has_had_its_share() const { return has_taken_some_ && !has_refused_; }
   [[nodiscard]] std::size_t peer_streams_max() const;
   [[nodiscard]] std::size_t queued_frames() const;
   // Returns    how many frames have arrived since the last call that were not part of a message.
@@ -188,6 +191,8 @@ class Http2Session : private TimerNode {
   bool awaits_pong_ = false;
   bool has_announced_end_ = false;
   bool has_settings_ = false;
+  bool has_taken_some_ = false;
+  bool has_refused_ = false;
   int error_ = 0;
   std::string why_;
 };

@@ -24,6 +24,7 @@ Task<std::optional<WebSocketMessage>> WebSocketCore::receive() {
     --receivers_;
     if (group_ == nullptr) changed_.notify_all();
   });
+  if (!inbox_.empty()) co_await YieldPoint();
   while (inbox_.empty()) {
     if (close_code_ != 0 && is_closing_) {
       if (failure_) std::rethrow_exception(failure_);

@@ -53,6 +53,7 @@ Task<> WebSocketCore::send_in_turn(std::string frame) {
     co_await advanced_.wait();
   if (is_closing_) refuse_to_send();
   enqueue(std::make_shared<std::string>(std::move(frame)), waits);
+  if (!waits) co_await YieldPoint();
   for (const std::uint64_t own = enqueued_; waits && std::min(finished_, last_kept_) < own;) {
     if (!writes_backlog_) refuse_to_send();
     co_await advanced_.wait();

@@ -78,6 +78,18 @@ class Leaf {
   Phase phase_ = Phase::idle;
 };
 
+// Never waits, but counts as a ready result. For an operation that is a Task, and has found a
+// buffer ready: a loop of those must also yield, and notice its cancellation.
+class [[nodiscard]] YieldPoint final : public Leaf {
+ public:
+  static bool try_complete() { return true; }
+  void start() {}
+  void take() const {}
+  void on_cancel() override {}
+  void on_tear_down() override {}
+  [[nodiscard]] const char* waits_for() const override { return "its next turn"; }
+};
+
 template <class T>
 concept LeafOperation = std::derived_from<T, Leaf>;
 

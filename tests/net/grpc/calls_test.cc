@@ -2,6 +2,7 @@
 
 #include <coracle/net/grpc/wire.h>
 #include "tests/net/grpc/grpc_world.h"
+#include "tests/net/http/turns.h"
 #include "tests/runtime/sweep.h"
 
 namespace coracle::net {
@@ -94,6 +95,77 @@ TEST_F(GrpcCalls, ASenderWaitsForItsHandler) {
     });
     EXPECT_LT(sent, 15);
   });
+}
+
+TEST_F(GrpcCalls, LoopsThatNeverWaitYield) {
+  using Requests = GrpcReader<proto::StreamRequest>;
+  on_b.on_duplex = [](Requests requests, GrpcWriter<proto::Piece> replies) -> Task<> {
+    const proto::Piece piece;
+    co_await expect_to_yield([&] { return replies.send(piece); });
+    co_await sleep_for(1s);
+    co_await expect_to_yield([&] { return requests.receive(); });
+  };
+  run([](Client client) -> Task<> {
+    const proto::StreamRequest request;
+    auto stream = co_await client.FullDuplexCall();
+    co_await expect_to_yield([&] { return stream.send(request); });
+    co_await sleep_for(500ms);
+    co_await expect_to_yield([&] { return stream.receive(); });
+    co_await sleep_for(1s);
+  });
+  EXPECT_EQ(finished, "OK ");
+}
+
+TEST_F(GrpcCalls, ALargeReplyEndsAnUploadEarly) {
+  on_b.on_duplex = [](auto /*requests*/, GrpcWriter<proto::Piece> replies) -> Task<> {
+    co_await replies.send(with_zeros<proto::Piece>(2'000'000));
+  };
+  run([](Client client) -> Task<> {
+    const auto request = with_zeros<proto::StreamRequest>(10'000);
+    GrpcCall call{.timeout = 1s};
+    auto stream = co_await client.FullDuplexCall(call);
+    while (co_await stream.send(request)) continue;
+    const proto::Piece reply = co_await stream.finish();
+    EXPECT_EQ(reply.payload().body().size(), 2'000'000U);
+  });
+}
+
+TEST_F(GrpcCalls, FinishWantsOneReplyAndLosesNothingIfCanceled) {
+  int count = 0;
+  on_b.on_duplex = [&](auto /*requests*/, GrpcWriter<proto::Piece> replies) -> Task<> {
+    for (int i = 0; i < count; ++i) co_await replies.send(with_zeros<proto::Piece>(100'000));
+    co_await sleep_for(2s);
+  };
+  run([&](Client client) -> Task<> {
+    for (const char* outcome : {"INTERNAL", "OK", "INTERNAL"}) {
+      auto stream = co_await client.FullDuplexCall();
+      if (count < 2) co_await try_for(1s, stream.finish());
+      co_await expect_outcome(outcome, stream.finish());
+      ++count;
+    }
+  });
+}
+
+TEST_F(GrpcCalls, AStreamKeepsTheDeadlineOfItsOpeningWithoutTheServer) {
+  at(100ms, [&] { network.partition({&a}, {&b}); });
+  run([](Client client) -> Task<> {
+    auto stream = co_await with_timeout(1s, client.FullDuplexCall());
+    co_await expect_outcome("DEADLINE_EXCEEDED", stream.receive());
+    EXPECT_EQ(since_begin(), 1s);
+    const auto reply = co_await try_for(1s, client.EmptyCall(Empty()));  // which does not throw
+    EXPECT_FALSE(reply);
+  });
+}
+
+TEST_F(GrpcCalls, AClientThatCancelsAtItsDeadlineHasMissedIt) {
+  on_b.on_empty_call = taking(1h);
+  run([](Client client) -> Task<> {
+    for (const Duration patience : {9950ms, 9500ms}) {
+      GrpcCall call{.timeout = 10s};
+      co_await when_any(client.EmptyCall(Empty(), call), sleep_for(patience));
+    }
+  });
+  EXPECT_EQ(finished, "DEADLINE_EXCEEDED CANCELLED ");
 }
 
 TEST_F(GrpcCalls, MessagesHaveALimitAlsoWhenCompressed) {

@@ -2,6 +2,7 @@
 
 #include <coracle/net/unix.h>
 #include "tests/net/grpc/grpc_world.h"
+#include "tests/net/http2/frames.h"
 
 namespace coracle::net {
 namespace {
@@ -39,6 +40,52 @@ TEST_F(GrpcChannels, OnlyACallThatWasRefusedIsRepeated) {
     co_await expect_outcome("UNAVAILABLE", client.EmptyCall(Empty()));
   });
   EXPECT_EQ(on_b.calls, 3);
+}
+
+// Says `answer` on each connection, once its requests have arrived.
+Task<> answer_each_connection(const std::string& answer, int& connections) {
+  TcpListener listener = TcpListener::listen(Address::loopback(7000));
+  for (;;) {
+    TcpStream stream = co_await listener.accept();
+    ++connections;
+    const std::string settings = by_hand::frame(by_hand::kSettings, 0, 0);
+    co_await stream.write(settings);
+    co_await sleep_for(100ms);
+    co_await stream.write(answer);
+    co_await sleep_for(100ms);
+  }
+}
+
+TEST_F(GrpcChannels, RefusedRequestsAreRepeatedWhileEachConnectionServesSome) {
+  using namespace by_hand;
+  const auto last_is = [](std::size_t id) {
+    return frame(kGoaway, 0, 0, big_endian(id) + big_endian(0));
+  };
+  const std::string one = frame(kHeaders, 5, 1, "\x88" + field("grpc-status", "5")) + last_is(1);
+  run([&](Client) -> Task<> {
+    GrpcChannel channel("127.0.0.1:7000");
+    const Http2 http2({.without_tls = true});
+    HttpClient http({.http2 = &http2});
+    for (const std::string& answer : {one, last_is(0), reset_of(1, 7) + last_is(1)}) {
+      const bool serves = answer == one;
+      for (const bool is_grpc : {true, false}) {
+        const auto ask = [&]() -> Task<> {
+          if (is_grpc) {
+            co_await expect_outcome(serves ? "NOT_FOUND" : "UNAVAILABLE",
+                                    Client(channel).EmptyCall(Empty()));
+          } else {
+            const std::error_code code = co_await code_of(http.get("http://127.0.0.1:7000/"));
+            EXPECT_EQ(!code, serves);
+          }
+        };
+        std::vector<Task<>> calls;
+        for (int i = 0; i < 10; ++i) calls.push_back(ask());
+        int connections = 0;
+        co_await when_any(answer_each_connection(answer, connections), when_all(std::move(calls)));
+        EXPECT_EQ(connections, serves ? 10 : 4);
+      }
+    }
+  });
 }
 
 TEST_F(GrpcChannels, ReconnectsWithBackoff) {

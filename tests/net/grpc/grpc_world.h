@@ -16,7 +16,13 @@ struct GrpcWorld : TwoHosts {
       if (on_empty_call) co_await on_empty_call(call);
       co_return request;
     }
+    Task<> FullDuplexCall(GrpcContext& call, GrpcReader<proto::StreamRequest> requests,
+                          GrpcWriter<proto::Piece> replies) override {
+      return on_duplex ? on_duplex(requests, replies)
+                       : InteropService::FullDuplexCall(call, requests, replies);
+    }
     std::function<Task<>(GrpcContext&)> on_empty_call;
+    std::function<Task<>(GrpcReader<proto::StreamRequest>, GrpcWriter<proto::Piece>)> on_duplex;
     int calls = 0;
   };
 

@@ -4,42 +4,19 @@
 #include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/shielded.h>
 #include "tests/net/http/http_world.h"
+#include "tests/net/http2/frames.h"
 
 namespace coracle::net {
 namespace {
 
 using namespace std::literals;
+using namespace by_hand;
 
-enum FrameType : char {
-  kData,
-  kHeaders,
-  kPriority,
-  kReset,
-  kSettings,
-  kPing = 6,
-  kGoaway,
-  kWindow,
-  kContinuation
-};
-
-std::string big_endian(std::size_t number) {
-  return {static_cast<char>(number >> 24U), static_cast<char>(number >> 16U),
-          static_cast<char>(number >> 8U), static_cast<char>(number)};
-}
-std::string frame(char type, char flags, std::size_t id, const std::string& body = "") {
-  return big_endian(body.size()).substr(1) + type + flags + big_endian(id) + body;
-}
-std::string field(const std::string& name, const std::string& value) {
-  return "\0"s + static_cast<char>(name.size()) + name + static_cast<char>(value.size()) + value;
-}
 // By default, the request ends with it.
 std::string ask_for(std::size_t id, const std::string& path, char flags = 5,
                     const std::string& more = "") {
   return frame(kHeaders, flags, id,
                "\x82\x86" + field(":authority", "b") + field(":path", path) + more);
-}
-std::string reset_of(std::size_t id, std::size_t code) {
-  return frame(kReset, 0, id, big_endian(code));
 }
 const std::string kPreface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(kSettings, 0, 0);
 const std::string kOnePing = frame(kPing, 0, 0, "12345678");
@@ -193,6 +170,10 @@ TEST_F(Http2Frames, MalformedRequestsEndOnlyTheirStream) {
     EXPECT_EQ(count_of(ask(kPreface + ask_for(1, "/", 5, more) + ask_for(3, "/")), "<b>"), 1)
         << more.substr(0, 20);
   }
+}
+
+TEST_F(Http2Frames, BlanksAroundAValueAreDropped) {
+  EXPECT_EQ(count_of(ask(kPreface + ask_for(1, "/", 5, field("cookie", " a=1 "))), "<a=1b>"), 1);
 }
 
 TEST_F(Http2Frames, AnUploadMayWaitForAnother) {

@@ -5,6 +5,7 @@
 
 #include <coracle/runtime/combinators.h>
 #include "tests/net/http/http_world.h"
+#include "tests/net/http/turns.h"
 #include "tests/net/tls/certificates.h"
 
 namespace coracle::net {
@@ -102,6 +103,31 @@ TEST_P(BothVersions, HaveTrailersInBothDirections) {
     EXPECT_EQ(response.body().size(), size);
     EXPECT_EQ(response.trailers().find("Sum"), "a   " + std::to_string(size));
   }
+}
+
+TEST(Http2Bodies, LoopsThatNeverWaitYield) {
+  std::array<std::byte, 1> one{};
+  const auto handler = [&](HttpRequest& request, HttpResponseStream& response) -> Task<> {
+    co_await sleep_for(1s);
+    co_await expect_to_yield([&] { return request.read(one); });
+    co_await expect_to_yield([&] { return response.write("x"); });
+  };
+  HttpWorld world([&](HttpServer& server) { server.post("/", handler); }, {.http2 = &kAssumed});
+  world.run_client(
+      [&](HttpClient& client) -> Task<> {
+        int pieces = 0;
+        std::set<std::uint64_t> turns;
+        HttpClientRequest request("POST", world.url("/"));
+        request.set_body([&](std::span<std::byte>) -> Task<std::size_t> {
+          turns.insert(Loop::current().resumptions());
+          co_return pieces++ < 300 ? 1 : 0;
+        });
+        HttpDownload download = co_await client.open(request);
+        EXPECT_GT(turns.size(), 1U);
+        co_await sleep_for(1s);
+        co_await expect_to_yield([&] { return download.read(one); });
+      },
+      {.http2 = &kAssumed});
 }
 
 TEST_P(BothVersions, ABrokenResponseIsNoticedAndHarmsNoOther) {

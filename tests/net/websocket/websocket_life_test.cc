@@ -3,6 +3,7 @@
 #include <csignal>
 
 #include <coracle/runtime/combinators.h>
+#include "tests/net/http/turns.h"
 #include "tests/net/websocket/websocket_world.h"
 
 namespace coracle::net {
@@ -52,6 +53,18 @@ TEST(WebSockets, NeedNoCodeForPingsAndClosing) {
   world.world.run_for(6s);
   EXPECT_EQ(world.handlers, 0);
   EXPECT_EQ(world.logged, "");
+}
+
+TEST(WebSockets, LoopsThatNeverWaitYield) {
+  WebSocketWorld world({}, [](WebSocket& socket) -> Task<> {
+    co_await sleep_for(1s);
+    co_await expect_to_yield([&] { return socket.send("a"); });
+    co_await expect_to_yield([&] { return socket.receive(); });
+  });
+  world.talk([](WebSocket& socket) -> Task<> {
+    for (int i = 0; i < 300; ++i) co_await socket.send("b");
+    co_await expect_close(socket, 1000);
+  });
 }
 
 TEST(WebSockets, CloseWith1011IfTheHandlerThrows) {
