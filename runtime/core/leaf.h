@@ -78,12 +78,16 @@ class Leaf {
   Phase phase_ = Phase::idle;
 };
 
-// Never waits, but counts as a ready result. For an operation that is a Task, and has found a
-// buffer ready: a loop of those must also yield, and notice its cancellation.
+// For an operation that is a Task, and has found its buffer ready: counts as a ready result, so
+// that a loop of them yields and notices its cancellation. A fiber that has run long also lets the
+// other ready ones go first, because one of them empties or fills that buffer.
 class [[nodiscard]] YieldPoint final : public Leaf {
  public:
-  static bool try_complete() { return true; }
-  void start() {}
+  [[nodiscard]] bool try_complete() const { return !fiber()->has_run_long(); }
+  void start() {
+    fiber()->give_way();
+    complete();
+  }
   void take() const {}
   void on_cancel() override {}
   void on_tear_down() override {}

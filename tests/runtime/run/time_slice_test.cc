@@ -117,6 +117,26 @@ TEST(TimeSlice, BoundsTheWaitBesideTasksThatYield) {
   }
 }
 
+TEST(TimeSlice, AProducerThatComputesLetsItsWriterRun) {
+  ComputingLoop loop;
+  int produced = 0;
+  int when_written = 0;
+  const auto main = [&]() -> Task<> {
+    co_await task_group([&](TaskGroup& group) -> Task<> {
+      group.spawn("write", [&]() -> Task<> {
+        when_written = produced;
+        co_return;
+      });
+      while (++produced < 200) {
+        loop.time += 5ms;
+        co_await YieldPoint();
+      }
+    });
+  };
+  loop.run(main());
+  EXPECT_EQ(when_written, 1);
+}
+
 TEST(TimeSlice, BoundsTheWaitBesideTasksWhoseAwaitsNeverSuspend) {
   for (const Duration step : {5000us, 200us, 20us}) {
     for (const int count : {1, 20}) {
