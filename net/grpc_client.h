@@ -74,7 +74,8 @@ class GrpcStream {
  public:
   explicit GrpcStream(std::unique_ptr<GrpcAnyStream> any) : any_(std::move(any)) {}
 
-  // Waits while the server does not read.
+  // Queues a message, which leaves when the loop runs next; later calls may overtake it. Waits
+  // while the server does not read.
   //   Returns    false after close_send(), and if the server has already ended the call with `ok`.
   //   Canceled   throws; the message is sent whole, or not at all.
   [[nodiscard]] Task<bool> send(const Request& request) { return any_->send(request); }

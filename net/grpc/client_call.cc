@@ -35,7 +35,7 @@ Task<> GrpcClientCall::attempt() {
   send_head(*server);
   stream_->send_data(*sent_);
   if (has_closed_) stream_->send_end();
-  stream_->session.flush();
+  stream_->flush();
 }
 
 // A task that is under the deadline itself is canceled then, and should see only that.
@@ -101,7 +101,7 @@ Task<> GrpcClientCall::await_headers() {
 void GrpcClientCall::close_send() {
   if (std::exchange(has_closed_, true)) return;
   stream_->send_end();
-  stream_->session.flush();
+  stream_->flush();
 }
 
 Task<bool> GrpcClientCall::send(const google::protobuf::MessageLite& request) {
@@ -117,7 +117,7 @@ Task<bool> GrpcClientCall::send_frame(std::string frame) {
         sent_.reset();
       if (sent_) sent_->append(frame);
       stream_->send_data(std::move(frame));
-      stream_->session.flush();
+      stream_->flush();
       co_await YieldPoint();
       co_return true;
     }

@@ -30,7 +30,7 @@ class Http2Download final : public HttpResponseSource {
       stream_.send_data(request_->body());
       stream_.send_end();
     }
-    stream_.session.flush();
+    stream_.flush();
     const Http2Stream::Received& got = stream_.received();
     while (!got.has_head || (!stream_.has_sent_end() && !stream_.is_closed() && got.status < 300 &&
                              stream_.input().size() < Http2Stream::kUnsentBytesMax))
@@ -66,7 +66,7 @@ class Http2Download final : public HttpResponseSource {
     if (left_) *left_ -= piece.size();
     if (!uploads_) trailers_ = trailers_to_send(*request_);
     uploads_ ? stream_.send_data(std::move(piece)) : stream_.send_end(trailers_.view());
-    stream_.session.flush();
+    stream_.flush();
     co_await YieldPoint();
   }
 
@@ -106,14 +106,14 @@ class Http2ClientSession::Layer final : public StreamLayer {
     constexpr std::size_t kQueuedFramesMax = 100'000;
     if (session == nullptr) return;
     session->receive({reinterpret_cast<const char*>(buffer_for_below().data()), bytes});
-    session->send_now();
+    session->flush();
     if (session->queued_frames() > kQueuedFramesMax) session->end(ENOBUFS, "it does not read");
   }
   void ended_below(int error) override {
     if (session != nullptr) session->end(error != 0 ? error : ECONNRESET);
   }
   void flushed_below(int error) override {
-    if (session != nullptr) error != 0 ? session->end(error) : session->send_now();
+    if (session != nullptr) error != 0 ? session->end(error) : session->flush();
   }
   void finished_below(int /*error*/) override {}
 };
@@ -124,7 +124,7 @@ Task<std::shared_ptr<Http2ClientSession>> Http2ClientSession::open(Stream stream
   stream.set_linger(Duration::zero());  // no request is left by then
   const auto session =
       std::make_shared<Http2ClientSession>(stream.give_core(), options, head_bytes_max);
-  session->send_now();
+  session->flush();
   session->layer_->begin();
   while (!session->has_settings() && !session->has_ended()) co_await session->changed_.wait();
   if (!session->has_settings())
@@ -146,11 +146,11 @@ Http2ClientSession::~Http2ClientSession() {
   core_.release();
 }
 
-void Http2ClientSession::flush() {
+void Http2ClientSession::flush_soon() {
   if (!flush_.armed() && !Loop::current().tearing_down()) timers_.arm(flush_, now());
 }
 
-void Http2ClientSession::send_now() {
+void Http2ClientSession::flush() {
   if (Loop::current().tearing_down()) return;
   if (core_.is_inherited()) return end(ECANCELED, "connected before fork()");
   while (!layer_->is_full_below()) {

@@ -21,12 +21,12 @@ class Http2ClientSession final : public Http2Session,
   ~Http2ClientSession() override;
 
   // Sends after the tasks that are ready, so that their requests share a write.
+  void flush_soon();
   void flush() override;
-  void send_now();
   [[nodiscard]] const std::string& peer_name() const override { return core_.name(); }
   [[nodiscard]] bool is_open() const override { return takes_requests() && !core_.is_inherited(); }
   [[nodiscard]] bool has_room() const override {
-    return streams().size() < std::max<std::size_t>(peer_streams_max(), 1);
+    return open_streams() < std::max<std::size_t>(peer_streams_max(), 1);
   }
   [[nodiscard]] bool is_used_up() const override { return has_had_its_share(); }
   Task<std::unique_ptr<HttpResponseSource>> exchange(
@@ -36,7 +36,7 @@ class Http2ClientSession final : public Http2Session,
   class Layer;
   struct Flush final : coracle::TimerNode {
     explicit Flush(Http2ClientSession& of) : session(of) {}
-    void expired() override { session.send_now(); }
+    void expired() override { session.flush(); }
 
     Http2ClientSession& session;
   };
@@ -58,12 +58,14 @@ class Http2ClientStream : private std::shared_ptr<Http2ClientSession>, public Ht
   ~Http2ClientStream() override { cancel(); }
 
   [[nodiscard]] const Http2ClientSession& connection() const { return *get(); }
-  // What has been flushed is sent first, as far as the connection takes it.
+  // Sends what is queued: soon, or now if its writer would have to wait.
+  void flush() { unsent_bytes() < kUnsentBytesMax ? (*this)->flush_soon() : session.flush(); }
+  // What is queued is sent first, as far as the connection takes it.
   void cancel() {
     if (is_closed()) return;
-    (*this)->send_now();
+    session.flush();
     Http2Stream::reset(Http2Code::cancel);
-    (*this)->send_now();
+    session.flush();
   }
 };
 

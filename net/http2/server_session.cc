@@ -35,6 +35,12 @@ Task<> Http2ServerSession::run(std::string early) {
   });
   // A slow client still reads, and its window updates must not cause a reset.
   stream_.set_linger(limits_.idle_max);
+  if (has_given_up()) co_return;
+  // If the socket were just closed, unread frames would make the kernel send a reset and no FIN.
+  try {
+    static_cast<void>(co_await try_for(Duration::zero(), stream_.finish()));
+  } catch (const Error&) {  // NOLINT(bugprone-empty-catch): the client is gone
+  }
 }
 
 void Http2ServerSession::on_request(std::int32_t id) {

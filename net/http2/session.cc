@@ -214,7 +214,8 @@ void Http2Session::receive(std::string_view bytes) {
   awaits_pong_ = false;
   const auto result = nghttp2_session_mem_recv(
       raw_, reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size());
-  if (result < 0) end(EPROTO, nghttp2_strerror(static_cast<int>(result)));
+  has_given_up_ = result < 0;
+  if (has_given_up_) end(EPROTO, nghttp2_strerror(static_cast<int>(result)));
 }
 
 void Http2Session::produce(std::string& out) {

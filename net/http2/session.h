@@ -145,7 +145,10 @@ class Http2Session : private TimerNode {
   void take_no_more();
 
   [[nodiscard]] const std::vector<Http2Stream*>& streams() const { return streams_; }
+  [[nodiscard]] std::size_t open_streams() const { return open_streams_; }
   [[nodiscard]] bool has_ended() const { return error_ != 0; }
+  // Returns    whether it has ended without a GOAWAY, because of input such as a flood.
+  [[nodiscard]] bool has_given_up() const { return has_given_up_; }
   [[nodiscard]] Error failure() const;
   [[nodiscard]] bool has_settings() const { return has_settings_; }
   [[nodiscard]] bool takes_requests() const;
@@ -181,6 +184,7 @@ class Http2Session : private TimerNode {
   const std::size_t head_bytes_max_;
   std::vector<Http2Stream*> streams_;
   Http2Stream* latest_ = nullptr;  // that was found
+  std::size_t open_streams_ = 0;
   std::size_t wide_windows_ = 0;
   std::uint64_t sent_bytes_ = 0;
   std::uint64_t received_bytes_ = 0;
@@ -191,6 +195,7 @@ class Http2Session : private TimerNode {
   bool awaits_pong_ = false;
   bool has_announced_end_ = false;
   bool has_settings_ = false;
+  bool has_given_up_ = false;
   bool has_taken_some_ = false;
   bool has_refused_ = false;
   int error_ = 0;

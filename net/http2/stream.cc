@@ -56,6 +56,7 @@ void compact(std::string& buffer, std::size_t& used) {
 Http2Stream::Http2Stream(Http2Session& of, std::int32_t id)
     : session(of), id_(id), place_(of.streams_.size()) {
   session.streams_.push_back(this);
+  ++session.open_streams_;
   if (id != 0) nghttp2_session_set_stream_user_data(session.raw_, id, this);
   session.watch();
 }
@@ -76,6 +77,7 @@ void Http2Stream::reset(Http2Code code) {
 // From here on, no callback finds it.
 void Http2Stream::close(std::optional<Http2Code> code) {
   if (std::exchange(is_closed_, true)) return;
+  --session.open_streams_;
   if (id_ > 0) nghttp2_session_set_stream_user_data(session.raw_, id_, nullptr);
   if (session.latest_ == this) session.latest_ = nullptr;
   reset_code_ = code;

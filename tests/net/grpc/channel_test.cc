@@ -1,4 +1,5 @@
 #include <csignal>
+#include <set>
 
 #include <coracle/net/unix.h>
 #include "tests/net/grpc/grpc_world.h"
@@ -158,6 +159,34 @@ TEST_F(GrpcChannels, CallsAndMessagesThatAreReadyTogetherShareAWrite) {
     EXPECT_EQ(total.size(), 200);
     EXPECT_EQ(network.counters().segments_sent - before, 4U);
   });
+}
+
+TEST_F(GrpcChannels, AnUploadDoesNotWaitForTheLoopWhileItsWindowIsOpen) {
+  run([](Client client) -> Task<> {
+    auto stream = co_await client.StreamingInputCall();
+    const auto piece = with_zeros<proto::Piece>(20'000);
+    const auto pass = Loop::current().pass();
+    for (int i = 0; i < 3; ++i) co_await stream.send(piece);
+    EXPECT_EQ(Loop::current().pass(), pass);
+  });
+}
+
+TEST_F(GrpcChannels, StreamsThatHaveEndedLeaveRoomOnTheirConnection) {
+  server_options.http2.streams_max = 2;
+  std::set<std::string> peers;
+  on_b.on_empty_call = [&](GrpcContext& call) -> Task<> {
+    peers.insert(call.request().peer_name());
+    co_return;
+  };
+  run([](Client client) -> Task<> {
+    std::vector<GrpcStream<proto::Piece, proto::Total>> kept;
+    for (int i = 0; i < 5; ++i) {
+      co_await client.EmptyCall(Empty());
+      kept.push_back(co_await client.StreamingInputCall());
+      co_await kept.back().finish();
+    }
+  });
+  EXPECT_EQ(peers.size(), 1U);
 }
 
 TEST_F(GrpcChannels, ACallThatIsDroppedAtOnceStillArrives) {

@@ -172,6 +172,21 @@ TEST_F(Http2Frames, MalformedRequestsEndOnlyTheirStream) {
   }
 }
 
+TEST_F(Http2Frames, FramesAfterTheLastGoawayCauseNoReset) {
+  std::string bytes = frame(kGoaway, 0, 0, big_endian(0) + big_endian(0));
+  while (bytes.size() < 200'000) bytes += frame(99, 0, 0, std::string(10'000, 'x'));
+  run_client([&](HttpClient&) -> Task<> {
+    TcpStream stream = co_await TcpStream::connect(at_b);
+    co_await stream.write(kPreface);
+    co_await sleep_for(1s);
+    std::array<std::byte, 1000> buffer{};
+    co_await stream.read(buffer);
+    stream.write_now(std::as_bytes(std::span(bytes)));
+    const std::size_t more = co_await stream.read(buffer);
+    EXPECT_EQ(more, 0U);
+  });
+}
+
 TEST_F(Http2Frames, BlanksAroundAValueAreDropped) {
   EXPECT_EQ(count_of(ask(kPreface + ask_for(1, "/", 5, field("cookie", " a=1 "))), "<a=1b>"), 1);
 }
