@@ -165,9 +165,9 @@ TEST_F(GrpcChannels, AnUploadDoesNotWaitForTheLoopWhileItsWindowIsOpen) {
   run([](Client client) -> Task<> {
     auto stream = co_await client.StreamingInputCall();
     const auto piece = with_zeros<proto::Piece>(20'000);
-    const auto pass = Loop::current().pass();
+    const std::uint64_t before = Loop::current().resumptions();
     for (int i = 0; i < 3; ++i) co_await stream.send(piece);
-    EXPECT_EQ(Loop::current().pass(), pass);
+    EXPECT_EQ(Loop::current().resumptions(), before);
   });
 }
 
