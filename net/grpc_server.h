@@ -182,7 +182,7 @@ class GrpcServer final : public ConnectionServer {
   }
 
   // Adds a function that sees each call after its handler, also a canceled one: for logs and
-  // metrics. A call that its client cancels just at the deadline counts as DEADLINE_EXCEEDED.
+  // metrics. A call that is canceled in the last 2 % of its time counts as DEADLINE_EXCEEDED.
   void on_finish(std::function<void(GrpcContext& call, GrpcCode status)> hook) {
     hooks_.push_back(std::move(hook));
   }

@@ -110,8 +110,12 @@ Task<bool> GrpcClientCall::send(const google::protobuf::MessageLite& request) {
 
 Task<bool> GrpcClientCall::send_frame(std::string frame) {
   if (details_.compresses) co_await compress_aside(frame);
-  while (!has_succeeded() && !has_closed_) {
-    if (!stream_->is_closed() && stream_->unsent_bytes() < Http2Stream::kUnsentBytesMax) {
+  const auto is_full = [this] { return stream_->unsent_bytes() >= Http2Stream::kUnsentBytesMax; };
+  for (;;) {
+    // A server that answers early reads no more, and its status follows the reply.
+    if (is_full()) gather_reply();
+    if (has_succeeded() || has_closed_) co_return false;
+    if (!stream_->is_closed() && !is_full()) {
       constexpr std::size_t kRepeatedBytesMax = std::size_t{256} << 10;
       if (sent_ && !sent_->empty() && sent_->size() + frame.size() > kRepeatedBytesMax)
         sent_.reset();
@@ -121,10 +125,8 @@ Task<bool> GrpcClientCall::send_frame(std::string frame) {
       co_await YieldPoint();
       co_return true;
     }
-    gather_reply();  // a server that answers early reads no more, and its status follows the reply
     co_await await_change();
   }
-  co_return false;
 }
 
 Task<bool> GrpcClientCall::receive(google::protobuf::MessageLite& reply) {

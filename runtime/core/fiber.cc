@@ -41,8 +41,8 @@ Fiber::~Fiber() { --loop_.live_fibers_; }
 // An interruption depends on the speed of the machine. So by itself it changes nothing that the
 // program can see: neither the order of the fibers, nor when a cancellation is noticed, unless that
 // arrives meanwhile.
-void Fiber::yield_turn() {
-  if (streak_ >= kTurn) {
+void Fiber::yield_turn(bool gives_way) {
+  if (streak_ >= kTurn || (gives_way && !scope_->canceled())) {
     looks_first_ = true;
     give_way();
     wake();

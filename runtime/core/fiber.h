@@ -79,8 +79,6 @@ class Fiber {
   // For LeafAwaiter (leaf.h), which calls it for each operation that completed without suspending.
   // Returns true for the 128th in a row, and if the fiber has run long; yield_turn() follows.
   [[nodiscard]] inline bool budget_exhausted();
-  // Counts a step. True if this fiber has had a whole slice of time for itself.
-  [[nodiscard]] inline bool has_run_long();
   // True if this fiber has just yielded and is canceled: it throws before it takes another result.
   [[nodiscard]] bool must_check_cancellation() {
     if (!looks_first_) [[likely]]
@@ -89,7 +87,8 @@ class Fiber {
     return scope_->canceled();
   }
   void suspend_in(Leaf& leaf) { pending_ = &leaf; }
-  void yield_turn();
+  // `gives_way`: one that has run long lets the other ready fibers go first, unless it is canceled.
+  void yield_turn(bool gives_way);
   // Called by the running fiber before it wakes itself: if the loop is busy, input and timers come
   // first.
   inline void give_way();

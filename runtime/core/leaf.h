@@ -83,11 +83,8 @@ class Leaf {
 // other ready ones go first, because one of them empties or fills that buffer.
 class [[nodiscard]] YieldPoint final : public Leaf {
  public:
-  [[nodiscard]] bool try_complete() const { return !fiber()->has_run_long(); }
-  void start() {
-    fiber()->give_way();
-    complete();
-  }
+  static bool try_complete() { return true; }
+  void start() {}
   void take() const {}
   void on_cancel() override {}
   void on_tear_down() override {}
@@ -129,7 +126,7 @@ struct LeafAwaiter {
   void await_suspend(std::coroutine_handle<> /*caller: the fiber knows it*/) noexcept {
     op->fiber_->suspend_in(*op);
     if (op->completed()) {  // completed immediately, but the fiber has used up its turn
-      op->fiber_->yield_turn();
+      op->fiber_->yield_turn(/*gives_way=*/std::same_as<Op, YieldPoint>);
     } else {
       op->phase_ = Leaf::Phase::waiting;
       op->start();

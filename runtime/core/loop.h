@@ -285,8 +285,6 @@ inline void Fiber::wake() {
   __builtin_prefetch(innermost_);  // it runs soon, and its frame may not be in the cache
 }
 
-inline bool Fiber::budget_exhausted() { return ++streak_ >= kTurn || has_run_long(); }
-
-inline bool Fiber::has_run_long() { return loop_.has_run_long(*this); }
+inline bool Fiber::budget_exhausted() { return ++streak_ >= kTurn || loop_.has_run_long(*this); }
 
 }  // namespace coracle

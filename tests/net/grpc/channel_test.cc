@@ -89,6 +89,32 @@ TEST_F(GrpcChannels, RefusedRequestsAreRepeatedWhileEachConnectionServesSome) {
   });
 }
 
+// Taking the reply sends a window update, and that finds the connection broken.
+TEST_F(GrpcChannels, AnUploadFailsIfItsServerEndsAfterAnEarlyReply) {
+  using namespace by_hand;
+  std::string answer = frame(kHeaders, 4, 1, "\x88" + field("content-type", "application/grpc")) +
+                       frame(kData, 0, 1, '\0' + big_endian(45'000));
+  for (int i = 0; i < 3; ++i) answer += frame(kData, 0, 1, std::string(15'000, '\0'));
+  const std::string settings = frame(kSettings, 0, 0);
+  addresses = "unix:/socket";
+  run([&](Client client) -> Task<> {
+    UnixListener listener = UnixListener::listen("/socket");
+    const auto answer_early = [&]() -> Task<> {
+      UnixStream stream = co_await listener.accept();
+      co_await stream.write(settings);
+      std::vector<std::byte> dropped(100'000);
+      while (co_await try_for(1s, stream.read(dropped))) continue;
+      co_await stream.write(answer);
+    };
+    const auto upload = [&]() -> Task<> {
+      auto stream = co_await client.StreamingInputCall();
+      const auto piece = with_zeros<proto::Piece>(10'000);
+      while (co_await stream.send(piece)) continue;
+    };
+    co_await when_all(answer_early(), expect_outcome("UNAVAILABLE", upload()));
+  });
+}
+
 TEST_F(GrpcChannels, ReconnectsWithBackoff) {
   at(1s, [&] { b.crash(); });
   at(60s, [&] { b.restart(); });

@@ -137,6 +137,26 @@ TEST(TimeSlice, AProducerThatComputesLetsItsWriterRun) {
   EXPECT_EQ(when_written, 1);
 }
 
+TEST(TimeSlice, AYieldPointNoticesCancellationAsOtherReadyResultsDo) {
+  for (const bool is_canceled_before : {false, true}) {
+    ComputingLoop loop;
+    int steps = 0;
+    const auto main = [&]() -> Task<> {
+      co_await task_group([&](TaskGroup& group) -> Task<> {
+        if (is_canceled_before) group.cancel();
+        co_await try_for(12ms, [&]() -> Task<> {
+          for (; steps < 1000; ++steps) {
+            loop.time += 5ms;
+            co_await YieldPoint();
+          }
+        });
+      });
+    };
+    loop.run(main());
+    EXPECT_EQ(steps, is_canceled_before ? 128 : 3);
+  }
+}
+
 TEST(TimeSlice, BoundsTheWaitBesideTasksWhoseAwaitsNeverSuspend) {
   for (const Duration step : {5000us, 200us, 20us}) {
     for (const int count : {1, 20}) {
