@@ -243,7 +243,8 @@ class Bank(WithService):
         self.assertEqual(self.ask("/balance?account=a"), (200, 210))
         self.assertEqual(self.ask("/readyz")[0], 200)
         for path, body in (("/deposit", deposit), ("/%64eposit", deposit), ("/statement/a", None)):
-            self.assertEqual(self.ask(path, body)[0], 403, path)
+            status, reply = self.ask(path, body)
+            self.assertEqual((status, reply["error"]), (403, "forbidden"), path)
         auditor = ["--servers", self.servers, "--tls", self.folder / "auditor"]
         self.assertEqual(self.command("call", "balance", '{"account": "a"}', *auditor), "210\n")
         for command in (["call", "deposit"], ["remove", 3], ["backup", self.folder / "backup"]):

@@ -3,6 +3,44 @@
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
 
+# coracle_released_program(NAME SOURCE... USES service): a program in apps/ of the release
+# `version`, with today's libraries, as its author builds it after an upgrade.
+function(coracle_released_program name)
+  cmake_parse_arguments(PARSE_ARGV 1 program "" "" "USES")
+  set(target release_${version}_${name})
+  list(TRANSFORM program_UNPARSED_ARGUMENTS PREPEND ${unpacked}/apps/ OUTPUT_VARIABLE sources)
+  coracle_app(${target} SOURCES ${sources} USES ${program_USES})
+  target_include_directories(${target} BEFORE PRIVATE ${unpacked})
+  target_compile_options(${target} PRIVATE ${coracle_test_options})
+  set_target_properties(${target} PROPERTIES OUTPUT_NAME ${name} RUNTIME_OUTPUT_DIRECTORY ${programs})
+  coracle_test_part(long:releases PROGRAMS ${target})
+endfunction()
+
+function(coracle_released_services version unpacked)
+  set(programs ${unpacked}-programs)
+  file(MAKE_DIRECTORY ${programs})
+  file(CREATE_LINK ${PROJECT_BINARY_DIR}/apps/coracle ${programs}/coracle SYMBOLIC)
+  coracle_released_program(jobs examples/jobs/jobs.cc USES service)
+  coracle_released_program(bank examples/bank.cc USES service)
+  coracle_released_program(counter template/counter.cc USES service)
+  coracle_released_program(sqlite_documents examples/sqlite_documents.cc examples/documents.cc
+    USES raft flags sqlite)
+  if(TARGET coracle_grpc)
+    coracle_released_program(stock examples/grpc/stock.cc USES service)
+    coracle_add_grpc(release_${version}_stock ${protos}/stock.proto IMPORT_DIRS ${protos})
+  endif()
+
+  set(prefix releases:${version})
+  add_test(NAME ${prefix}:service_api
+    COMMAND /usr/bin/python3 -B ${here}/service_api.py check ${programs} ${unpacked}/service_api.json)
+  add_test(NAME ${prefix}:service_data
+    COMMAND /usr/bin/python3 -B ${here}/service_data.py check ${programs} ${unpacked}/services)
+  add_test(NAME ${prefix}:template COMMAND ${programs}/counter simulate --seeds 2 --time 5s)
+  set(tests ${prefix}:service_api ${prefix}:service_data ${prefix}:template)
+  set_tests_properties(${tests} PROPERTIES TIMEOUT 600)
+  coracle_test_part(long:releases TESTS ${tests})
+endfunction()
+
 function(coracle_release version)
   set(unpacked ${CMAKE_CURRENT_BINARY_DIR}/${version})
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${version}/recorded.tar.xz)
@@ -20,13 +58,28 @@ function(coracle_release version)
   set_tests_properties(releases:${version}:program releases:${version}:data PROPERTIES TIMEOUT 300)
   coracle_test_part(long:releases TESTS releases:${version}:program releases:${version}:data)
 
+  set(protos ${unpacked}/apps/examples/grpc)
+  if(version VERSION_GREATER_EQUAL 0.3)
+    coracle_released_services(${version} ${unpacked})
+  endif()
+
   # The programs of its guides, compiled as a user's own: each page alone, so that no page gets the
   # includes of another one.
   file(GLOB_RECURSE pages RELATIVE ${CMAKE_CURRENT_BINARY_DIR} ${unpacked}/guides/*.md)
   foreach(page IN LISTS pages)
     string(MAKE_C_IDENTIFIER release_${page} name)
+    set(uses metrics tls http json program)
+    if(page MATCHES "/(http2|grpc).md$")
+      if(NOT TARGET coracle_grpc)
+        continue()
+      endif()
+      list(APPEND uses http2)
+    endif()
     coracle_guide(${name} ${page} RECORDED ${CMAKE_CURRENT_BINARY_DIR}
-      DEPENDS ${here}/${version}/recorded.tar.xz USES metrics tls http json)
+      DEPENDS ${here}/${version}/recorded.tar.xz USES ${uses})
+    if(page MATCHES "/grpc.md$")
+      coracle_add_grpc(guide_${name} ${protos}/ticker.proto IMPORT_DIRS ${protos})
+    endif()
   endforeach()
 endfunction()
 

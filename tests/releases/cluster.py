@@ -67,6 +67,9 @@ def described_answer(answer: Any) -> Any:
 class Cluster:
     """Servers with these ids, each in a folder of its own named after its id."""
 
+    status_method = "status"
+    read_call: tuple[str, ...] = ("read", "any key")  # answered once a server has caught up
+
     def __init__(self, program: str, directory: pathlib.Path, ids: Sequence[int]) -> None:
         self.program = program
         self.directory = directory
@@ -90,14 +93,16 @@ class Cluster:
     def members_flag(self) -> str:
         return ",".join(f"{server}={address}" for server, address in self.members().items())
 
+    def arguments(self, server: int) -> list[str]:
+        return ["serve", "--id", str(server), "--members", self.members_flag(),
+                "--data", str(self.directory / str(server))]
+
     def start(self, *servers: int, program: str | None = None, flags: Sequence[str] = ()) -> None:
-        members = self.members_flag()
         number = ["--cluster", "1"] if self.needs_number and program is None else []
         for server in servers:
             with self.log_of(server).open("ab") as log:
                 self.processes[server] = subprocess.Popen(
-                    [program or self.program, "serve", "--id", str(server), "--members", members,
-                     "--data", str(self.directory / str(server)), *number, *flags],
+                    [program or self.program, *self.arguments(server), *number, *flags],
                     stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def log_of(self, server: int) -> pathlib.Path:
@@ -129,7 +134,7 @@ class Cluster:
 
     def status(self, server: int) -> list[Any]:
         """Its id, role, term, leader, vote, commit, last and applied index, ..."""
-        error, status = Client(self.ports[server]).call("status", [])
+        error, status = Client(self.ports[server]).call(self.status_method, [])
         if error is not None:
             raise ConnectionError(str(error))
         return list(status)

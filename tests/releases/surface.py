@@ -56,6 +56,11 @@ CALLS: list[tuple[str, list[Any]]] = [
     ("coracle.members", []),
     ("coracle.take_backup", []),
     ("coracle.close_session", ["[coracle.open_session]"]),
+    ("coracle.await_leader", []),
+    ("coracle.cluster", []),
+    ("coracle.status", []),
+    ("coracle.watch", []),
+    ("command_with_ttl", ["put", "lease", "me", None, 3_600_000]),
 ]
 
 # Commands that end by themselves, for their exit codes.
@@ -63,7 +68,9 @@ ENDS = [["--help"], ["serve"], ["no-such-command"], ["get", "--no-such-flag"],
         ["get", "x", "--servers", "127.0.0.1:1", "--timeout", "200ms"],
         ["set", "x", "1", "--servers", "127.0.0.1:1", "--timeout", "200ms"],
         ["dump", "--servers", "127.0.0.1:1", "--timeout", "200ms"],
-        ["status", "127.0.0.1:1"], ["--version"]]
+        ["status", "127.0.0.1:1"], ["--version"],
+        ["delete", "x", "--servers", "127.0.0.1:1", "--timeout", "200ms"],
+        ["call", "list", "--servers", "127.0.0.1:1", "--timeout", "200ms"]]
 
 # Commands that print fields of the form `name=value`. The address of a server follows.
 REPORTS = ["status", "members --servers", "set size 1 --servers", "dump --servers"]

@@ -86,7 +86,7 @@ def replace_all(cluster: Cluster, program: str, how: str, talks: bool) -> list[t
         if place == 0 and not talks:
             cluster.await_answer(server, "status")  # it has no leader yet
         else:
-            cluster.await_answer(server, "read", "any key")
+            cluster.await_answer(server, *cluster.read_call)
         time.sleep(STEADY_SECONDS)
     return stopped
 

@@ -1,6 +1,7 @@
 // The servers of a service, and their clients, on virtual time.
 #include <gtest/gtest.h>
 
+#include <cerrno>
 #include <csignal>
 
 #include <coracle/net/http_client.h>
@@ -256,7 +257,7 @@ TEST_F(ServiceApi, RefusesANewCommandUntilAllServersKnowIt) {
   ask(1, "POST /note", note_);
   start(1, second_);
   start(2, second_);
-  EXPECT_HAS(ask(1, "POST /clear"), "501 ");
+  EXPECT_HAS(ask(1, "POST /clear"), R"(501 {"error":"unknown_command")");
   EXPECT_HAS(ask(1, "POST /clear", "", "Idempotency-Key: k"), "501 ");
   for (ServerId id = 1; id <= 3; ++id) EXPECT_EQ(ask(id, "GET /tasks?key=a"), "200 1");
   start(3, second_);
@@ -301,6 +302,25 @@ TEST_F(ServiceApi, RefusesNewKeysRatherThanForgetOldOnes) {
                           .insecure = true};
   run_client([&]() -> Task<> { co_await try_for(100s, alone.serve(setup)); });
   EXPECT_EQ(outcomes, "01234567-09");
+}
+
+// Released with 0.3. tests/releases/ records the errors that are easier to cause.
+TEST_F(ServiceApi, KeepsItsCodesForTheErrorsOfProposals) {
+  int error = 0;
+  Service<Notes> failing = notes_service(1);
+  failing.on_start([&](ServiceServer& server) {
+    server.api().post("/fail", [&](net::HttpRequest&) -> net::HttpResponse {
+      throw Error(error, "propose", "");
+    });
+  });
+  start(1, failing);
+  for (const auto& [code, answer] : {std::pair(EAGAIN, R"(503 {"error":"try_again")"),
+                                     std::pair(EMSGSIZE, R"(500 {"error":"reply_too_large")"),
+                                     std::pair(ENOSPC, R"(507 {"error":"disk_full")")}) {
+    error = code;
+    EXPECT_HAS(ask(1, "POST /fail"), answer);
+  }
+  hosts_[1]->end_all();
 }
 
 TEST_F(ServiceApi, LetsTheLeaderCallInItsTerm) {
