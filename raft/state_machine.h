@@ -25,7 +25,8 @@ class StateMachine {
   virtual ~StateMachine() = default;
 
   // Applies commands in order. After a restart it first gets the latest snapshot, by restore(), and
-  // then the commands after it; without snapshots, all commands of the log again.
+  // then the commands after it; without snapshots, all commands of the log again. A call has only a
+  // few commands, however many are committed (docs/reference/limits.md).
   //   Returns    one result for each command, which goes to the caller that proposed it.
   //   Throws     only when this replica cannot continue, e.g. because its disk failed: the node
   //              ends with an Error that names the entries. A command must never make it throw,

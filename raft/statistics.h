@@ -54,7 +54,7 @@ class Statistics {
   RequestStatistics proposals;
   RequestStatistics reads;
   Histogram commit_seconds;  // as leader: from appending a command until it was committed
-  Histogram apply_seconds;   // of each batch of entries, in the state machine
+  Histogram apply_seconds;   // of each batch of entries, until it was applied
   std::uint64_t applied_entries = 0;
   Histogram write_seconds;  // of each batch of changes, until it was durable
 

@@ -24,6 +24,15 @@ namespace {
 // results may exceed the limit.
 constexpr LogIndex kEntriesPerLimit = 16;
 
+std::size_t held_by(const Applied& entry) {
+  std::size_t bytes = entry.result.size();
+  for (const CommandEffects::Published& event : entry.effects.events)
+    bytes += sizeof(event) + event.key.size() + event.data.size();
+  for (const CommandEffects::Timer& timer : entry.effects.timers)
+    bytes += sizeof(timer) + timer.key.size() + timer.command.size();
+  return bytes;
+}
+
 std::string text_of(const Command& entry) {
   return "entry " + std::to_string(entry.index) + " of term " + std::to_string(entry.term);
 }
@@ -88,10 +97,19 @@ struct Applier::Waiting {
 };
 
 Task<std::vector<Applied>> Applier::apply(LogIndex first, std::span<const Entry> entries,
-                                          Release release) {
+                                          Release release, std::size_t bytes_max) {
   std::vector<Applied> applied(entries.size());
   Waiting waiting;
+  std::size_t bytes = 0;
   for (std::size_t place = 0; place < entries.size(); ++place) {
+    if (place > 0 && place % kCallCommandsMax == 0) {
+      co_await flush(waiting, applied);
+      for (std::size_t i = place - kCallCommandsMax; i < place; ++i) bytes += held_by(applied[i]);
+      if (bytes > bytes_max) {
+        applied.resize(place);
+        break;
+      }
+    }
     const Entry& entry = entries[place];
     const LogIndex index = first + place;
     const std::int64_t time = advance_clock(entry, release);

@@ -48,17 +48,21 @@ struct SnapshotBegin;
 
 class Applier {
  public:
+  // The results and events of one call of the state machine are in memory together. Nothing tells
+  // their size beforehand: neither the size of the commands, nor earlier results. (R14)
+  static constexpr std::size_t kCallCommandsMax = 16;
+
   // Borrows the machine for its own life.
   explicit Applier(StateMachine& machine) : machine_(machine) {}
 
   // Applies entries, the first of which has index `first`, by the rules of `release` until one of
-  // them changes that.
-  //   Returns    one result for each.
+  // them changes that. Stops early once their results and effects have more than `bytes_max`.
+  //   Returns    one result for each entry that was applied.
   //   Throws     Error that names the entries, when the state machine throws.
   //   Borrows    `entries` until it returns.
   //   Requires   no other call in progress; calls in the order of the log, without a gap.
   [[nodiscard]] Task<std::vector<Applied>> apply(LogIndex first, std::span<const Entry> entries,
-                                                 Release release);
+                                                 Release release, std::size_t bytes_max = SIZE_MAX);
 
   // Returns    how many of these entries can be applied by themselves without more calls of the
   //            state machine than all together need: at least one.

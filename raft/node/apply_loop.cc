@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include <coracle/raft/proposal_errors.h>
+#include <coracle/runtime/core/leaf.h>
 #include <coracle/runtime/core/scope_guard.h>
 
 namespace coracle::raft {
@@ -82,6 +83,7 @@ Task<> ApplyLoop::restore() {
   watches_.restart({.begin = {.index = std::min(node_.applier.last_event(), index)}, .end = index});
 }
 
+// Applies a batch in parts, and lets go of each part's results and events before the next. (R14)
 Task<> ApplyLoop::apply_committed() {
   const std::vector<Entry> entries = co_await committed_entries();
   waits_since_ = now();
@@ -89,25 +91,34 @@ Task<> ApplyLoop::apply_committed() {
   waits_since_ = kNever;
   const TimePoint began = now();
   std::span<const Entry> rest = entries;
-  // A snapshot may have replaced them in the meantime, also while they were being read.
-  while (!rest.empty() && state_.applied_index() >= state_.log().beginning().index) {
+  while (!rest.empty()) {
+    co_await YieldPoint();  // until a woken watch has run, all later events stay in memory
+    // A snapshot may have replaced them in the meantime, also while they were being read.
+    if (state_.applied_index() < state_.log().beginning().index) break;
+    if (journal_ && journal_->needs_checkpoint()) {  // a start loads all receipts since the last
+      co_await journal_->checkpoint();
+      continue;
+    }
     const std::size_t count = Applier::first_part(state_.applied_index() + 1, rest);
-    co_await apply_next(rest.first(count));
-    rest = rest.subspan(count);
+    const std::size_t done = co_await apply_next(rest.first(count));
+    rest = rest.subspan(done);
   }
   if (rest.size() == entries.size()) co_return;
   node_.apply_time = now() - began;
   node_.statistics.apply_seconds.observe(node_.apply_time);
 }
 
-Task<> ApplyLoop::apply_next(std::span<const Entry> entries) {
+// Returns how many of the entries it has applied. To a database, they are one transaction.
+Task<std::size_t> ApplyLoop::apply_next(std::span<const Entry> entries) {
+  constexpr std::size_t kHeldBytesMax = std::size_t{1} << 20;
   const LogIndex first = state_.applied_index() + 1;
   const Release release = state_.configurations().at(first - 1).release;
   std::vector<Applied> applied;
   {
     const Watchdog::Call call(node_.watchdog, "apply");
-    applied = co_await node_.applier.apply(first, entries, release);
+    applied = co_await node_.applier.apply(first, entries, release, kHeldBytesMax);
   }
+  entries = entries.first(applied.size());
   if (journal_) co_await journal_->commit(first, entries, applied);
   node_.statistics.applied_entries += entries.size();
   state_.applied_up_to(first + entries.size() - 1);
@@ -122,6 +133,7 @@ Task<> ApplyLoop::apply_next(std::span<const Entry> entries) {
   node_.applied.notify_all();
   node_.room.notify_all();
   if (state_.hands_over()) node_.changed.notify_all();  // it waits for these results
+  co_return entries.size();
 }
 
 // Returns the next entries to apply, from memory or from the disk. It may wait, because committed

@@ -34,7 +34,7 @@ class ApplyLoop {
  private:
   [[nodiscard]] Task<> restore();
   [[nodiscard]] Task<> apply_committed();
-  [[nodiscard]] Task<> apply_next(std::span<const Entry> entries);
+  [[nodiscard]] Task<std::size_t> apply_next(std::span<const Entry> entries);
   [[nodiscard]] Task<std::vector<Entry>> committed_entries();
 
   NodeCore& node_;

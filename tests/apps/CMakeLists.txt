@@ -64,6 +64,14 @@ add_test(NAME apps:services COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_D
 set_tests_properties(apps:services PROPERTIES TIMEOUT 900)
 coracle_test_part(long:examples PROGRAMS bank careless_service coracle jobs TESTS apps:services)
 
+# A sanitizer keeps freed memory, and an emulator adds its own.
+if(NOT CORACLE_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
+  add_test(NAME apps:replay_memory COMMAND /usr/bin/python3 -B
+    ${CMAKE_CURRENT_SOURCE_DIR}/replay_memory_test.py $<TARGET_FILE:coracle>)
+  set_tests_properties(apps:replay_memory PROPERTIES TIMEOUT 300)
+  coracle_test_part(long:commands TESTS apps:replay_memory)
+endif()
+
 # Tests names as the system resolves them, if the kernel allows a private network.
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 add_test(NAME apps:names

@@ -14,6 +14,7 @@
 #include <coracle/net/rpc_server.h>
 #include <coracle/net/websocket.h>
 #include <coracle/raft/disk/disk_log.h>
+#include <coracle/raft/node/applier.h>
 #include <coracle/raft/node/idempotency_keys.h>
 #include <coracle/raft/options.h>
 #include <coracle/raft/replicated_map.h>
@@ -33,6 +34,7 @@ const std::map<std::string, std::uint64_t> kLimits{
     {"Replication::proposal_bytes_max", Replication().proposal_bytes_max},
     {"Replication::cache_bytes", Replication().cache_bytes},
     {"Options::watch_history_bytes", Options().watch_history_bytes},
+    {"Applier::kCallCommandsMax", Applier::kCallCommandsMax},
     {"Sessions::kSessionsMax", Sessions::kSessionsMax},
     {"IdempotencyKeys::kBytesMax", IdempotencyKeys::kBytesMax},
     {"Sessions::kWindow", Sessions::kWindow},

@@ -273,5 +273,20 @@ TEST(TheApplier, AppliesACommandOnceWhileItsKeyLives) {
   EXPECT_EQ(log.machine.calls, 2);
 }
 
+// R14: small results are followed by large ones, which alone have 48 kB.
+TEST(TheApplier, StopsAfterTheCallWhoseResultsExceedItsLimit) {
+  AppliedLog log;
+  std::vector<Entry> entries(32, command_entry("x"));
+  entries.resize(80, command_entry(std::string(1000, 'x')));
+  std::vector<Applied> applied;
+  const auto apply_some = [&]() -> Task<> {
+    applied = co_await log.applier.apply(1, entries, Release(), /*bytes_max=*/5000);
+  };
+  run(apply_some());
+  EXPECT_EQ(applied.size(), 48U);
+  EXPECT_EQ(log.machine.applied.size(), 48U);
+  EXPECT_EQ(log.machine.calls, 3);
+}
+
 }  // namespace
 }  // namespace coracle::raft

@@ -10,6 +10,7 @@ struct MemoryDatabase final : DurableStateMachine {
   Task<std::vector<SharedBytes>> apply(std::span<const Command> commands) override {
     for (const Command& command : commands) {
       command.set_timer(std::to_string(command.index), 1h, SharedBytes(command.data));
+      if (!event.empty()) command.publish("key", event);
     }
     co_return std::vector<SharedBytes>(commands.size());
   }
@@ -18,11 +19,18 @@ struct MemoryDatabase final : DurableStateMachine {
     if (progress.replaces) records.clear();
     records.insert(records.end(), progress.records.begin(), progress.records.end());
     checkpoints += progress.replaces ? 1 : 0;
+    ++commits;
+    std::size_t bytes = 0;
+    for (const SharedBytes& record : records) bytes += record.size();
+    most_bytes = std::max(most_bytes, bytes);
     co_return;
   }
 
   std::vector<SharedBytes> records;
   int checkpoints = 0;
+  int commits = 0;
+  SharedBytes event;           // that each command publishes
+  std::size_t most_bytes = 0;  // that the records have ever had
 };
 
 class ServerWithDatabase : public testing::Test {
@@ -93,6 +101,34 @@ TEST_F(ServerWithDatabase, CheckpointsAreDueAtTheSameEntriesDespiteRestarts) {
     ASSERT_EQ(serve(write), "");
   }
   EXPECT_EQ(checkpoints_after, (std::vector{2, 4, 6, 9, 14}));
+}
+
+Task<> propose_400(Node& node) {
+  for (int i = 0; i < 400; ++i) co_await node.propose(SharedBytes("x"));
+}
+
+Task<> expect_400(Node& node) {
+  co_await node.read_barrier();
+  EXPECT_EQ(node.status().timers, 400U);
+}
+
+TEST_F(ServerWithDatabase, CommitsManyCallsWithSmallResultsTogether) {
+  ASSERT_EQ(serve(propose_400), "");
+  database_.records.clear();
+  database_.commits = 0;
+  ASSERT_EQ(serve(expect_400), "");
+  EXPECT_LE(database_.commits, 4);
+}
+
+// After a crash, a start loads all records. These commands publish 20 MB in one batch. (R14)
+TEST_F(ServerWithDatabase, KeepsFewReceiptsWhileItAppliesALongLog) {
+  database_.event = SharedBytes(std::string(50'000, 'x'));
+  ASSERT_EQ(serve(propose_400), "");
+  const std::size_t while_running = database_.most_bytes;
+  database_.records.clear();
+  ASSERT_EQ(serve(expect_400), "");
+  EXPECT_LT(database_.most_bytes, 2 * while_running);
+  EXPECT_EQ(serve(expect_400), "");  // from a checkpoint in the middle of that batch
 }
 
 TEST_F(ServerWithDatabase, KeepsIdempotencyKeysInReceiptsAndCheckpoints) {

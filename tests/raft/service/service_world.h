@@ -41,6 +41,7 @@ struct ScriptedMachine final : StateMachine {
   };
 
   Task<std::vector<SharedBytes>> apply(std::span<const Command> commands) override {
+    largest_call = std::max(largest_call, commands.size());
     for (const Command& command : commands) {
       const std::string text(SharedBytes(command.data).text());
       seen.push_back({command.timer ? "!" + std::string(*command.timer) : text, command.index,
@@ -71,6 +72,7 @@ struct ScriptedMachine final : StateMachine {
   }
 
   std::vector<Seen> seen;
+  std::size_t largest_call = 0;
   Duration delay{};
   bool is_periodic = false;
 };

@@ -186,6 +186,21 @@ TEST(Watch, ThatWaitsGetsItsEventEvenIfTheSameBatchFillsTheHistory) {
   EXPECT_TRUE(mentions(service.error, "no longer has")) << service.error;
 }
 
+// Small events say nothing about the next ones. (R14)
+TEST(Replay, AppliesFewCommandsAtATimeAfterARestartAndWhileCatchingUp) {
+  ServiceWorld service;
+  service.isolate(3);
+  for (int i = 0; i < 200; ++i) service.propose(i < 100 ? "publish a 1" : "publish a 10000");
+  service.host(2).crash();
+  service.host(2).restart();
+  service.network.heal();
+  service.world.run_for(5s);
+  for (const ServerId id : {2U, 3U}) {
+    EXPECT_EQ(service.machine(id).seen, service.machine(1).seen) << id;
+    EXPECT_EQ(service.machine(id).largest_call, 16U) << id;
+  }
+}
+
 // The client is given only the leader, and has learned the other members. Its watches need several
 // connections.
 TEST(Watch, OfAClientExpiresOnlyIfNoMemberHasTheEvents) {
