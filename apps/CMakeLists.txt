@@ -8,14 +8,11 @@ add_library(coracle_store STATIC
   cli/map/map_text.cc
   cli/map/store.cc)
 coracle_compile_options(coracle_store)
-# A quarter faster to compile than with -O2, for the first start of apps/demo.
-target_compile_options(coracle_store PRIVATE $<$<CONFIG:Release>:-O1>)
 coracle_use(coracle_store program)
 
 # Clients that read and write the map while faults hit the cluster, for simulations and tests.
 add_library(coracle_load STATIC cli/map/map_load.cc)
 coracle_compile_options(coracle_load)
-target_compile_options(coracle_load PRIVATE $<$<CONFIG:Release>:-O0>)
 coracle_use(coracle_load store service)
 
 coracle_app(echo_server SOURCES examples/echo_server.cc USES net flags)
@@ -45,8 +42,7 @@ coracle_app(postgres_notes SOURCES examples/postgres_notes.cc USES net flags cli
 coracle_app(redis_visits SOURCES examples/redis_visits.cc USES net flags clients)
 set_target_properties(postgres_notes redis_visits PROPERTIES EXCLUDE_FROM_ALL ON)
 
-# The commands of `coracle`, and its command line. The libraries do the work, so -O1 is enough. (With
-# -O0, the linker would take inline functions from here that are not optimized, for the libraries, too.)
+# The commands of `coracle`, and its command line.
 add_library(coracle_commands STATIC
   cli/delete_command.cc
   cli/dump_command.cc
@@ -58,7 +54,6 @@ add_library(coracle_commands STATIC
   cli/watch_command.cc
   cli/write_key.cc)
 coracle_compile_options(coracle_commands)
-target_compile_options(coracle_commands PRIVATE $<$<CONFIG:Release>:-O1>)
 coracle_use(coracle_commands store)
 
 coracle_app(coracle
@@ -66,13 +61,11 @@ coracle_app(coracle
     cli/check_command.cc
     cli/coracle.cc
   USES commands load)
-target_compile_options(coracle PRIVATE $<$<CONFIG:Release>:-O1>)
 
 # What apps/demo builds and runs.
 coracle_app(coracle_for_demo SOURCES cli/coracle_for_demo.cc USES commands)
-target_compile_options(coracle_for_demo PRIVATE $<$<CONFIG:Release>:-O1>)
-set_target_properties(coracle_for_demo PROPERTIES OUTPUT_NAME coracle
-  RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/demo)
+set_target_properties(coracle_for_demo PROPERTIES OUTPUT_NAME coracle EXCLUDE_FROM_ALL ON
+  RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 
 # Only for the Debian package `coracle`: a plain `cmake --install` leaves it out.
 if(CORACLE_INSTALL AND PROJECT_IS_TOP_LEVEL)

@@ -153,7 +153,9 @@ function(coracle_bench name)
 endfunction()
 
 # The tests' own sources run only once or twice, and compile twice as fast without optimization.
-set(coracle_test_options -O0 $<$<CONFIG:Release>:-g0>)
+# g++ saves another tenth if it collects no garbage in its first gigabyte.
+set(coracle_test_options -O0 $<$<CONFIG:Release>:-g0>
+  $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=524288>)
 
 # coracle_test_headers(<gtest/gtest.h> ...): precompiles the headers that nearly every test of a
 # layer includes. That saves a third of the compile time.
@@ -225,7 +227,7 @@ function(coracle_test name)
     return()
   endif()
   target_compile_options(${name} PRIVATE ${coracle_test_options})
-  set_target_properties(${name} PROPERTIES UNITY_BUILD_BATCH_SIZE 32)
+  set_target_properties(${name} PROPERTIES UNITY_BUILD_BATCH_SIZE 36)
   target_precompile_headers(${name} REUSE_FROM test_headers)
   # g++ 12 forgets which code came from system headers, and repeats its false warnings about it
   # (PR 105651 and similar).

@@ -1,6 +1,6 @@
 # CPack reads this when it runs. The program gets a package only if it has been built, which then
-# depends on the packages of its libraries. The link that apps/demo leaves there is not the whole
-# program.
+# depends on the packages of its libraries. The link that apps/demo of 0.3 has left there is not the
+# whole program.
 set(CPACK_COMPONENTS_ALL Unspecified)
 if(EXISTS ${CPACK_CORACLE_PROGRAM} AND NOT IS_SYMLINK ${CPACK_CORACLE_PROGRAM})
   list(APPEND CPACK_COMPONENTS_ALL program)

@@ -219,17 +219,36 @@ coracle_library(raft_sim
     sim/cluster_directories.cc
     sim/cluster_events.cc
     sim/disk_inspector.cc
+    sim/fault_kinds.cc
     sim/handler_rules.cc
     sim/invariants.cc
     sim/linearizability/history.cc
+    sim/linearizability/history_excerpt.cc
+    sim/linearizability/history_json.cc
     sim/linearizability/linearizability.cc
     sim/linearizability/linearization_memory.cc
     sim/linearizability/linearization_search.cc
     sim/local_client_port.cc
     sim/log_invariants.cc
+    sim/map_verdict.cc
     sim/message.cc
     sim/message_faults.cc
+    sim/narrator.cc
+    sim/notes.cc
+    sim/random_script.cc
+    sim/random_script_text.cc
+    sim/random_service.cc
     sim/rehearsal.cc
+    sim/script/client_statements.cc
+    sim/script/condition.cc
+    sim/script/fault_statements.cc
+    sim/script/history_condition.cc
+    sim/script/message_statements.cc
+    sim/script/scenario.cc
+    sim/script/scenario_run.cc
+    sim/script/script.cc
+    sim/script/service_statements.cc
+    sim/script/statements.cc
     sim/service_invariants.cc
     sim/simulated_machine.cc
     sim/simulated_server.cc
@@ -242,32 +261,6 @@ coracle_library(raft_sim
     sim/rehearsal.h
     sim/workload.h
   USES raft net_sim spdlog xxhash json)
-
-# Code that reads and writes text, once per script: not optimized, which halves the compile time.
-add_library(coracle_raft_scripts OBJECT
-  sim/fault_kinds.cc
-  sim/linearizability/history_excerpt.cc
-  sim/linearizability/history_json.cc
-  sim/map_verdict.cc
-  sim/narrator.cc
-  sim/notes.cc
-  sim/random_script.cc
-  sim/random_script_text.cc
-  sim/random_service.cc
-  sim/script/client_statements.cc
-  sim/script/condition.cc
-  sim/script/fault_statements.cc
-  sim/script/history_condition.cc
-  sim/script/message_statements.cc
-  sim/script/scenario_run.cc
-  sim/script/scenario.cc
-  sim/script/script.cc
-  sim/script/service_statements.cc
-  sim/script/statements.cc)
-coracle_compile_options(coracle_raft_scripts)
-target_compile_options(coracle_raft_scripts PRIVATE $<$<CONFIG:Release>:-O0>)
-coracle_use(coracle_raft_scripts raft net_sim spdlog json)
-target_sources(coracle_raft_sim PRIVATE $<TARGET_OBJECTS:coracle_raft_scripts>)
 
 # ---- service/: the whole program around a state machine ----
 
@@ -291,21 +284,13 @@ add_custom_command(OUTPUT ${page_document}
   VERBATIM)
 set_source_files_properties(${page_document} PROPERTIES COMPILE_OPTIONS -Wno-overlength-strings)
 
-# What each command passes through. The rest has -O1, which is a quarter faster to compile. (With -O0,
-# the linker would take inline functions from there that are not optimized, for the other libraries, too.)
-add_library(coracle_requests OBJECT
-  service/definition.cc
-  service/struct_machine.cc
-  service/server/service_server.cc
-  service/server/rpc_methods.cc)
-coracle_compile_options(coracle_requests)
-coracle_use(coracle_requests raft_metrics http)
-
 # The server, the commands and the demo.
 coracle_library(program
   SOURCES
+    service/definition.cc
     service/service.cc
     service/service_client.cc
+    service/struct_machine.cc
     service/commands/add_command.cc
     service/commands/backup_command.cc
     service/commands/call_command.cc
@@ -344,7 +329,9 @@ coracle_library(program
     service/server/access_control.cc
     service/server/http_routes.cc
     service/server/open_api.cc
+    service/server/rpc_methods.cc
     service/server/run_server.cc
+    service/server/service_server.cc
     service/server/status_pages.cc
     service/view/browser_feed.cc
     service/view/data_texts.cc
@@ -352,7 +339,6 @@ coracle_library(program
     service/view/server_observer.cc
     service/view/server_status.cc
     ${page_document}
-    $<TARGET_OBJECTS:coracle_requests>
   HEADERS
     local_cluster.h
     program.h
@@ -364,7 +350,6 @@ coracle_library(program
     timing_flags.h
     tls_flag.h
   USES raft_metrics raft http tls flags json xxhash)
-target_compile_options(coracle_program PRIVATE $<$<CONFIG:Release>:-O1>)
 
 # The same with the simulator.
 coracle_library(service
@@ -388,10 +373,9 @@ coracle_library(service
     service/sim/simulate_command.cc
     service/sim/simulated_program.cc
   USES program raft_sim json)
-target_compile_options(coracle_service PRIVATE $<$<CONFIG:Release>:-O1>)
 
 # A user's project builds these only if it links them.
 if(NOT PROJECT_IS_TOP_LEVEL AND NOT CORACLE_INSTALL)
-  set_target_properties(coracle_flags coracle_requests coracle_program coracle_service
+  set_target_properties(coracle_flags coracle_program coracle_service
     PROPERTIES EXCLUDE_FROM_ALL ON)
 endif()

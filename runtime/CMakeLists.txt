@@ -154,7 +154,6 @@ if(DEFINED CORACLE_DEPENDENCY_cli11)
       run_command.h
       standard_output.h
     USES runtime cli11)
-  target_compile_options(coracle_flags PRIVATE -O0)  # halves the compile time; runs only once per start
 endif()
 
 # Simulated hosts, with clocks and disks, for tests: the other back end of the runtime.

@@ -12,7 +12,7 @@ int main(int argc, char** argv) {
     if (argc < 2 || argv[1] != command) continue;
     std::cerr << "coracle: `" << command
               << "` needs the simulator, which apps/demo does not build. Run `cmake/build release "
-                 "coracle` first.\n";
+                 "coracle`, and use build/release/apps/coracle.\n";
     return EX_UNAVAILABLE;
   }
   return coracle::app::store_program().main_without_simulator(argc, argv);

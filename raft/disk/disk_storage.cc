@@ -16,7 +16,7 @@ namespace coracle::raft {
 namespace {
 
 constexpr std::uint64_t kWarnFromPercent = 80;
-constexpr Duration kLookEvery = std::chrono::minutes(1);
+constexpr Duration kDiskUseInterval = std::chrono::minutes(1);
 constexpr Duration kWarnAgainAfter = std::chrono::hours(1);
 
 // What one write stores.
@@ -162,7 +162,7 @@ Task<std::vector<Entry>> DiskStorage::read(LogIndex first, LogIndex last, std::s
 
 Task<> DiskStorage::reserve() {
   co_await log_.reserve();
-  if (now() - looked_ >= kLookEvery) co_await watch_disk_use();
+  if (now() - looked_ >= kDiskUseInterval) co_await watch_disk_use();
 }
 
 Task<> DiskStorage::watch_disk_use() {

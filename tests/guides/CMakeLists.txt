@@ -87,7 +87,7 @@ add_test(NAME guides:cli COMMAND Python3::Interpreter -B ${PROJECT_SOURCE_DIR}/d
 add_test(NAME guides:getting_started COMMAND Python3::Interpreter -B
   ${CMAKE_CURRENT_SOURCE_DIR}/getting_started_test.py ${PROJECT_BINARY_DIR})
 set_tests_properties(guides:cli guides:getting_started PROPERTIES TIMEOUT 120 RESOURCE_LOCK guides)
-coracle_test_part(long:guides PROGRAMS coracle TESTS guides:cli guides:getting_started)
+coracle_test_part(long:guides PROGRAMS coracle coracle_for_demo TESTS guides:cli guides:getting_started)
 add_test(NAME guides:wire_protocol COMMAND /usr/bin/python3 -B
   ${CMAKE_CURRENT_SOURCE_DIR}/wire_protocol_test.py $<TARGET_FILE:coracle>)
 set_tests_properties(guides:wire_protocol PROPERTIES TIMEOUT 600)

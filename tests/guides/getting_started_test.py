@@ -46,7 +46,7 @@ def main():
     assert commands, "the page has no session"
     with tempfile.TemporaryDirectory() as folder:
         os.mkdir(f"{folder}/build")
-        os.symlink(os.path.abspath(sys.argv[1]), f"{folder}/build/release")
+        os.symlink(os.path.abspath(sys.argv[1]), f"{folder}/build/demo")
         said = type_into_shell(commands, folder)
     if not check.matches(expected, said):
         sys.exit("\n".join(["The page says something else than the shell:", *said]))

@@ -85,6 +85,12 @@ class Configuration(unittest.TestCase):
         self.assertEqual(status, 1)
         self.assertRegex(said, r"spdlog 1.10 .*\s+msgpack-cxx ")
 
+    def test_no_target_that_is_shipped_or_measured_lowers_the_optimization(self):
+        status, said = self.configure("CMAKE_CXX_FLAGS=-O2", "CORACLE_TESTS=OFF")
+        self.assertEqual(status, 0, said)
+        words = (self.build / "compile_commands.json").read_text(encoding="utf-8").split()
+        self.assertEqual({word for word in words if word.startswith("-O")}, {"-O2"})
+
     def test_goes_on_without_tests_and_with_a_shared_llhttp(self):
         status, said = self.configure("CMAKE_DISABLE_FIND_PACKAGE_rapidcheck=ON",
                                       "ASIO_INCLUDE_DIR=OFF", "LLHTTP_LIBRARY=OFF",
