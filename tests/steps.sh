@@ -1,14 +1,15 @@
-# For scripts that run several steps, each of which ends with a line `N passed, N failed`: tests/long
-# and .ci/run. The output of each step starts with the step's name, so the only line of that form is
-# the last one, which counts everything.
+# For scripts that run several steps, each of which ends with a line `N passed, N failed`: tests/long,
+# .ci/run and .ci/release. The output of each step starts with the step's name, so the only line of
+# that form is the last one, which counts everything.
 passed=0
 failed=0
+failed_steps=()
 logs=$(mktemp -d)
 trap 'rm -rf "$logs"' EXIT
 
 # step NAME COMMAND...: runs a command, and adds its counts. Without counts, it has failed.
 step() {
-  local name=$1 began=$SECONDS status counted
+  local name=$1 began=$SECONDS failed_before=$failed status counted
   shift
   echo "$name: $*"
   "$@" 2>&1 </dev/null | tee "$logs/$name" | sed -u "s/^/$name | /"
@@ -21,6 +22,7 @@ step() {
   else
     failed=$((failed + 1))
   fi
+  [ "$failed" -eq "$failed_before" ] || failed_steps+=("$name")
   echo "$name: took $((SECONDS - began)) s"
 }
 
@@ -43,6 +45,7 @@ same_histories() {
 # Prints the totals, and ends the script.
 finish() {
   echo "all steps took $SECONDS s"
+  [ "$failed" -eq 0 ] || echo "failed steps: ${failed_steps[*]}"
   echo "$passed passed, $failed failed"
   exit $((failed > 0))
 }

@@ -1,8 +1,10 @@
-"""How .ci/run and tests/long choose and count their steps, in a tree of stand-ins."""
+"""How .ci/run, .ci/release and tests/long choose and count their steps, in a tree of stand-ins."""
 
 import os
 import pathlib
+import re
 import shutil
+import signal
 import subprocess
 import tempfile
 import unittest
@@ -10,10 +12,10 @@ import unittest
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 
-class Steps(unittest.TestCase):
+class InTree(unittest.TestCase):
     def setUp(self):
         self.tree = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        for name in (".ci/run", "tests/long", "tests/steps.sh"):
+        for name in (".ci/run", ".ci/release", "tests/long", "tests/steps.sh"):
             (self.tree / name).parent.mkdir(exist_ok=True)
             shutil.copy(ROOT / name, self.tree / name)
         self.stand_in("cmake/setup", "")
@@ -30,10 +32,18 @@ class Steps(unittest.TestCase):
     def run_in_tree(self, *command):
         done = subprocess.run(
             ["bash", *command], cwd=self.tree, encoding="utf-8", check=False,
+            start_new_session=True, preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-            env=os.environ | {"PATH": f"{self.tree}/bin:{os.environ['PATH']}"})
+            env=os.environ | {"PATH": f"{self.tree}/bin:{os.environ['PATH']}",
+                              "TMPDIR": str(self.tree)})
         return done.returncode, done.stdout.splitlines()
 
+    def parts(self):
+        return [line.split()[0] for line in self.run_in_tree(ROOT / "tests/long", "--help")[1]
+                if line.startswith("  ") and line[2] != " "]
+
+
+class Steps(InTree):
     def test_ci_builds_nothing_after_a_linter_has_failed(self):
         self.stand_in("bin/xargs", "exit 1")
         status, lines = self.run_in_tree(".ci/run")
@@ -68,12 +78,82 @@ class Steps(unittest.TestCase):
         for words in ("guides seeds", "includes guides"):
             self.assertEqual(self.run_in_tree("tests/long", *words.split())[0], 2, words)
 
-    def test_contributing_says_when_to_run_each_part(self):
-        parts = [line.split()[0] for line in self.run_in_tree("tests/long", "--help")[1]
-                 if line.startswith("  ") and line[2] != " "]
-        self.assertIn("seeds", parts)
+    def test_each_label_of_slow_tests_is_a_part(self):
+        files = [*ROOT.glob("tests/**/CMakeLists.txt"), *ROOT.glob("tests/**/*.cmake")]
+        labels = {name for file in files for name in re.findall(r"long:(\w+)", file.read_text())}
+        self.assertIn("guides", labels)
+        self.assertLessEqual(labels, set(self.parts()))
+
+
+class Release(InTree):
+    def setUp(self):
+        super().setUp()
+        self.stand_in("bin/git", 'cat "$1" 2>/dev/null; true')  # answers from files
+        self.stand_in("bin/cmake", "exit 1")
+        self.stand_in("tests/releases/lookup", "echo 0.1.0 a; echo 0.2.0 b")
+        (self.tree / "rev-parse").write_text("first")
+        self.in_fuzz("true")
+
+    def in_fuzz(self, script):
+        self.stand_in("tests/long", f'echo "$*" >>calls; [ $1 != fuzz ] || {script}\n'
+                                    'echo "2 passed, 0 failed"')
+
+    def calls_of(self, *command):
+        (self.tree / "calls").write_text("")
+        self.status, self.lines = self.run_in_tree(*command)
+        return (self.tree / "calls").read_text().splitlines()
+
+    def test_each_part_is_run_by_the_command_that_contributing_names(self):
+        runs = {call.split()[0]: ".ci/release" for call in self.calls_of(".ci/release")}
+        runs |= dict.fromkeys(" ".join(self.calls_of(".ci/run")).split(), ".ci/run")
+        self.assertCountEqual(runs, self.parts())
         page = (ROOT / "CONTRIBUTING.md").read_text(encoding="utf-8")
-        self.assertEqual([part for part in parts if f"\n| `{part}` |" not in page], [])
+        self.assertEqual(dict(re.findall(r"^\| `(\w+)` \| `(\.ci/\w+)` \|", page, re.M)), runs)
+
+    def test_upgrades_each_release_and_shortens_nothing(self):
+        with_words = [call for call in self.calls_of(".ci/release") if " " in call]
+        self.assertEqual(with_words, ["upgrade 0.1.0", "upgrade 0.2.0"] + [
+            f"compilers {name}" for name in ("clang", "bookworm", "trixie", "forky")])
+
+    def test_continues_after_an_interruption(self):
+        for name in ("INT", "TERM", "KILL"):
+            with self.subTest(name):
+                (self.tree / "rev-parse").write_text(name)
+                self.in_fuzz(f"kill -{name} 0")
+                before = self.calls_of(".ci/release")
+                self.assertEqual(before[-1], "fuzz")
+                self.assertNotEqual(self.status, 0)
+                self.in_fuzz("true")
+                self.assertEqual(self.calls_of(".ci/release"), ["fuzz", "seeds", "mutants"])
+                self.assertEqual((self.status, self.lines[-1]),
+                                 (0, f"{2 * (len(before) + 2)} passed, 0 failed"))
+
+    def test_goes_on_after_a_failure_and_repeats_only_that_step(self):
+        self.in_fuzz("exit 1")
+        others = len(self.calls_of(".ci/release")) - 1
+        self.assertEqual((self.status, self.lines[-2:]),
+                         (1, ["failed steps: fuzz", f"{2 * others} passed, 1 failed"]))
+        self.assertEqual(self.calls_of(".ci/release"), ["fuzz"])
+
+    def test_a_skipped_test_of_the_browser_has_not_passed(self):
+        (self.tree / "build/release").mkdir(parents=True)
+        (self.tree / "build/release/tests.log").write_text("page:serve ...***Skipped")
+        self.calls_of(".ci/release")
+        self.assertIn("failed steps: browser", self.lines[-2])
+
+    def test_results_count_only_for_their_commit_and_not_if_they_were_short(self):
+        short = self.calls_of(".ci/release", "--short")
+        self.assertIn("fuzz 3", short)
+        self.assertEqual(len(self.calls_of(".ci/release")), len(short))
+        (self.tree / "rev-parse").write_text("second")
+        self.assertEqual(len(self.calls_of(".ci/release")), len(short))
+
+    def test_a_step_does_not_count_if_a_source_has_changed(self):
+        self.in_fuzz("echo ' M a.cc' >status")
+        self.assertEqual((self.calls_of(".ci/release")[-1], self.status), ("fuzz", 2))
+        self.assertEqual((self.calls_of(".ci/release"), self.status), ([], 2))
+        (self.tree / "status").unlink()
+        self.assertEqual(self.calls_of(".ci/release"), ["fuzz"])
 
 
 if __name__ == "__main__":
