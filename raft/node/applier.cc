@@ -97,7 +97,8 @@ struct Applier::Waiting {
 };
 
 Task<std::vector<Applied>> Applier::apply(LogIndex first, std::span<const Entry> entries,
-                                          Release release, std::size_t bytes_max) {
+                                          Release release, std::size_t bytes_max,
+                                          TimePoint deadline) {
   std::vector<Applied> applied(entries.size());
   Waiting waiting;
   std::size_t bytes = 0;
@@ -105,7 +106,7 @@ Task<std::vector<Applied>> Applier::apply(LogIndex first, std::span<const Entry>
     if (place > 0 && place % kCallCommandsMax == 0) {
       co_await flush(waiting, applied);
       for (std::size_t i = place - kCallCommandsMax; i < place; ++i) bytes += held_by(applied[i]);
-      if (bytes > bytes_max) {
+      if (bytes > bytes_max || now() >= deadline) {
         applied.resize(place);
         break;
       }

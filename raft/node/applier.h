@@ -56,13 +56,15 @@ class Applier {
   explicit Applier(StateMachine& machine) : machine_(machine) {}
 
   // Applies entries, the first of which has index `first`, by the rules of `release` until one of
-  // them changes that. Stops early once their results and effects have more than `bytes_max`.
+  // them changes that. Stops early once their results and effects have more than `bytes_max`,
+  // or `deadline` has passed.
   //   Returns    one result for each entry that was applied.
   //   Throws     Error that names the entries, when the state machine throws.
   //   Borrows    `entries` until it returns.
   //   Requires   no other call in progress; calls in the order of the log, without a gap.
   [[nodiscard]] Task<std::vector<Applied>> apply(LogIndex first, std::span<const Entry> entries,
-                                                 Release release, std::size_t bytes_max = SIZE_MAX);
+                                                 Release release, std::size_t bytes_max = SIZE_MAX,
+                                                 TimePoint deadline = kNever);
 
   // Returns    how many of these entries can be applied by themselves without more calls of the
   //            state machine than all together need: at least one.

@@ -111,12 +111,14 @@ Task<> ApplyLoop::apply_committed() {
 // Returns how many of the entries it has applied. To a database, they are one transaction.
 Task<std::size_t> ApplyLoop::apply_next(std::span<const Entry> entries) {
   constexpr std::size_t kHeldBytesMax = std::size_t{1} << 20;
+  constexpr Duration kHeldFor = std::chrono::milliseconds(100);  // then progress becomes visible
   const LogIndex first = state_.applied_index() + 1;
   const Release release = state_.configurations().at(first - 1).release;
   std::vector<Applied> applied;
   {
     const Watchdog::Call call(node_.watchdog, "apply");
-    applied = co_await node_.applier.apply(first, entries, release, kHeldBytesMax);
+    applied =
+        co_await node_.applier.apply(first, entries, release, kHeldBytesMax, now() + kHeldFor);
   }
   entries = entries.first(applied.size());
   if (journal_) co_await journal_->commit(first, entries, applied);

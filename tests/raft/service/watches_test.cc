@@ -201,6 +201,19 @@ TEST(Replay, AppliesFewCommandsAtATimeAfterARestartAndWhileCatchingUp) {
   }
 }
 
+// cockroachdb/cockroach#27983
+TEST(Replay, ThatIsSlowShowsItsProgressAndIsNoHang) {
+  ServiceWorld service;
+  service.isolate(3);
+  for (int i = 0; i < 200; ++i) service.propose("nothing");
+  service.machine(3).delay = 1s;
+  service.network.heal();
+  service.world.run_for(10s);
+  EXPECT_GT(service.status(3).applied_index, 80U);
+  EXPECT_LT(service.status(3).applied_index, 200U);
+  EXPECT_FALSE(mentions(service.warnings, "state_machine_hangs")) << service.warnings;
+}
+
 // The client is given only the leader, and has learned the other members. Its watches need several
 // connections.
 TEST(Watch, OfAClientExpiresOnlyIfNoMemberHasTheEvents) {
