@@ -154,7 +154,7 @@ coracle_library(net_sim
 if(DEFINED CORACLE_DEPENDENCY_llhttp AND DEFINED CORACLE_DEPENDENCY_zlib)
   coracle_library(http
     SOURCES
-      http/deflate.cc
+      http/wire/deflate.cc
       http/form_parser.cc
       http/gzip_body.cc
       http/http_client_connection.cc
@@ -168,9 +168,9 @@ if(DEFINED CORACLE_DEPENDENCY_llhttp AND DEFINED CORACLE_DEPENDENCY_zlib)
       http/http_date.cc
       http/http_exchange.cc
       http/http_exchange_sending.cc
-      http/http_fields.cc
+      http/wire/http_fields.cc
       http/http_form.cc
-      http/http_grammar.cc
+      http/wire/http_grammar.cc
       http/http_parser.cc
       http/http_preconditions.cc
       http/http_proxies.cc

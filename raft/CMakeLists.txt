@@ -25,7 +25,6 @@ coracle_library(raft
     disk/segment_files.cc
     disk/segment_slice.cc
     disk/snapshot.cc
-    disk/snapshot_begin.cc
     disk/snapshot_file.cc
     disk/snapshot_folder.cc
     identity/bootstrap.cc
@@ -33,20 +32,34 @@ coracle_library(raft
     identity/handshake.cc
     identity/incarnations.cc
     identity/verdict.cc
+    log/configuration.cc
+    log/configurations.cc
+    log/durable_changes.cc
+    log/keyed_command.cc
+    log/log.cc
+    log/log_clock.cc
+    log/membership.cc
+    log/release.cc
+    log/term_runs.cc
+    machine/applier.cc
+    machine/command.cc
+    machine/event_history.cc
+    machine/idempotency_keys.cc
+    machine/packed_map.cc
+    machine/sessions.cc
+    machine/snapshot_begin.cc
+    machine/timers.cc
     map/copy_on_write_map.cc
     map/map_command.cc
     map/replicated_map.cc
-    node/applier.cc
     node/apply_loop.cc
     node/candidate.cc
     node/clients.cc
-    node/command.cc
     node/core.cc
     node/events.cc
     node/explain.cc
     node/follower.cc
     node/forwarding.cc
-    node/idempotency_keys.cc
     node/leader.cc
     node/leader_tasks.cc
     node/members.cc
@@ -65,23 +78,12 @@ coracle_library(raft
     node/watch.cc
     node/watchdog.cc
     node/watches.cc
-    state/configuration.cc
-    state/configurations.cc
-    state/durable_changes.cc
-    state/event_history.cc
-    state/keyed_command.cc
-    state/log.cc
-    state/log_clock.cc
-    state/membership.cc
+    peers/peers.cc
+    peers/progress.cc
+    peers/read_rounds.cc
+    policy/patience.cc
     state/options.cc
-    state/packed_map.cc
-    state/patience.cc
-    state/peers.cc
-    state/progress.cc
     state/proposals.cc
-    state/read_rounds.cc
-    state/release.cc
-    state/sessions.cc
     state/state.cc
     state/state_append.cc
     state/state_candidate.cc
@@ -98,8 +100,6 @@ coracle_library(raft
     state/state_timeouts.cc
     state/state_transfer.cc
     state/state_voter.cc
-    state/term_runs.cc
-    state/timers.cc
     transport/breakable_transport.cc
     transport/large_packets.cc
     transport/nesting.cc
@@ -120,7 +120,6 @@ coracle_library(raft
     disk/entry_reader.h
     disk/hard_state.h
     disk/hard_state_file.h
-    disk/little_endian.h
     disk/log_record.h
     disk/log_scan.h
     disk/log_segment.h
@@ -134,22 +133,35 @@ coracle_library(raft
     events.h
     explain.h
     idempotency_key.h
-    identity/binary.h
     identity/bootstrap.h
     identity/cluster_version.h
     identity/handshake.h
     identity/incarnations.h
     identity/verdict.h
     leadership.h
+    log/bytes_codec.h
+    log/configuration.h
+    log/configurations.h
+    log/durable_changes.h
+    log/keyed_command.h
+    log/little_endian.h
+    log/log.h
+    log/log_clock.h
+    log/messages.h
+    log/term_runs.h
+    machine/applier.h
+    machine/event_history.h
+    machine/idempotency_keys.h
+    machine/packed_map.h
+    machine/sessions.h
+    machine/timers.h
     membership.h
     must_not_run.h
     node.h
-    node/applier.h
     node/apply_loop.h
     node/clients.h
     node/core.h
     node/forwarding.h
-    node/idempotency_keys.h
     node/leader_tasks.h
     node/members.h
     node/progress_journal.h
@@ -161,6 +173,13 @@ coracle_library(raft
     node/watchdog.h
     node/watches.h
     options.h
+    peers/binary.h
+    peers/lag.h
+    peers/peers.h
+    peers/progress.h
+    peers/read_rounds.h
+    peers/replay_window.h
+    policy/patience.h
     proposal_errors.h
     release.h
     replicated_map.h
@@ -171,32 +190,14 @@ coracle_library(raft
     shared_bytes.h
     snapshot.h
     snapshot_info.h
-    state/configuration.h
-    state/configurations.h
-    state/durable_changes.h
-    state/event_history.h
     state/founding.h
-    state/keyed_command.h
-    state/lag.h
-    state/log.h
-    state/log_clock.h
-    state/packed_map.h
-    state/patience.h
-    state/peers.h
-    state/progress.h
     state/proposals.h
-    state/read_rounds.h
-    state/replay_window.h
-    state/sessions.h
     state/state.h
-    state/term_runs.h
-    state/timers.h
     state_machine.h
     statistics.h
     storage.h
     transport.h
     transport/breakable_transport.h
-    transport/messages.h
     transport/transport_wrapper.h
     transport/wire.h
     types.h
@@ -233,8 +234,6 @@ coracle_library(raft_sim
     sim/map_verdict.cc
     sim/message.cc
     sim/message_faults.cc
-    sim/narrator.cc
-    sim/notes.cc
     sim/random_script.cc
     sim/random_script_text.cc
     sim/random_service.cc
@@ -244,6 +243,8 @@ coracle_library(raft_sim
     sim/script/fault_statements.cc
     sim/script/history_condition.cc
     sim/script/message_statements.cc
+    sim/script/narrator.cc
+    sim/script/notes.cc
     sim/script/scenario.cc
     sim/script/scenario_run.cc
     sim/script/script.cc

@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
+#include <coracle/raft/log/messages.h>
 #include <coracle/raft/release.h>
-#include <coracle/raft/transport/messages.h>
 #include <coracle/raft/types.h>
 
 namespace coracle::raft {

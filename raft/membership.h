@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
+#include <coracle/raft/log/configuration.h>
 #include <coracle/raft/release.h>
 #include <coracle/raft/shared_bytes.h>
-#include <coracle/raft/state/configuration.h>
 #include <coracle/raft/types.h>
 
 namespace coracle::raft {

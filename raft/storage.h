@@ -10,10 +10,10 @@
 #include <variant>
 #include <vector>
 
+#include <coracle/raft/log/configurations.h>
+#include <coracle/raft/log/log.h>
+#include <coracle/raft/log/messages.h>
 #include <coracle/raft/membership.h>
-#include <coracle/raft/state/configurations.h>
-#include <coracle/raft/state/log.h>
-#include <coracle/raft/transport/messages.h>
 #include <coracle/raft/types.h>
 #include <coracle/runtime/task.h>
 

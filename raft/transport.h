@@ -8,7 +8,7 @@
 #include <variant>
 #include <vector>
 
-#include <coracle/raft/transport/messages.h>
+#include <coracle/raft/log/messages.h>
 #include <coracle/runtime/task.h>
 #include <coracle/runtime/time.h>
 

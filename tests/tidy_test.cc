@@ -90,7 +90,7 @@ TEST(Directions, KeepBackEndsApart) {
 
 TEST(Directions, KnowNetInRaftsTransportOnly) {
   EXPECT_EQ(directions("raft/node/node.cc", "<coracle/net/rpc_client.h>"), Lines{2});
-  EXPECT_EQ(directions("raft/transport/messages.h", "<coracle/net/codec.h>"), Lines{2});
+  EXPECT_EQ(directions("raft/log/messages.h", "<coracle/net/codec.h>"), Lines{2});
   EXPECT_EQ(directions("raft/transport/rpc_transport.cc", "<coracle/net/rpc_client.h>"), Lines{});
   EXPECT_EQ(directions("raft/transport/wire.h", "<coracle/net/codec.h>"), Lines{});
   EXPECT_EQ(directions("raft/metrics.h", "<coracle/net/metrics.h>"), Lines{});

@@ -3,7 +3,7 @@
 
 #include <coracle/net/grpc/client_call.h>
 #include <coracle/net/grpc/messages.h>
-#include <coracle/net/http/http_fields.h>
+#include <coracle/net/http/wire/http_fields.h>
 #include <coracle/net/tcp.h>
 #include <coracle/net/unix.h>
 #include <coracle/runtime/core/scope_guard.h>

@@ -1,7 +1,7 @@
 #include <coracle/net/grpc_server.h>
 
 #include <coracle/net/grpc/messages.h>
-#include <coracle/net/http/http_fields.h>
+#include <coracle/net/http/wire/http_fields.h>
 #include <coracle/net/http2/server_exchange.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/sleep.h>

@@ -6,7 +6,7 @@
 #include <climits>
 
 #include <coracle/net/grpc/wire.h>
-#include <coracle/net/http/deflate.h>
+#include <coracle/net/http/wire/deflate.h>
 #include <coracle/runtime/run_blocking.h>
 
 namespace coracle::net {

@@ -4,8 +4,8 @@
 
 #include <array>
 
-#include <coracle/net/http/deflate.h>
-#include <coracle/net/http/http_grammar.h>
+#include <coracle/net/http/wire/deflate.h>
+#include <coracle/net/http/wire/http_grammar.h>
 #include <coracle/runtime/quote.h>
 
 namespace coracle::net {

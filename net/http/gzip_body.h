@@ -4,8 +4,8 @@
 #include <span>
 #include <string>
 
-#include <coracle/net/http/deflate.h>
 #include <coracle/net/http/http_response_source.h>
+#include <coracle/net/http/wire/deflate.h>
 
 namespace coracle::net {
 

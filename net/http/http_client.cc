@@ -6,12 +6,12 @@
 #include <coracle/net/buffered_reader.h>
 #include <coracle/net/http/gzip_body.h>
 #include <coracle/net/http/http_client_connection.h>
-#include <coracle/net/http/http_fields.h>
-#include <coracle/net/http/http_grammar.h>
 #include <coracle/net/http/http_proxies.h>
 #include <coracle/net/http/http_redirects.h>
 #include <coracle/net/http/http_shared_connections.h>
 #include <coracle/net/http/http_url.h>
+#include <coracle/net/http/wire/http_fields.h>
+#include <coracle/net/http/wire/http_grammar.h>
 #include <coracle/net/tcp.h>
 #include <coracle/net/unix.h>
 #include <coracle/runtime/check.h>

@@ -3,7 +3,7 @@
 
 #include <cerrno>
 
-#include <coracle/net/http/http_grammar.h>
+#include <coracle/net/http/wire/http_grammar.h>
 #include <coracle/net/http_message.h>
 #include <coracle/runtime/quote.h>
 

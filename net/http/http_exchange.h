@@ -10,8 +10,8 @@
 #include <string_view>
 
 #include <coracle/net/core/held_bytes.h>
-#include <coracle/net/http/deflate.h>
 #include <coracle/net/http/http_reader.h>
+#include <coracle/net/http/wire/deflate.h>
 #include <coracle/net/http_server.h>
 #include <coracle/runtime/task_group.h>
 

@@ -1,6 +1,6 @@
 #include <coracle/net/http_json.h>
 
-#include <coracle/net/http/http_grammar.h>
+#include <coracle/net/http/wire/http_grammar.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/run_blocking.h>
 

@@ -5,7 +5,7 @@
 
 #include <coracle/net/http/http_compression.h>
 #include <coracle/net/http/http_date.h>
-#include <coracle/net/http/http_grammar.h>
+#include <coracle/net/http/wire/http_grammar.h>
 #include <coracle/net/http_request.h>
 
 namespace coracle::net {

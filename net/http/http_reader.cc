@@ -5,8 +5,8 @@
 #include <cstring>
 #include <utility>
 
-#include <coracle/net/http/http_grammar.h>
 #include <coracle/net/http/http_repair.h>
+#include <coracle/net/http/wire/http_grammar.h>
 
 namespace coracle::net {
 namespace {

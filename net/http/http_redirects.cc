@@ -6,8 +6,8 @@
 #include <array>
 #include <cerrno>
 
-#include <coracle/net/http/http_grammar.h>
 #include <coracle/net/http/http_url.h>
+#include <coracle/net/http/wire/http_grammar.h>
 
 namespace coracle::net {
 namespace {

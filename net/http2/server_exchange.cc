@@ -2,7 +2,7 @@
 
 #include <array>
 
-#include <coracle/net/http/http_grammar.h>
+#include <coracle/net/http/wire/http_grammar.h>
 #include <coracle/runtime/core/scope_guard.h>
 
 namespace coracle::net {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cerrno>
 
-#include <coracle/net/http/http_grammar.h>
+#include <coracle/net/http/wire/http_grammar.h>
 #include <coracle/net/http2/session.h>
 
 namespace coracle::net {

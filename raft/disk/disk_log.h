@@ -17,11 +17,11 @@
 #include <coracle/raft/disk/log_summary.h>
 #include <coracle/raft/disk/segment_files.h>
 #include <coracle/raft/disk_options.h>
+#include <coracle/raft/log/configurations.h>
+#include <coracle/raft/log/messages.h>
+#include <coracle/raft/log/term_runs.h>
 #include <coracle/raft/release.h>
-#include <coracle/raft/state/configurations.h>
-#include <coracle/raft/state/term_runs.h>
 #include <coracle/raft/storage.h>
-#include <coracle/raft/transport/messages.h>
 #include <coracle/raft/types.h>
 #include <coracle/runtime/file.h>
 #include <coracle/runtime/mutex.h>

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <optional>
 
-#include <coracle/raft/disk/little_endian.h>
 #include <coracle/raft/disk/release_0_0.h>
+#include <coracle/raft/log/little_endian.h>
 #include <coracle/runtime/check.h>
 
 namespace coracle::raft {

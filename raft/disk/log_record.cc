@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <limits>
 
-#include <coracle/raft/disk/little_endian.h>
+#include <coracle/raft/log/little_endian.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/core/copy_bytes.h>
 

@@ -29,7 +29,7 @@
 #include <span>
 #include <vector>
 
-#include <coracle/raft/transport/messages.h>
+#include <coracle/raft/log/messages.h>
 #include <coracle/raft/types.h>
 
 namespace coracle::raft {

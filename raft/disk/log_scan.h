@@ -14,9 +14,9 @@
 #include <coracle/raft/disk/entry_index.h>
 #include <coracle/raft/disk/hard_state.h>
 #include <coracle/raft/disk/log_segment.h>
+#include <coracle/raft/log/configurations.h>
+#include <coracle/raft/log/term_runs.h>
 #include <coracle/raft/membership.h>
-#include <coracle/raft/state/configurations.h>
-#include <coracle/raft/state/term_runs.h>
 #include <coracle/raft/types.h>
 
 namespace coracle::raft {

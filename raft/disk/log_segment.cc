@@ -7,8 +7,8 @@
 #include <charconv>
 #include <cstring>
 
-#include <coracle/raft/disk/little_endian.h>
 #include <coracle/raft/disk/release_0_0.h>
+#include <coracle/raft/log/little_endian.h>
 
 namespace coracle::raft {
 namespace {

@@ -10,9 +10,9 @@
 #include <utility>
 #include <vector>
 
-#include <coracle/raft/disk/little_endian.h>
 #include <coracle/raft/disk/segment_files.h>
-#include <coracle/raft/transport/wire.h>
+#include <coracle/raft/log/bytes_codec.h>
+#include <coracle/raft/log/little_endian.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
 #include <coracle/runtime/run_blocking.h>

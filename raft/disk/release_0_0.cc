@@ -4,7 +4,7 @@
 
 #include <array>
 
-#include <coracle/raft/disk/little_endian.h>
+#include <coracle/raft/log/little_endian.h>
 
 namespace coracle::raft {
 

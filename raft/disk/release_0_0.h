@@ -22,9 +22,9 @@
 
 #include <coracle/raft/disk/hard_state.h>
 #include <coracle/raft/disk/log_segment.h>
+#include <coracle/raft/log/configurations.h>
 #include <coracle/raft/membership.h>
 #include <coracle/raft/release.h>
-#include <coracle/raft/state/configurations.h>
 
 namespace coracle::raft::release_0_0 {
 

@@ -10,10 +10,10 @@
 #include <coracle/raft/disk/disk_log.h>
 #include <coracle/raft/disk/hard_state_file.h>
 #include <coracle/raft/disk/release_0_0.h>
-#include <coracle/raft/disk/snapshot_begin.h>
 #include <coracle/raft/disk/snapshot_folder.h>
 #include <coracle/raft/disk_storage.h>
-#include <coracle/raft/state/token_margin.h>
+#include <coracle/raft/log/token_margin.h>
+#include <coracle/raft/machine/snapshot_begin.h>
 #include <coracle/raft/transport/wire.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>

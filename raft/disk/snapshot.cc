@@ -3,7 +3,7 @@
 #include <cerrno>
 #include <limits>
 
-#include <coracle/raft/disk/little_endian.h>
+#include <coracle/raft/log/little_endian.h>
 #include <coracle/raft/state_machine.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/error.h>

@@ -6,7 +6,7 @@
 #include <cerrno>
 #include <utility>
 
-#include <coracle/raft/disk/little_endian.h>
+#include <coracle/raft/log/little_endian.h>
 #include <coracle/runtime/core/copy_bytes.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/sleep.h>

@@ -10,10 +10,10 @@
 #include <vector>
 
 #include <coracle/raft/disk/snapshot_file.h>
+#include <coracle/raft/log/messages.h>
+#include <coracle/raft/log/term_runs.h>
 #include <coracle/raft/snapshot.h>
 #include <coracle/raft/snapshot_info.h>
-#include <coracle/raft/state/term_runs.h>
-#include <coracle/raft/transport/messages.h>
 #include <coracle/raft/types.h>
 #include <coracle/runtime/task.h>
 

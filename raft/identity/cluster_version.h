@@ -9,11 +9,11 @@
 #include <string>
 #include <vector>
 
-#include <coracle/raft/identity/binary.h>
 #include <coracle/raft/identity/verdict.h>
 #include <coracle/raft/membership.h>
 #include <coracle/raft/options.h>
-#include <coracle/raft/state/peers.h>
+#include <coracle/raft/peers/binary.h>
+#include <coracle/raft/peers/peers.h>
 #include <coracle/runtime/time.h>
 
 namespace coracle::raft {

@@ -17,12 +17,12 @@
 #include <coracle/raft/identity/cluster_version.h>
 #include <coracle/raft/identity/incarnations.h>
 #include <coracle/raft/identity/verdict.h>
+#include <coracle/raft/log/configurations.h>
+#include <coracle/raft/log/durable_changes.h>
+#include <coracle/raft/log/messages.h>
 #include <coracle/raft/options.h>
-#include <coracle/raft/state/configurations.h>
-#include <coracle/raft/state/durable_changes.h>
-#include <coracle/raft/state/peers.h>
+#include <coracle/raft/peers/peers.h>
 #include <coracle/raft/storage.h>
-#include <coracle/raft/transport/messages.h>
 #include <coracle/runtime/random.h>
 
 namespace coracle::raft {

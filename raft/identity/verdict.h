@@ -7,7 +7,7 @@
 #include <vector>
 
 #include <coracle/raft/events.h>
-#include <coracle/raft/transport/messages.h>
+#include <coracle/raft/log/messages.h>
 #include <coracle/raft/types.h>
 
 namespace coracle::raft {

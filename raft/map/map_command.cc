@@ -1,7 +1,7 @@
 // The bytes of the map's commands and results. Apart from the map, so that fuzzers need no loop.
 #include <utility>
 
-#include <coracle/raft/disk/little_endian.h>
+#include <coracle/raft/log/little_endian.h>
 #include <coracle/raft/replicated_map.h>
 
 namespace coracle::raft {

@@ -3,9 +3,9 @@
 #include <cerrno>
 #include <utility>
 
+#include <coracle/raft/log/keyed_command.h>
 #include <coracle/raft/node/clients.h>
 #include <coracle/raft/proposal_errors.h>
-#include <coracle/raft/state/keyed_command.h>
 #include <coracle/raft/transport/nesting.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/log.h>

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include <coracle/raft/idempotency_key.h>
+#include <coracle/raft/machine/sessions.h>
 #include <coracle/raft/node/core.h>
 #include <coracle/raft/node/forwarding.h>
-#include <coracle/raft/state/sessions.h>
 #include <coracle/runtime/log_throttle.h>
 #include <coracle/runtime/mutex.h>
 #include <coracle/runtime/task.h>

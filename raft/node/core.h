@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include <coracle/raft/events.h>
-#include <coracle/raft/node/applier.h>
+#include <coracle/raft/machine/applier.h>
 #include <coracle/raft/node/wall_clocks.h>
 #include <coracle/raft/node/watchdog.h>
 #include <coracle/raft/options.h>

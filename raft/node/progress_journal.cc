@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include <coracle/raft/log/bytes_codec.h>
 #include <coracle/raft/must_not_run.h>
-#include <coracle/raft/transport/wire.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/quote.h>

@@ -13,7 +13,7 @@
 #include <tuple>
 
 #include <coracle/raft/durable_state_machine.h>
-#include <coracle/raft/node/applier.h>
+#include <coracle/raft/machine/applier.h>
 #include <coracle/raft/node/core.h>
 #include <coracle/raft/node/snapshots.h>
 #include <coracle/raft/node/watches.h>

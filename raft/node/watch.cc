@@ -4,7 +4,7 @@
 #include <charconv>
 #include <tuple>
 
-#include <coracle/raft/transport/wire.h>
+#include <coracle/raft/log/bytes_codec.h>
 #include <coracle/runtime/quote.h>
 
 namespace coracle::raft {

@@ -7,7 +7,7 @@
 #include <map>
 #include <string_view>
 
-#include <coracle/raft/state/lag.h>
+#include <coracle/raft/peers/lag.h>
 #include <coracle/raft/state/state.h>
 #include <coracle/runtime/task.h>
 #include <coracle/runtime/time.h>

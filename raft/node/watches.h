@@ -7,10 +7,10 @@
 #include <string>
 #include <string_view>
 
-#include <coracle/raft/node/applier.h>
+#include <coracle/raft/machine/applier.h>
+#include <coracle/raft/machine/event_history.h>
 #include <coracle/raft/node/clients.h>
 #include <coracle/raft/node/core.h>
-#include <coracle/raft/state/event_history.h>
 #include <coracle/raft/watch.h>
 #include <coracle/runtime/task.h>
 

@@ -10,10 +10,10 @@
 #include <utility>
 
 #include <coracle/raft/disk/hard_state.h>
-#include <coracle/raft/disk/little_endian.h>
 #include <coracle/raft/disk/log_record.h>
 #include <coracle/raft/disk/log_segment.h>
 #include <coracle/raft/disk/snapshot_folder.h>
+#include <coracle/raft/log/little_endian.h>
 
 namespace coracle::raft::sim {
 namespace {

@@ -8,8 +8,8 @@
 
 #include <coracle/raft/disk/hard_state.h>
 #include <coracle/raft/disk/log_record.h>
+#include <coracle/raft/log/term_runs.h>
 #include <coracle/raft/membership.h>
-#include <coracle/raft/state/term_runs.h>
 #include <coracle/raft/types.h>
 #include <coracle/runtime/sim/disk.h>
 

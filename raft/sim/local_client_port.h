@@ -10,9 +10,9 @@
 #include <string_view>
 #include <variant>
 
+#include <coracle/raft/machine/sessions.h>
 #include <coracle/raft/node.h>
 #include <coracle/raft/replicated_map.h>
-#include <coracle/raft/state/sessions.h>
 #include <coracle/raft/types.h>
 #include <coracle/runtime/condition.h>
 #include <coracle/runtime/task.h>

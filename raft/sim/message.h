@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include <coracle/raft/state/read_rounds.h>
-#include <coracle/raft/transport/messages.h>
+#include <coracle/raft/log/messages.h>
+#include <coracle/raft/peers/read_rounds.h>
 #include <coracle/raft/types.h>
 
 namespace coracle::raft::sim {

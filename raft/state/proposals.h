@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <deque>
 
-#include <coracle/raft/transport/messages.h>
+#include <coracle/raft/log/messages.h>
 #include <coracle/raft/types.h>
 #include <coracle/runtime/completion.h>
 

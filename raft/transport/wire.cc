@@ -4,11 +4,11 @@
 #include <limits>
 #include <string>
 
+#include <coracle/raft/log/keyed_command.h>
+#include <coracle/raft/log/log_clock.h>
+#include <coracle/raft/log/token_margin.h>
+#include <coracle/raft/machine/sessions.h>
 #include <coracle/raft/membership.h>
-#include <coracle/raft/state/keyed_command.h>
-#include <coracle/raft/state/log_clock.h>
-#include <coracle/raft/state/sessions.h>
-#include <coracle/raft/state/token_margin.h>
 
 namespace coracle::raft {
 namespace {

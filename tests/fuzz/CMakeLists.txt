@@ -34,15 +34,14 @@ fuzzed(fuzzed_net net core/address.cc msgpack/describe_value.cc core/host_port.c
   rpc/message_frame.cc msgpack/packer.cc rpc/read_buffer.cc rpc/rpc_fault.cc rpc/rpc_message.cc msgpack/unpacker.cc
   msgpack/stack_room.cc msgpack/value_header.cc msgpack/value_scanner.cc msgpack/named_fields.cc)
 file(GLOB state_sources RELATIVE ${root}/raft CONFIGURE_DEPENDS ${root}/raft/state/*.cc
-  ${root}/raft/identity/*.cc)
-list(REMOVE_ITEM state_sources state/timers.cc)  # it has coroutines
-fuzzed(fuzzed_raft raft ${state_sources} disk/entry_index.cc node/events.cc disk/hard_state.cc
+  ${root}/raft/identity/*.cc ${root}/raft/log/*.cc ${root}/raft/peers/*.cc ${root}/raft/policy/*.cc)
+fuzzed(fuzzed_raft raft ${state_sources} machine/sessions.cc disk/entry_index.cc node/events.cc disk/hard_state.cc
   disk/log_record.cc disk/log_scan.cc disk/log_segment.cc disk/release_0_0.cc
   node/proposal_errors.cc map/map_command.cc transport/wire.cc)
-fuzzed(fuzzed_http net http/http_grammar.cc http/http_parser.cc http/http_range.cc
+fuzzed(fuzzed_http net http/wire/http_grammar.cc http/http_parser.cc http/http_range.cc
   http/http_reader.cc http/http_repair.cc http/http_url.cc http/http_message.cc
   json/base64.cc json/json_reader.cc json/json_writer.cc json/shape.cc
-  http/deflate.cc http/form_parser.cc http/http_compression.cc http/http_cookies.cc http/http_fields.cc
+  http/wire/deflate.cc http/form_parser.cc http/http_compression.cc http/http_cookies.cc http/wire/http_fields.cc
   http/http_redirects.cc websocket/frames.cc websocket/handshake.cc websocket/payload.cc
   grpc/grpc_status.cc grpc/wire.cc)
 target_sources(fuzzed_http PRIVATE $<TARGET_OBJECTS:llhttp_objects>)

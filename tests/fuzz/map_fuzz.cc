@@ -7,9 +7,9 @@
 #include <span>
 #include <utility>
 
+#include <coracle/raft/log/keyed_command.h>
+#include <coracle/raft/machine/sessions.h>
 #include <coracle/raft/replicated_map.h>
-#include <coracle/raft/state/keyed_command.h>
-#include <coracle/raft/state/sessions.h>
 #include <coracle/runtime/check.h>
 #include "tests/fuzz/choices.h"
 

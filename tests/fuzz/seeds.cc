@@ -10,8 +10,8 @@
 #include <vector>
 
 #include <coracle/net/rpc/rpc_message.h>
+#include <coracle/raft/machine/sessions.h>
 #include <coracle/raft/replicated_map.h>
-#include <coracle/raft/state/sessions.h>
 #include "tests/net/http/hostile_requests.h"
 #include "tests/raft/transport/encoded.h"
 

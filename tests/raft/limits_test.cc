@@ -14,12 +14,12 @@
 #include <coracle/net/rpc_server.h>
 #include <coracle/net/websocket.h>
 #include <coracle/raft/disk/disk_log.h>
-#include <coracle/raft/node/applier.h>
-#include <coracle/raft/node/idempotency_keys.h>
+#include <coracle/raft/log/messages.h>
+#include <coracle/raft/machine/applier.h>
+#include <coracle/raft/machine/idempotency_keys.h>
+#include <coracle/raft/machine/sessions.h>
 #include <coracle/raft/options.h>
 #include <coracle/raft/replicated_map.h>
-#include <coracle/raft/state/sessions.h>
-#include <coracle/raft/transport/messages.h>
 #include <coracle/runtime/run/log_output.h>
 
 namespace coracle::raft {

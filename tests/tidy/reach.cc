@@ -34,7 +34,7 @@ bool is_factory(const Source& source, std::string_view layer) {
 }
 
 bool knows_net(std::string_view path) {
-  constexpr std::array<std::string_view, 14> kPlaces = {"raft/service",
+  constexpr std::array<std::string_view, 15> kPlaces = {"raft/service",
                                                         "raft/servers_flags.h",
                                                         "raft/tls_flag.h",
                                                         "raft/client",
@@ -42,6 +42,7 @@ bool knows_net(std::string_view path) {
                                                         "raft/rpc_transport.h",
                                                         "raft/snapshot.h",
                                                         "raft/watch.h",
+                                                        "raft/log/bytes_codec.h",
                                                         "raft/transport/wire.",
                                                         "raft/disk/snapshot.cc",
                                                         "raft/metrics.h",

@@ -11,9 +11,9 @@
 #include <utility>
 #include <vector>
 
+#include <coracle/raft/log/log.h>
 #include <coracle/raft/options.h>
 #include <coracle/raft/service/page/json.h>
-#include <coracle/raft/state/log.h>
 #include <coracle/raft/types.h>
 
 namespace coracle::service_detail {

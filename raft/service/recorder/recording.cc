@@ -7,7 +7,7 @@
 #include <vector>
 
 #include <coracle/raft/explain.h>
-#include <coracle/raft/sim/notes.h>
+#include <coracle/raft/sim/script/notes.h>
 #include <nlohmann/json.hpp>
 
 #include <coracle/raft/service/page/page.h>

@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
+#include <coracle/raft/log/log_clock.h>
+#include <coracle/raft/machine/timers.h>
 #include <coracle/raft/service/sim/report.h>
-#include <coracle/raft/state/log_clock.h>
-#include <coracle/raft/state/timers.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/sleep.h>
 

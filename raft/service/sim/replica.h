@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
+#include <coracle/raft/log/bytes_codec.h>
 #include <coracle/raft/service/definition.h>
-#include <coracle/raft/transport/wire.h>
 
 namespace coracle::service_detail {
 

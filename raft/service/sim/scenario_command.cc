@@ -15,8 +15,8 @@
 #include <coracle/raft/service/recorder/recorder.h>
 #include <coracle/raft/service/sim/scenario_pages.h>
 #include <coracle/raft/service/sim/simulated_program.h>
-#include <coracle/raft/sim/narrator.h>
 #include <coracle/raft/sim/script/condition.h>
+#include <coracle/raft/sim/script/narrator.h>
 #include <coracle/raft/sim/script/scenario.h>
 #include <coracle/raft/sim/script/statements.h>
 #include <coracle/runtime/file.h>

@@ -5,7 +5,7 @@
 
 #include <coracle/net/json.h>
 #include <coracle/raft/client_service.h>
-#include <coracle/raft/disk/little_endian.h>
+#include <coracle/raft/log/little_endian.h>
 #include <coracle/raft/service/sim/report.h>
 
 namespace coracle::service_detail {

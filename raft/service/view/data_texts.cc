@@ -5,9 +5,9 @@
 #include <algorithm>
 
 #include <coracle/net/json.h>
+#include <coracle/raft/log/keyed_command.h>
+#include <coracle/raft/machine/sessions.h>
 #include <coracle/raft/service/struct_machine.h>
-#include <coracle/raft/state/keyed_command.h>
-#include <coracle/raft/state/sessions.h>
 #include <coracle/runtime/quote.h>
 
 namespace coracle::service_detail {

@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
+#include <coracle/raft/log/messages.h>
 #include <coracle/raft/replicated_map.h>
 #include <coracle/raft/service/definition.h>
 #include <coracle/raft/service/page/records.h>
-#include <coracle/raft/transport/messages.h>
 
 namespace coracle::service_detail {
 

@@ -5,7 +5,7 @@
 
 #include <vector>
 
-#include <coracle/raft/state/term_runs.h>
+#include <coracle/raft/log/term_runs.h>
 #include <coracle/runtime/random.h>
 
 namespace coracle::raft {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include <coracle/raft/disk/hard_state.h>
-#include <coracle/raft/disk/little_endian.h>
+#include <coracle/raft/log/little_endian.h>
 
 namespace coracle::raft {
 

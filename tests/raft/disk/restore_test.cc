@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include <coracle/raft/disk/snapshot_begin.h>
 #include <coracle/raft/disk_storage.h>
+#include <coracle/raft/machine/snapshot_begin.h>
 #include <coracle/raft/snapshot.h>
 #include <coracle/raft/transport/wire.h>
 #include <coracle/runtime/combinators.h>

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include <coracle/raft/disk/snapshot_folder.h>
+#include <coracle/raft/machine/sessions.h>
 #include <coracle/raft/replicated_map.h>
-#include <coracle/raft/state/sessions.h>
 #include <coracle/raft/transport/wire.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/run.h>

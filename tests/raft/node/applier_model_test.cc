@@ -10,7 +10,7 @@
 #include <tuple>
 #include <vector>
 
-#include <coracle/raft/node/applier.h>
+#include <coracle/raft/machine/applier.h>
 #include "tests/raft/node/recording_machine.h"
 
 namespace coracle::raft {

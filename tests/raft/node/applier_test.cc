@@ -1,5 +1,5 @@
 // Committed entries are applied to the state machine, each command of a session once: R3, B61.
-#include <coracle/raft/node/applier.h>
+#include <coracle/raft/machine/applier.h>
 
 #include <gtest/gtest.h>
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include <coracle/raft/node/applier.h>
+#include <coracle/raft/machine/applier.h>
 #include <coracle/runtime/run.h>
 
 namespace coracle::raft {

@@ -5,8 +5,8 @@
 #include <random>
 #include <string>
 
-#include <coracle/raft/state/packed_map.h>
-#include <coracle/raft/state/timers.h>
+#include <coracle/raft/machine/packed_map.h>
+#include <coracle/raft/machine/timers.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/run.h>
 #include "tests/raft/disk/memory_blocks.h"

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include <coracle/raft/sim/narrator.h>
+#include <coracle/raft/sim/script/narrator.h>
 #include <coracle/raft/sim/script/scenario.h>
 
 namespace coracle::raft::sim {

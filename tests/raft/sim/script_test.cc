@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include <coracle/raft/sim/narrator.h>
+#include <coracle/raft/sim/script/narrator.h>
 #include <coracle/raft/sim/script/scenario.h>
 #include "tests/raft/sim/contains.h"
 

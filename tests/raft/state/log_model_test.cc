@@ -10,7 +10,7 @@
 #include <tuple>
 #include <vector>
 
-#include <coracle/raft/state/log.h>
+#include <coracle/raft/log/log.h>
 
 namespace coracle::raft {
 namespace {

@@ -1,6 +1,6 @@
 // The log in memory: positions, conflicts, which entries are durable, and which are cached. A5 to
 // A7, V11, D9.
-#include <coracle/raft/state/log.h>
+#include <coracle/raft/log/log.h>
 
 #include <gtest/gtest.h>
 

@@ -1,11 +1,11 @@
 // Timeouts grow with what was measured, and shrink again. (C10)
-#include <coracle/raft/state/patience.h>
+#include <coracle/raft/policy/patience.h>
 
 #include <gtest/gtest.h>
 
 #include <chrono>
 
-#include <coracle/raft/state/lag.h>
+#include <coracle/raft/peers/lag.h>
 
 namespace coracle::raft {
 namespace {

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include <coracle/raft/state/progress.h>
+#include <coracle/raft/peers/progress.h>
 
 namespace coracle::raft {
 namespace {

@@ -1,5 +1,5 @@
 // What a leader knows about a follower's log: A7, A9, B35.
-#include <coracle/raft/state/progress.h>
+#include <coracle/raft/peers/progress.h>
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Rounds of heartbeats that confirm reads: R1.
-#include <coracle/raft/state/read_rounds.h>
+#include <coracle/raft/peers/read_rounds.h>
 
 #include <gtest/gtest.h>
 #include <rapidcheck.h>

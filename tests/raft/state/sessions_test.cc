@@ -1,5 +1,5 @@
 // Sessions of clients, by log time and sequence number: R3, B61.
-#include <coracle/raft/state/sessions.h>
+#include <coracle/raft/machine/sessions.h>
 
 #include <gtest/gtest.h>
 #include <rapidcheck.h>

@@ -9,8 +9,8 @@
 #include <tuple>
 #include <vector>
 
+#include <coracle/raft/machine/sessions.h>
 #include <coracle/raft/membership.h>
-#include <coracle/raft/state/sessions.h>
 #include "tests/raft/transport/any_bytes.h"
 #include "tests/raft/transport/encoded.h"
 

@@ -1,0 +1,219 @@
+#include <coracle/raft/machine/packed_map.h>
+
+#include <algorithm>
+#include <iterator>
+#include <span>
+#include <utility>
+
+#include <coracle/raft/log/little_endian.h>
+
+namespace coracle::raft {
+namespace {
+
+constexpr std::size_t kPackedBlockBytes = 4096;
+constexpr std::size_t kPairHeadBytes = 8;
+
+std::size_t packed_size(std::string_view key, std::string_view value) {
+  return kPairHeadBytes + key.size() + value.size();
+}
+
+std::size_t size_field(std::string_view pair, std::size_t offset) {
+  return get_little_endian<std::uint32_t>(std::as_bytes(std::span(pair)), offset);
+}
+
+std::string_view first_key_of(std::string_view bytes) {
+  return {bytes.data() + kPairHeadBytes, size_field(bytes, 0)};
+}
+
+PackedMap::Pair first_pair_of(std::string_view bytes) {
+  const std::string_view key = first_key_of(bytes);
+  return {.key = key, .value = bytes.substr(kPairHeadBytes + key.size(), size_field(bytes, 4))};
+}
+
+}  // namespace
+
+struct PackedMap::Block {
+  std::string bytes;
+  std::vector<std::uint32_t> offsets;  // of each pair
+
+  [[nodiscard]] std::size_t size() const { return offsets.size(); }
+  [[nodiscard]] bool fits(std::size_t more) const {
+    return bytes.size() + more <= kPackedBlockBytes;
+  }
+  [[nodiscard]] std::uint32_t offset_of(std::size_t pair) const {
+    return pair < size() ? offsets[pair] : static_cast<std::uint32_t>(bytes.size());
+  }
+  [[nodiscard]] Pair at(std::size_t pair) const {
+    return first_pair_of(std::string_view(bytes).substr(offsets[pair]));
+  }
+  [[nodiscard]] std::size_t count_before(std::string_view key) const {
+    const auto is_before = [&](std::uint32_t offset) {
+      return first_key_of(std::string_view(bytes).substr(offset)) < key;
+    };
+    return static_cast<std::size_t>(std::ranges::partition_point(offsets, is_before) -
+                                    offsets.begin());
+  }
+
+  // By itself, the string would double its capacity beyond the size of a block.
+  void reserve(std::size_t needed) {
+    if (needed <= bytes.capacity()) return;
+    std::string larger;
+    larger.reserve(std::max(needed, std::min(2 * bytes.capacity(), kPackedBlockBytes)));
+    bytes.swap(larger.append(bytes));
+  }
+  void insert(std::size_t pair, const Pair& added) {
+    const std::uint32_t offset = offset_of(pair);
+    const auto length = static_cast<std::uint32_t>(packed_size(added.key, added.value));
+    reserve(bytes.size() + length);
+    bytes.insert(offset, length, '\0');
+    for (std::uint32_t& later : std::span(offsets).subspan(pair)) later += length;
+    offsets.insert(offsets.begin() + static_cast<std::ptrdiff_t>(pair), offset);
+    overwrite(pair, added);
+  }
+  void overwrite(std::size_t pair, const Pair& with) {
+    const std::span<char> out = std::span(bytes).subspan(offsets[pair]);
+    put_little_endian(std::as_writable_bytes(out), 0, static_cast<std::uint32_t>(with.key.size()));
+    put_little_endian(std::as_writable_bytes(out), 4,
+                      static_cast<std::uint32_t>(with.value.size()));
+    with.key.copy(out.data() + kPairHeadBytes, with.key.size());
+    with.value.copy(out.data() + kPairHeadBytes + with.key.size(), with.value.size());
+  }
+  void erase(std::size_t first, std::size_t end) {
+    const std::uint32_t length = offset_of(end) - offset_of(first);
+    bytes.erase(offset_of(first), length);
+    for (std::uint32_t& later : std::span(offsets).subspan(end)) later -= length;
+    offsets.erase(offsets.begin() + static_cast<std::ptrdiff_t>(first),
+                  offsets.begin() + static_cast<std::ptrdiff_t>(end));
+    if (bytes.size() > bytes.capacity() / 3) return;
+    bytes.shrink_to_fit();
+    offsets.shrink_to_fit();
+  }
+};
+
+// ---- Reading ----
+
+std::optional<PackedMap::Pair> PackedMap::first() const {
+  if (blocks_.empty()) return std::nullopt;
+  return blocks_.begin()->second->at(0);
+}
+
+std::optional<std::string_view> PackedMap::find(std::string_view key) {
+  const Place place = place_of(key);
+  if (!place.found) return std::nullopt;
+  return place.block->second->at(place.pair).value;
+}
+
+std::size_t PackedMap::count_before(std::string_view key, std::size_t count_max) const {
+  std::size_t count = 0;
+  for (const auto& [begin, block] : blocks_) {
+    if (count >= count_max || begin >= key) break;
+    count += block->count_before(key);
+  }
+  return std::min(count, count_max);
+}
+
+PackedMap::Blocks PackedMap::blocks() const {
+  Blocks all;
+  all.reserve(blocks_.size());
+  for (const auto& [begin, block] : blocks_) all.emplace_back(block, &block->bytes);
+  return all;
+}
+
+std::optional<PackedMap::Pair> PackedMap::parse(std::string_view& rest) {
+  if (rest.size() < kPairHeadBytes) return std::nullopt;
+  const std::uint64_t size = std::uint64_t{size_field(rest, 0)} + size_field(rest, 4);
+  if (rest.size() - kPairHeadBytes < size) return std::nullopt;
+  const Pair pair = first_pair_of(rest);
+  rest.remove_prefix(packed_size(pair.key, pair.value));
+  return pair;
+}
+
+// Keys that are times come at the end and go at the beginning, so both ends need no search.
+PackedMap::Place PackedMap::place_of(std::string_view key) {
+  if (blocks_.empty() || key < blocks_.begin()->first) return {.block = blocks_.end()};
+  auto block = std::prev(blocks_.end());
+  if (key < block->first) {
+    const bool is_in_first = key < std::next(blocks_.begin())->first;
+    block = is_in_first ? blocks_.begin() : std::prev(blocks_.upper_bound(key));
+  }
+  const Block& pairs = *block->second;
+  const std::size_t pair = pairs.count_before(key);
+  return {.block = block, .pair = pair, .found = pair < pairs.size() && pairs.at(pair).key == key};
+}
+
+// ---- Changes ----
+
+std::optional<std::string> PackedMap::put(std::string_view key, std::string_view value) {
+  const Pair pair{.key = key, .value = value};
+  Place place = place_of(key);
+  std::optional<std::string> before;
+  if (place.found) {
+    before = place.block->second->at(place.pair).value;
+    if (before->size() == value.size()) {
+      own(place.block).overwrite(place.pair, pair);
+      return before;
+    }
+    erase_at(place);
+    place = place_of(key);
+  }
+  place = make_room(place, key, packed_size(key, value));
+  own(place.block).insert(place.pair, pair);
+  ++size_;
+  bytes_ += packed_size(key, value);
+  return before;
+}
+
+std::optional<std::string> PackedMap::take(std::string_view key) {
+  const Place place = place_of(key);
+  if (!place.found) return std::nullopt;
+  std::string before(place.block->second->at(place.pair).value);
+  erase_at(place);
+  return before;
+}
+
+void PackedMap::erase_at(const Place& place) {
+  if (!place.found) return;
+  const Pair pair = place.block->second->at(place.pair);
+  bytes_ -= packed_size(pair.key, pair.value);
+  if (place.block->second->size() == 1) {
+    blocks_.erase(place.block);
+  } else {
+    own(place.block).erase(place.pair, place.pair + 1);
+  }
+  --size_;
+}
+
+PackedMap::Block& PackedMap::own(Index::iterator block) {
+  std::shared_ptr<Block>& pairs = block->second;
+  if (pairs.use_count() > 1) pairs = std::make_shared<Block>(*pairs);
+  return *pairs;
+}
+
+// A full block is split at the new key, so that rising or falling keys leave full blocks behind.
+PackedMap::Place PackedMap::make_room(Place place, std::string_view key, std::size_t bytes) {
+  auto next = blocks_.begin();
+  if (place.block != blocks_.end()) {
+    if (place.block->second->fits(bytes)) return place;
+    if (place.pair == 0) {
+      next = begin_at(place.block, place.block->second->at(0).key);
+    } else if (place.pair == place.block->second->size()) {
+      next = std::next(place.block);
+    } else {
+      Block& lower = own(place.block);
+      const auto upper = std::make_shared<Block>(lower);
+      upper->erase(0, place.pair);
+      lower.erase(place.pair, lower.size());
+      next = blocks_.emplace(upper->at(0).key, upper).first;
+      if (lower.fits(bytes)) return place;
+    }
+  }
+  if (next != blocks_.end() && next->second->fits(bytes)) return {.block = begin_at(next, key)};
+  return {.block = blocks_.emplace_hint(next, key, std::make_shared<Block>())};
+}
+
+PackedMap::Index::iterator PackedMap::begin_at(Index::iterator block, std::string_view key) {
+  std::shared_ptr<Block> pairs = std::move(block->second);
+  return blocks_.emplace_hint(blocks_.erase(block), key, std::move(pairs));
+}
+
+}  // namespace coracle::raft

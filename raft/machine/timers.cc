@@ -1,0 +1,103 @@
+#include <coracle/raft/machine/timers.h>
+
+#include <cerrno>
+#include <memory>
+#include <span>
+#include <utility>
+
+#include <coracle/runtime/error.h>
+
+namespace coracle::raft {
+namespace {
+
+constexpr std::size_t kDeadlineBytes = 8;
+
+std::string sortable(std::uint64_t deadline) {
+  std::string text(kDeadlineBytes, '\0');
+  for (std::size_t i = kDeadlineBytes; i-- > 0; deadline >>= 8U) {
+    text[i] = static_cast<char>(deadline);
+  }
+  return text;
+}
+
+std::int64_t deadline_in(std::string_view place) {
+  std::uint64_t deadline = 0;
+  for (const char byte : place.substr(0, kDeadlineBytes)) {
+    deadline = deadline << 8U | static_cast<unsigned char>(byte);
+  }
+  return static_cast<std::int64_t>(deadline);
+}
+
+class TimersImage final : public StateImage {
+ public:
+  explicit TimersImage(PackedMap::Blocks blocks) : blocks_(std::move(blocks)) {}
+
+  Task<> write(SnapshotWriter& out) override {
+    for (std::shared_ptr<const std::string>& block : blocks_) {
+      co_await out.write(std::as_bytes(std::span(*block)));
+      block.reset();
+    }
+  }
+
+ private:
+  PackedMap::Blocks blocks_;
+};
+
+[[noreturn]] void refuse_timers() { throw Error(EBADMSG, "read", "the timers of the snapshot"); }
+
+}  // namespace
+
+void ReplicatedTimers::set(std::string_view key, std::int64_t deadline, std::string_view command) {
+  std::string place = sortable(static_cast<std::uint64_t>(deadline));
+  if (auto before = deadlines_.put(key, place)) queue_.erase(before->append(key));
+  queue_.put(place.append(key), command);
+}
+
+void ReplicatedTimers::cancel(std::string_view key) {
+  if (auto deadline = deadlines_.take(key)) queue_.erase(deadline->append(key));
+}
+
+std::optional<ReplicatedTimers::Fired> ReplicatedTimers::take_due(std::int64_t time) {
+  const std::optional<PackedMap::Pair> first = queue_.first();
+  if (!first || deadline_in(first->key) > time) return std::nullopt;
+  Fired fired{.key = std::string(first->key.substr(kDeadlineBytes)),
+              .command = std::string(first->value)};
+  cancel(fired.key);
+  return fired;
+}
+
+std::optional<std::string_view> ReplicatedTimers::find_pending(std::string_view key,
+                                                               std::int64_t time) {
+  const std::optional<std::string_view> deadline = deadlines_.find(key);
+  if (!deadline || deadline_in(*deadline) <= time) return std::nullopt;
+  return queue_.find(std::string(*deadline).append(key));
+}
+
+std::optional<std::int64_t> ReplicatedTimers::first_deadline() const {
+  const std::optional<PackedMap::Pair> first = queue_.first();
+  return first ? std::optional(deadline_in(first->key)) : std::nullopt;
+}
+
+std::size_t ReplicatedTimers::count_due(std::int64_t time, std::size_t count_max) const {
+  return queue_.count_before(sortable(static_cast<std::uint64_t>(time) + 1), count_max);
+}
+
+std::unique_ptr<StateImage> ReplicatedTimers::image() const {
+  return std::make_unique<TimersImage>(queue_.blocks());
+}
+
+Task<> ReplicatedTimers::read(SnapshotReader& in, std::uint64_t count) {
+  while (count > 0) {
+    const std::optional<std::string> block = co_await in.read<std::string>();
+    if (!block) refuse_timers();
+    for (std::string_view rest = *block; !rest.empty(); --count) {
+      const std::optional<PackedMap::Pair> timer = PackedMap::parse(rest);
+      const bool is_valid =
+          timer && timer->key.size() >= kDeadlineBytes && deadline_in(timer->key) >= 0;
+      if (!is_valid || count == 0) refuse_timers();
+      set(timer->key.substr(kDeadlineBytes), deadline_in(timer->key), timer->value);
+    }
+  }
+}
+
+}  // namespace coracle::raft
