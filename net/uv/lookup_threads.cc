@@ -79,6 +79,7 @@ LookupThreads& LookupThreads::of_process() {
 }
 
 void LookupThreads::look_up(const std::string& host, std::weak_ptr<LookupWaiter> waiter) {
+  forked();  // the loop notices a fork() only when the task that called it has suspended
   const std::lock_guard lock(mutex_);
   if (++asked_ > sweep_after_) sweep();
   auto question = std::ranges::find(questions_, host, &Question::host);
@@ -118,6 +119,7 @@ void LookupThreads::start_thread() {
 
 void LookupThreads::forked() {
   const std::lock_guard lock(mutex_);
+  if (std::exchange(forks_, forks()) == forks()) return;
   threads_ = 0;
   for (Question& question : questions_) question.begun = false;
   try {

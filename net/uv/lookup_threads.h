@@ -45,8 +45,8 @@ class LookupThreads {
   //   Throws     std::system_error when no thread can be created.
   void look_up(const std::string& host, std::weak_ptr<LookupWaiter> waiter);
 
-  // Called after a fork(), in the new process, which has none of the threads: asks all unanswered
-  // questions again.
+  // After a fork(), the new process has none of the threads: asks all unanswered questions again.
+  // Does nothing if there was no fork() since the last call.
   void forked();
 
  private:
@@ -70,6 +70,7 @@ class LookupThreads {
   ForkSafeMutex mutex_;
   std::list<Question> questions_;  // unanswered ones, oldest first
   std::size_t threads_ = 0;
+  unsigned forks_ = forks();  // of the process that has these threads
   std::size_t asked_ = 0;  // since the last sweep
   std::size_t sweep_after_ = 0;
 };

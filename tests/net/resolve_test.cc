@@ -14,10 +14,12 @@
 #include <thread>
 
 #include <coracle/net/host_port.h>
+#include <coracle/runtime/combinators.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task_group.h>
 #include <coracle/runtime/timeout.h>
 #include "tests/net/tcp_pair.h"
+#include "tests/runtime/forked.h"
 
 namespace {
 
@@ -318,6 +320,24 @@ TEST(Resolve, AsksAgainAfterAFork) {
   int status = -1;
   EXPECT_GT(waitpid(-1, &status, 0), 0);
   EXPECT_EQ(status, 0);
+}
+
+// This lookup begins before the loop has noticed the fork. Two threads would both delete it.
+TEST(Resolve, AsksOnlyOnceRightAfterAFork) {
+  gate.close();
+  in_loop([]() -> Task<> {
+    const bool is_good = co_await passes_after_fork([]() -> Task<bool> {
+      const int before = gate.entered();
+      const auto open_later = [before]() -> Task<> {
+        while (gate.entered() == before) std::this_thread::yield();
+        co_await sleep_for(50ms);
+        gate.open();
+      };
+      co_await when_all(resolved(resolve("slow.test", 80)), open_later());
+      co_return gate.entered() == before + 1;
+    });
+    EXPECT_TRUE(is_good);
+  });
 }
 
 TEST(Resolve, ALookupThatIsDoneBeatsALaterCancellation) {
