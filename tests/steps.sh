@@ -44,7 +44,11 @@ same_histories() {
 
 # Prints the totals, and ends the script.
 finish() {
+  local name
   echo "all steps took $SECONDS s"
+  for name in "${failed_steps[@]}"; do  # ctest's list, which is far up in a long output
+    sed -n "/^The following tests FAILED:/,/^Errors while/s/^\t */$name: failed: /p" "$logs/$name"
+  done
   [ "$failed" -eq 0 ] || echo "failed steps: ${failed_steps[*]}"
   echo "$passed passed, $failed failed"
   exit $((failed > 0))

@@ -152,7 +152,7 @@ class Cluster:
             time.sleep(0.02)
         raise RuntimeError(f"no leader was elected:\n{self.logs()}")
 
-    def await_answer(self, server: int, method: str, *parameters: str) -> None:
+    def await_answer(self, server: int, method: str, *parameters: Any) -> None:
         """Waits until a server that has just started answers this call without an error."""
         ends = time.monotonic() + PATIENCE
         said = "it does not run"

@@ -63,24 +63,24 @@ def forgotten_option(program: str, directory: pathlib.Path) -> None:
     """One server still has --keep-release, and later another one gets it when it is too late."""
     unpack_three_servers("0.1.0", directory)
     with Cluster(program, directory, SERVERS) as cluster:
-        def status_of(server: int) -> Callable[[], str]:
-            return lambda: run(program, "status", cluster.address(server))
+        def status_of(server: int) -> str:
+            return run(program, "status", cluster.address(server))
+
+        def all_statuses() -> str:  # the leader may change at any time
+            return "".join(map(status_of, SERVERS))
 
         cluster.start(1, flags=["--keep-release", "1"])
         cluster.start(2, 3)
-        leader = cluster.leader()
-        await_text(status_of(leader),
+        await_text(all_statuses,
                    "waits_for=1 (to be up, know release 3, and have no --keep-release;")
-        follower = next(server for server in SERVERS if server != leader)
-        await_text(status_of(follower), f"(server {leader} leads: ")
+        await_text(all_statuses, " leads: ")
 
         cluster.stop(1)
         cluster.start(1)
-        await_text(status_of(1), "release=3 knows=3\n")
-        leader = cluster.leader()
-        late = next(server for server in SERVERS if server != leader)
-        last_index = cluster.status(leader)[6]
-        await_text(status_of(leader), f"member={late} matched={last_index} ")  # it is on its disk
+        late = 2
+        await_text(lambda: status_of(late), "release=3 knows=3\n")
+        cluster.stop(3)
+        cluster.await_answer(1, "command", "put", "k", "v", None)  # needs the disk of `late`
         cluster.stop(late)
         cluster.start(late, flags=["--keep-release", "1"])
         await_text(lambda: cluster.log_of(late).read_text("utf-8"),

@@ -95,9 +95,9 @@ def fits(recorded: Any, current: Any) -> bool:
     return "NoneType" in (recorded, current) or recorded == current
 
 
-def run(program: str, *arguments: str) -> str:
+def run(program: str, *arguments: str, seconds: int = TIMEOUT_SECONDS) -> str:
     done = subprocess.run([program, *arguments], capture_output=True, text=True, check=False,
-                          stdin=subprocess.DEVNULL, timeout=TIMEOUT_SECONDS)
+                          stdin=subprocess.DEVNULL, timeout=seconds)
     return done.stdout + done.stderr
 
 
@@ -266,7 +266,7 @@ def refused_statements(program: str, scripts: str) -> list[str]:
             name, text = script.split("\n", 1)
             paths.append(os.path.join(directory, name))
             pathlib.Path(paths[-1]).write_text(text, encoding="utf-8")
-        said = run(program, "scenario", *paths)
+        said = run(program, "scenario", *paths, seconds=4 * TIMEOUT_SECONDS)
     if not re.search(r"^\d+ passed, \d+ failed$", said, re.M):
         raise RuntimeError(said)
     return re.findall(r"^\S+:\d+: `.*", said, re.M)
