@@ -73,31 +73,34 @@ coracle_library(raft
     node/statistics.cc
     node/timekeeper.cc
     node/transfer.cc
-    node/voting_round.cc
+    node/vote_requests.cc
     node/wall_clocks.cc
     node/watch.cc
     node/watchdog.cc
     node/watches.cc
+    peers/liveness.cc
+    peers/pauses.cc
     peers/peers.cc
     peers/progress.cc
     peers/read_rounds.cc
+    policy/election_timer.cc
     policy/patience.cc
+    policy/succession.cc
     state/options.cc
     state/proposals.cc
     state/state.cc
     state/state_append.cc
     state/state_candidate.cc
     state/state_changes.cc
+    state/state_connections.cc
+    state/state_earlier_names.cc
     state/state_forwarding.cc
     state/state_handshake.cc
-    state/state_hints.cc
     state/state_identity.cc
     state/state_leader.cc
     state/state_reads.cc
     state/state_release.cc
     state/state_snapshots.cc
-    state/state_succession.cc
-    state/state_timeouts.cc
     state/state_transfer.cc
     state/state_voter.cc
     transport/breakable_transport.cc

@@ -91,6 +91,7 @@ enum class TransferCause : std::uint8_t {
   slow_disk,   // its disk is behind those of a majority (L6)
   slow_apply,  // its state machine is behind that of the successor (L9)
   priority,    // the successor has a higher one (L10)
+  full_disk,   // its disk is full, and those of a majority are not (L6)
 };
 
 // Why a message is ignored: its header is wrong (N1), or no correct leader sends it.

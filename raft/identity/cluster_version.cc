@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include <coracle/raft/peers/liveness.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/quote.h>
 
@@ -20,8 +21,7 @@ ClusterVersion::ClusterVersion(const Options& options, std::uint64_t newest_beha
                                std::string state_machine)
     : own_{.knows = {.number = options.newest_release, .behaviour = newest_behaviour},
            .accepts = {.number = std::min(options.newest_release, options.keep_release),
-                       .behaviour = newest_behaviour}},
-      silence_max_(options.timing.timeout_max) {
+                       .behaviour = newest_behaviour}} {
   CORACLE_CHECK(state_machine.size() <= kStateMachineNameBytesMax,
                 "the name of a state machine must have at most 255 bytes");
   if (own_.accepts.number <= kUnnamedRelease.number) {
@@ -66,7 +66,7 @@ std::string why_cannot_join(const Binary& newcomer, const Release& version,
 const Binary* ClusterVersion::binary_of(ServerId member, const Peers& peers, TimePoint now) const {
   const Peer* const peer = peers.find(member);
   if (peer == nullptr) return &own_;
-  const bool answers = peer->durable.index > 0 && now - peer->heard < silence_max_;
+  const bool answers = peer->durable.index > 0 && Liveness::is_proven_alive(*peer, now);
   return answers && peer->binary ? &*peer->binary : nullptr;
 }
 

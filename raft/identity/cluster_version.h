@@ -60,7 +60,6 @@ class ClusterVersion {
   [[nodiscard]] const Binary* binary_of(ServerId member, const Peers& peers, TimePoint now) const;
 
   Binary own_;
-  Duration silence_max_;
 };
 
 }  // namespace coracle::raft

@@ -1,6 +1,7 @@
 // The members of the cluster, and how many of them are a majority.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <span>
 #include <vector>
@@ -23,6 +24,20 @@ class Configuration {
 
   // Returns how many voters are a majority: floor(n / 2) + 1. (V15)
   [[nodiscard]] std::size_t majority() const { return voters_.size() / 2 + 1; }
+  // Returns whether `holds(voter)` is true for a majority.
+  template <class Holds>
+  [[nodiscard]] bool holds_for_majority(Holds holds) const {
+    return static_cast<std::size_t>(std::ranges::count_if(voters_, holds)) >= majority();
+  }
+  // Returns the highest value that `of(voter)` reaches or exceeds for a majority.
+  //   Requires   at least one voter.
+  template <class Of>
+  [[nodiscard]] auto reached_by_majority(Of of) const {
+    std::vector<decltype(of(kNobody))> values(voters_.size());
+    std::ranges::transform(voters_, values.begin(), of);
+    std::ranges::sort(values);
+    return values.at(values.size() - majority());
+  }
 
   // Returns whether `servers` includes a majority of the voters. Other servers and duplicates do
   // not count (V12). Without voters there is no majority.

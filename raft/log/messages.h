@@ -189,7 +189,7 @@ enum class Meeting : std::uint8_t {
   refused,   // the other server is not the expected one, or it refused this server
 };
 
-// Would you vote for me in `term`? Changes nothing on either side. (Dissertation §9.6)
+// Would you vote for me in `term`? Changes no term and no vote. (Dissertation §9.6)
 struct PreVote {
   static constexpr MessageKind kKind = MessageKind::pre_vote;
   using Reply = struct PreVoteReply;
@@ -199,9 +199,10 @@ struct PreVote {
   LogPosition last_log{};
   // The sender's place in the line of successors, in its first round after a leader. (P12)
   std::optional<std::uint32_t> rank{};
+  std::optional<bool> is_trial{};  // asks only whether the voter could store a vote (L11)
 
   static auto fields(auto& self) {
-    return std::tie(self.header, self.term, self.last_log, self.rank);
+    return std::tie(self.header, self.term, self.last_log, self.rank, self.is_trial);
   }
   friend bool operator==(const PreVote&, const PreVote&) = default;
 };
@@ -322,10 +323,11 @@ struct Fitness {
   std::uint32_t priority = 1;  // Options::priority
   bool can_serve = true;       // it keeps up in applying, and is not about to stop
   LogIndex applied = 0;
-  Duration write_time{};  // how long its disk takes for a write and its sync
+  Duration write_time{};              // how long its disk takes for a write and its sync
+  std::optional<bool> runs_trials{};  // it knows TimeoutNow::trial
 
   static auto fields(auto& self) {
-    return std::tie(self.priority, self.can_serve, self.applied, self.write_time);
+    return std::tie(self.priority, self.can_serve, self.applied, self.write_time, self.runs_trials);
   }
   friend bool operator==(const Fitness&, const Fitness&) = default;
 };
@@ -381,6 +383,15 @@ struct ReadIndexReply {
   friend bool operator==(const ReadIndexReply&, const ReadIndexReply&) = default;
 };
 
+// Before an automatic transfer, the successor finds out whether it could win an election. (L11)
+struct TransferTrial {
+  bool counts_leader = false;  // among the voters that it reaches
+  Duration timeout{};
+
+  static auto fields(auto& self) { return std::tie(self.counts_leader, self.timeout); }
+  friend bool operator==(const TransferTrial&, const TransferTrial&) = default;
+};
+
 // The leader asks the addressee to stand for election at once. (Dissertation §3.10)
 struct TimeoutNow {
   static constexpr MessageKind kKind = MessageKind::timeout_now;
@@ -390,9 +401,10 @@ struct TimeoutNow {
   Term term = 0;
   std::optional<bool> is_automatic{};    // no operator has asked for it (L10)
   std::optional<Duration> round_trip{};  // between the two, which no pre-vote will measure (C10)
+  std::optional<TransferTrial> trial{};  // it does not stand, but accepts if it passes this
 
   static auto fields(auto& self) {
-    return std::tie(self.header, self.term, self.is_automatic, self.round_trip);
+    return std::tie(self.header, self.term, self.is_automatic, self.round_trip, self.trial);
   }
   friend bool operator==(const TimeoutNow&, const TimeoutNow&) = default;
 };

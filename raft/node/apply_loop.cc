@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <coracle/raft/peers/liveness.h>
 #include <coracle/raft/proposal_errors.h>
 #include <coracle/runtime/core/leaf.h>
 #include <coracle/runtime/core/scope_guard.h>
@@ -100,7 +101,9 @@ Task<> ApplyLoop::apply_committed() {
       continue;
     }
     const std::size_t count = Applier::first_part(state_.applied_index() + 1, rest);
+    const TimePoint part_began = now();
     const std::size_t done = co_await apply_next(rest.first(count));
+    state_.liveness().pauses().applied(part_began, now());
     rest = rest.subspan(done);
   }
   if (rest.size() == entries.size()) co_return;

@@ -1,21 +1,36 @@
-// A candidate wins the election, hears that another server has won, or times out and tries again.
-// (Raft §5.2)
+// A candidate has incremented its term, and voted for itself (State::start_election()). It asks all
+// other voters in parallel, until one of three things happens. (Raft §5.2)
+//   (a) It wins, with the votes of a majority.
+//   (b) It hears a leader, or a later term. That ends the epoch, and cancels this task.
+//   (c) Its election timeout passes. It waits for that even if a majority has refused (K6).
 #include <coracle/raft/node/server.h>
+#include <coracle/raft/policy/election_timer.h>
 
 namespace coracle::raft {
 
 Task<> Node::Server::stand_for_election() {
-  core_.wall_clocks.begin();
-  const bool lasts = co_await while_it_lasts(
-      gather<RequestVote>(&State::compose_request_vote, &State::election_won));
-  if (!lasts) co_return;  // another leader or a newer term was heard
+  core_.wall_clocks.begin();  // votes carry the date (R8)
+  co_await task_group([this](TaskGroup& requests) -> Task<> {
+    for (const ServerId voter : state_.voting_peers()) {
+      requests.spawn("ask_voter", &Server::request_vote, this, state_.compose_request_vote(voter));
+    }
+    bool timed_out = false;
+    while (!state_.election_won() && !timed_out) timed_out = co_await await_change_or_timeout();
+    requests.cancel();
+  });
+
+  const TimePoint time = now();
+  if (!state_.still(role_epoch_)) co_return;  // (b)
   if (state_.election_won()) {
-    const TimePoint time = now();
-    state_.become_leader(time, core_.wall_clocks.date(time));
-  } else if (state_.election_deadline() <= now()) {
-    state_.timeout(now());
+    state_.become_leader(time, core_.wall_clocks.date(time));  // (a)
+  } else if (time >= state_.timer().deadline()) {
+    state_.timeout(time);  // (c)
   }
-  state_changed();
+}
+
+// State::handle() counts the vote.
+Task<> Node::Server::request_vote(Outgoing<RequestVote> request) {
+  co_await ask_until_answered(request);
 }
 
 }  // namespace coracle::raft

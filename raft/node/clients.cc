@@ -5,6 +5,7 @@
 
 #include <coracle/raft/log/keyed_command.h>
 #include <coracle/raft/node/clients.h>
+#include <coracle/raft/peers/liveness.h>
 #include <coracle/raft/proposal_errors.h>
 #include <coracle/raft/transport/nesting.h>
 #include <coracle/runtime/check.h>
@@ -187,7 +188,7 @@ void Clients::append_command(EntryKind kind, SharedBytes data, Proposal& proposa
 Task<bool> Clients::worth_another_try(ServerId asked, std::optional<TimePoint>& since) {
   const Timing& timing = state_.options().timing;
   if (!since) since = now();
-  const TimePoint end = deadline_after(*since, 2 * state_.quorum_timeout());
+  const TimePoint end = deadline_after(*since, 2 * state_.liveness().quorum_timeout());
   const TimePoint next = std::min(end, deadline_after(now(), timing.heartbeat));
   while (!node_.ended && state_.leader() == asked && now() < next)
     co_await node_.changed.wait_until(next);

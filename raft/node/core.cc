@@ -40,9 +40,10 @@ void NodeCore::record(const Event& event) {
   }
   LogLevel level = is_turning_point(event.kind) ? LogLevel::info : LogLevel::debug;
   const bool needs_help = breaks_raft(event.fault) || event.reason == StepDown::unreadable;
-  const bool is_slow =
-      event.cause == TransferCause::slow_disk || event.cause == TransferCause::slow_apply;
-  if (event.kind == EventKind::objection_raised || is_slow) level = LogLevel::warn;
+  const bool is_unfit = event.cause == TransferCause::full_disk ||
+                        event.cause == TransferCause::slow_disk ||
+                        event.cause == TransferCause::slow_apply;
+  if (event.kind == EventKind::objection_raised || is_unfit) level = LogLevel::warn;
   if (needs_help) level = LogLevel::error;
   // A misconfigured peer would cause a line for each of its messages.
   const bool is_rare = event.kind != EventKind::ignored_message || ignored_.count() > 0;

@@ -169,6 +169,7 @@ std::string_view to_string(TransferCause cause) {
     case TransferCause::removal: return "removal";
     case TransferCause::stopping: return "stopping";
     case TransferCause::slow_disk: return "slow_disk";
+    case TransferCause::full_disk: return "full_disk";
     case TransferCause::slow_apply: return "slow_apply";
     case TransferCause::priority: return "priority";
   }

@@ -58,6 +58,7 @@ std::string what_is_wrong(MessageFault fault) {
 std::string_view why_it_gives_way(TransferCause cause) {
   switch (cause) {
     case TransferCause::slow_disk: return "'s disk is behind those of the others: it";
+    case TransferCause::full_disk: return "'s disk is full: it";
     case TransferCause::slow_apply: return "'s state machine is behind: it";
     case TransferCause::priority: return " does not have the highest priority: it";
     default: return {};

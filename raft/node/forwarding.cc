@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <coracle/raft/node/forwarding.h>
+#include <coracle/raft/peers/liveness.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/sleep.h>
@@ -111,7 +112,8 @@ Task<> Forwarding::forward_batch(Batch batch) {
 Task<> Forwarding::give_up_on(ServerId leader, const Batch& batch) {
   do {
     co_await await_end_of(leader);
-    const TimePoint end = deadline_after(now(), kLeaderlessTimeouts * state_.quorum_timeout());
+    const TimePoint end =
+        deadline_after(now(), kLeaderlessTimeouts * state_.liveness().quorum_timeout());
     while (state_.leader() == kNobody && now() < end) co_await node_.leader_changed.wait_until(end);
   } while (state_.leader() == leader);
   bool waits = false;
@@ -169,11 +171,12 @@ Task<std::optional<LogIndex>> Forwarding::ask_for_read_index() {
   if (leader == kNobody || leader == state_.identity().self) co_return std::nullopt;
   const Outgoing<ReadIndex> request = state_.compose_read_index();
   const bool is_durable =
-      co_await try_for(state_.quorum_timeout(), node_.durable(request.durable_first));
+      co_await try_for(state_.liveness().quorum_timeout(), node_.durable(request.durable_first));
   if (!is_durable) co_return std::nullopt;
   // With the quorum check, a leader that cannot confirm the read says so, however far away it is.
   const Duration slowest = state_.options().check_quorum ? kSlowestAnswer : Duration();
-  const TimePoint deadline = deadline_after(now(), std::max(slowest, state_.quorum_timeout()));
+  const TimePoint deadline =
+      deadline_after(now(), std::max(slowest, state_.liveness().quorum_timeout()));
   const auto answered =
       co_await when_any(node_.transport.call(request.message, deadline), await_end_of(leader));
   const auto& reply = std::get<0>(answered.results);

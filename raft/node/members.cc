@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <coracle/raft/node/members.h>
+#include <coracle/raft/peers/liveness.h>
 #include <coracle/raft/proposal_errors.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/timeout.h>
@@ -69,7 +70,7 @@ Task<> MemberChanges::confirm_members(std::string_view operation) {
 }
 
 bool MemberChanges::is_abandoned(const Member& member) const {
-  return member.joins && !state_.has_heard(member.id, kAbandonedAfter, now());
+  return member.joins && !state_.liveness().seems_alive(member.id, kAbandonedAfter, now());
 }
 
 // Returns once the configuration names the server. It is a learner then, and holds up nothing: so
@@ -131,7 +132,8 @@ Error MemberChanges::no_answer(ServerId id, const std::string& address,
 // A member that works must stay within reach. If it is silent, it may be moving right now.
 void MemberChanges::move(Member member, const std::string& address,
                          const std::optional<Unreachable>& trouble) {
-  const bool works = state_.has_heard(member.id, state_.options().timing.timeout_max, now());
+  const bool works =
+      state_.liveness().seems_alive(member.id, state_.liveness().quorum_timeout(), now());
   if (trouble && works) {
     throw Error(EINVAL, kAdd,
                 "(server " + std::to_string(state_.identity().self) + " cannot reach server " +
@@ -197,19 +199,18 @@ Task<std::vector<ServerId>> MemberChanges::connected_peers() {
   co_return connected;
 }
 
-// To have been heard is not enough: a process may just have ended, and a new leader counts all
-// servers as heard. (M10)
+// Refuses if too many of the others seem dead, and otherwise waits for proof. They must also be
+// connected, because a process may just have ended. (M10)
 bool MemberChanges::can_do_without(ServerId id, std::vector<ServerId> alive) const {
-  const Membership next = state_.members().without(id);
-  const Configuration voters = next.configuration();
-  if (!state_.majority_answers(next, now())) {
+  const Configuration voters = state_.members().without(id).configuration();
+  const Liveness& liveness = state_.liveness();
+  if (!liveness.majority_seems_alive(voters, liveness.quorum_timeout(), now())) {
     throw Error(EAGAIN, kRemove,
                 "(without it, no majority of voters would be up: " + print_ids(voters.voters()) +
                     "; start them first)");
   }
   std::erase_if(alive, [&](ServerId peer) {
-    return !state_.has_heard(peer, state_.options().timing.timeout_max, now()) ||
-           state_.progress(peer).matched() == 0;
+    return !liveness.is_proven_alive(peer, now()) || state_.progress(peer).matched() == 0;
   });
   alive.push_back(state_.identity().self);
   return voters.has_majority(alive);

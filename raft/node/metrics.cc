@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include <coracle/raft/policy/election_timer.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/core/loop.h>
 
@@ -45,7 +46,7 @@ void write_elections(MetricWriter& out, const Node& node, const Status& status) 
                 "The times without a known leader, once they are over", numbers.leaderless_seconds);
   out.gauge("coracle_raft_election_timeout_seconds",
             "The silence after which this server suspects a leader; grows if heartbeats are late",
-            net::in_seconds(node.state().patience().silence_max()));
+            net::in_seconds(node.state().timer().patience().silence_max()));
   write_each<StepDown>(out, "coracle_raft_step_downs_total",
                        "How often this server stopped being candidate or leader", "reason",
                        numbers.step_downs);

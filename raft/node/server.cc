@@ -7,6 +7,8 @@
 #include <utility>
 
 #include <coracle/raft/must_not_run.h>
+#include <coracle/raft/peers/liveness.h>
+#include <coracle/raft/policy/election_timer.h>
 #include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/log.h>
@@ -107,41 +109,53 @@ Task<> Node::Server::keep_checkpoints() {
   }
 }
 
+// Figure 4 of the paper. state_changed() cancels a role when its epoch ends, and all of its tasks
+// have ended before the next role begins. Each pre-vote round is a new follow().
 Task<> Node::Server::run_roles() {
   for (;;) {
-    switch (state_.role()) {
-      case Role::follower: co_await follow(); break;               // §5.2 wait for silence
-      case Role::candidate: co_await stand_for_election(); break;  // §5.2 ask, and count
-      case Role::leader: co_await lead(); break;                   // §5.3 heartbeats, and the log
-    }
+    co_await task_group([this](TaskGroup& role) -> Task<> {
+      const ScopeGuard at_end([this] { role_ = nullptr; });
+      role_ = &role;
+      role_epoch_ = state_.epoch();
+      switch (state_.role()) {
+        case Role::follower: co_await follow(); break;               // §5.2 wait for silence
+        case Role::candidate: co_await stand_for_election(); break;  // §5.2 ask, and count
+        case Role::leader: co_await lead(); break;                   // §5.3 heartbeats, and the log
+      }
+    });
+    state_changed();
   }
 }
 
-Task<bool> Node::Server::while_it_lasts(Task<> task) {
-  const ScopeGuard at_end([this] { role_ = nullptr; });
-  role_epoch_ = state_.epoch();
-  const Epoch epoch = role_epoch_;
-  co_await task_group([&](TaskGroup& role) -> Task<> {
-    role_ = &role;
-    co_await std::move(task);
-  });
-  co_return state_.still(epoch);
+TimePoint Node::Server::deadline_of_role() const {
+  return state_.role() == Role::leader ? state_.leader_deadline() : state_.timer().deadline();
 }
 
-Task<bool> Node::Server::changed_before(Deadline deadline) {
-  const TimePoint due = (state_.*deadline)();
-  const bool changed = co_await core_.changed.wait_until(due);
-  if (changed) co_return true;
+Task<bool> Node::Server::await_change_or_timeout() {
+  Pauses& pauses = state_.liveness().pauses();
+  const TimePoint next_report = pauses.report_running(now());
+  const TimePoint due = deadline_of_role();
+  const bool changed = co_await core_.changed.wait_until(std::min(due, next_report));
+  if (changed || next_report < due) co_return false;
+
+  // After a stall, the tasks that handle what has arrived may have to give way to this one.
   constexpr Duration kOnePass = std::chrono::milliseconds(1);
-  const bool stalled = now() - due > state_.options().timing.heartbeat;
-  // Tasks that handle what has arrived may have to give way to this one.
-  const TimePoint latest = deadline_after(now(), state_.options().timing.heartbeat);
-  for (bool waits = stalled; waits;) {
+  const Duration heartbeat = state_.options().timing.heartbeat;
+  const TimePoint woken = now();
+  pauses.report_running(woken);
+  for (bool waits = woken - due > heartbeat; waits && deadline_of_role() == due;) {
     co_await sleep_for(kOnePass);
-    if ((state_.*deadline)() != due) co_return true;  // another stall may have passed the new one
-    waits = Loop::current().has_ready() && now() < latest;
+    waits = Loop::current().has_ready() && now() - woken < heartbeat;
   }
-  co_return (state_.*deadline)() > now();
+  co_return deadline_of_role() <= due;  // unless a message, or the pause, has postponed it
+}
+
+// A vote waits for the voter's disk, so it says little about the distance.
+void Node::Server::measure_answer(const RequestHeader& request, MessageKind kind, TimePoint sent) {
+  const TimePoint time = now();
+  const Duration took = state_.liveness().pauses().running_since(sent, time);
+  state_.timer().answered_in(took, request, kind, time);
+  if (kind != MessageKind::request_vote) core_.watchdog.answered(request.to, took, time);
 }
 
 void Node::Server::state_changed() {
@@ -172,7 +186,7 @@ Task<> Node::Server::write_changes() {
     co_await core_.storage.write(changes);
     const TimePoint ended = now();
     core_.statistics.write_seconds.observe(ended - began);
-    state_.wrote_in(ended - began);
+    state_.timer().wrote_in(state_.liveness().pauses().running_since(began, ended));
     core_.watchdog.wrote();
     state_.durable_up_to(changes.back().number, ended);
     core_.became_durable.notify_all();
@@ -195,8 +209,8 @@ Task<> Node::Server::keep_space() {
     if (space != state_.space()) {
       if (state_.space() == Space::enough) {
         log_error(
-            "node={} event=disk_is_full advice=\"free space or enlarge the file system: a leader "
-            "with a full disk refuses writes\"",
+            "node={} event=disk_is_full advice=\"free space or enlarge the file system: writes "
+            "need a majority of servers with space\"",
             state_.identity().self);
       } else if (space == Space::enough) {
         log_info("node={} event=disk_has_space_again", state_.identity().self);
@@ -218,6 +232,10 @@ Task<std::optional<AnyReply>> Node::Server::answer_any(RequestRef request) {
 
 Task<std::optional<AnyReply>> Node::Server::handle(const InstallSnapshot& request) {
   return snapshots_.answer(request);
+}
+
+Task<std::optional<AnyReply>> Node::Server::handle(const TimeoutNow& request) {
+  return hand_over_.answer(request);
 }
 
 Task<std::optional<AnyReply>> Node::Server::handle(const Propose& request) {

@@ -3,6 +3,7 @@
 // State (state/state.h) has all the rules and never waits; the coroutines in node/ wait, and then
 // call it. The three roles are in follower.cc, candidate.cc and leader.cc. Applying, clients,
 // watches, snapshots, changes of members and hand-overs are classes of their own there.
+// Ids such as (C3) name the rules in docs/internals/raft-rules.md.
 #pragma once
 
 #include <memory>
@@ -45,14 +46,17 @@ class Node::Server final : private MessageHandler {
   friend class Node;
 
   // ---- Roles ----
-  // Each runs while its epoch lasts, and ends with at most one call that changes the epoch.
+  // Each runs for one epoch, `role_epoch_`: state_changed() cancels it when the role or the term
+  // changes, or a pre-vote round begins or ends.
   Task<> run_roles();
   Task<> follow();              // follower.cc
   Task<> stand_for_election();  // candidate.cc
   Task<> lead();                // leader.cc
 
   Task<> await_silence();
-  Task<> keep_followers();
+  Task<> gather_pre_votes();
+  Task<> request_pre_vote(ServerId voter);
+  Task<> request_vote(Outgoing<RequestVote> request);
   Task<> serve_follower(ServerId follower);
   Task<> send_heartbeats(ServerId follower);
   Task<> send_heartbeat(Outgoing<AppendEntries> request);
@@ -62,34 +66,21 @@ class Node::Server final : private MessageHandler {
   Task<> send_batch(Outgoing<AppendEntries> request);
 
   // ---- Waiting ----
-  // Runs `task` until it ends or the current epoch does. If the epoch ends first, cancels the task
-  // at once and joins it.
-  //   Returns    whether the epoch is still the same.
-  Task<bool> while_it_lasts(Task<> task);
+  // Waits until State may have changed, or until the role's deadline has passed and all input that
+  // had arrived by then has been handled. Every role waits here, which is how the server notices
+  // its own pauses. (C3, C8)
+  //   Returns    whether the deadline has passed.
+  Task<bool> await_change_or_timeout();
+  [[nodiscard]] TimePoint deadline_of_role() const;
 
-  // Waits until State changes, or until the deadline has passed and all input that had arrived by
-  // then has been handled. So a server that was paused does not mistake its own pause for the
-  // silence of others. (C3, C8)
-  //   Returns    true for a change, false for the deadline.
-  using Deadline = TimePoint (State::*)() const;
-  Task<bool> changed_before(Deadline deadline);
-
-  // ---- Rounds of votes and pre-votes (voting_round.cc) ----
-  template <class Request>
-  using Compose = Outgoing<Request> (State::*)(ServerId voter);
-  // Asks all voters until the round is won, or its time is up.
-  template <class Request>
-  Task<> gather(Compose<Request> compose, bool (State::*won)() const);
-  template <class Request>
-  Task<> ask_voter(Compose<Request> compose, ServerId voter);
   // Sends a request to a voter once it may be sent, repeats it until the voter answers, and hands
-  // the answer to State. (K8, V11)
+  // the answer to State. (vote_requests.cc)
   template <class Request>
+  Task<Refusal> ask_until_answered(const Outgoing<Request>& request);
   struct Question;
   template <class Request>
-  Task<> ask(std::shared_ptr<Question<Request>> question);
-  template <class Request>
-  Task<> ask_once(std::shared_ptr<Question<Request>> question);
+  Task<> ask_once(Outgoing<Request> request, std::shared_ptr<Question> question);
+  void measure_answer(const RequestHeader& request, MessageKind kind, TimePoint sent);
 
   // The one place that wakes tasks when State may have changed: it ends the role if its epoch is
   // over, and tells everyone who waits for a change.
@@ -109,8 +100,9 @@ class Node::Server final : private MessageHandler {
   template <class Request>
   Task<std::optional<AnyReply>> handle(const Request& request);
   Task<std::optional<AnyReply>> handle(const InstallSnapshot& request);
-  Task<std::optional<AnyReply>> handle(const Propose& request);    // also waits for the results
-  Task<std::optional<AnyReply>> handle(const ReadIndex& request);  // also waits for its read round
+  Task<std::optional<AnyReply>> handle(const TimeoutNow& request);  // also waits for a trial
+  Task<std::optional<AnyReply>> handle(const Propose& request);     // also waits for the results
+  Task<std::optional<AnyReply>> handle(const ReadIndex& request);   // also waits for its read round
   Task<std::optional<HelloReply>> answer(const Hello& request) override;
   Hello make_hello(ServerId peer) override;
   [[nodiscard]] bool announces_restart(const Hello& request) const override {

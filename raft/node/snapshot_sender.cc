@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include <coracle/raft/peers/liveness.h>
 #include <coracle/runtime/backoff.h>
 #include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/error.h>
@@ -64,7 +65,7 @@ Task<> SnapshotSender::serve(ServerId follower) {
   const ScopeGuard at_end([this, follower] { served_.erase(follower); });
   const SnapshotFolder& folder = *node_.storage.snapshots();
   LogThrottle failures;
-  for (Duration rest = state_.quorum_timeout(); state_.needs_snapshot(follower);) {
+  for (Duration rest = state_.liveness().quorum_timeout(); state_.needs_snapshot(follower);) {
     if (folder.kept().empty()) co_return;
     const Snapshot snapshot = folder.kept().back();
     std::string trouble = "the follower found it damaged";
@@ -104,7 +105,7 @@ Task<SnapshotSender::End> SnapshotSender::send(ServerId follower, Snapshot snaps
   Transfer transfer{.follower = follower,
                     .snapshot = snapshot,
                     .file = std::move(file),
-                    .piece_timeout = kPieceTimeouts * state_.quorum_timeout(),
+                    .piece_timeout = kPieceTimeouts * state_.liveness().quorum_timeout(),
                     .wait = wait};
   while (helps(transfer)) {
     const TimePoint deadline = deadline_after(now(), state_.options().timing.timeout_max);
@@ -186,7 +187,7 @@ Task<> SnapshotSender::send_piece(Transfer& transfer, TaskGroup& pieces,
     transfer.flows = true;
     transfer.wait.progresses();
     transfer.piece_timeout = std::max(transfer.piece_timeout - transfer.piece_timeout / 8,
-                                      kPieceTimeouts * state_.quorum_timeout());
+                                      kPieceTimeouts * state_.liveness().quorum_timeout());
     --transfer.in_flight;
     transfer.answered.notify_one();
   }

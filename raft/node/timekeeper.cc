@@ -4,6 +4,10 @@
 #include <chrono>
 #include <cstddef>
 #include <optional>
+#include <utility>
+
+#include <coracle/runtime/log.h>
+#include <coracle/runtime/sleep.h>
 
 namespace coracle::raft {
 namespace {
@@ -11,6 +15,8 @@ namespace {
 // How many timers fire in one round of replication.
 constexpr std::size_t kFirstBurst = 4;
 constexpr std::size_t kLargestBurst = 1024;
+// A step cannot be undone, so clocks that were set wrongly get so many seconds to be set back.
+constexpr int kSecondsBeforeStep = 60;
 
 // Soon after the election, and then at doubling intervals: so even leaders that last only a moment
 // advance the clock.
@@ -63,6 +69,33 @@ Task<> keep_time(NodeCore& node, Epoch leadership) {
     while (state.applied_index() < last) co_await node.applied.wait();
     burst = next_burst(node, ticks, state.log().last().index - last,
                        node.applier.timers_set() - set_before);
+  }
+}
+
+Task<> keep_date(NodeCore& node, Epoch leadership) {
+  State& state = node.state;
+  Duration last_offset{};
+  for (int seconds_agreed = 0;;) {
+    co_await sleep_for(std::chrono::seconds(1));
+    if (!state.still(leadership)) co_return;
+    const TimePoint time = now();
+    const std::int64_t date = node.wall_clocks.date(time);
+    const Duration behind(date - state.log_clock().time_at(time));
+    const Duration offset = Duration(date) - time.time_since_epoch();
+    const Duration jump = std::chrono::abs(offset - std::exchange(last_offset, offset));
+    if (behind <= kClockTolerance || jump > kClockTolerance) {
+      seconds_agreed = 0;
+      continue;
+    }
+    if (!node.wall_clocks.majority_has(date, time) || ++seconds_agreed < kSecondsBeforeStep)
+      continue;
+    const bool may_append = !state.hands_over() && state.full_disks().empty();
+    if (!may_append || !has_steady_clock(state.release())) continue;
+    log_warn("node={} event=log_time_steps_forward by={:.1f}s", state.identity().self,
+             std::chrono::duration<double>(behind).count());
+    state.allow_clock_step();
+    state.append_tick(time, date);
+    node.state_changed();
   }
 }
 

@@ -11,4 +11,8 @@ namespace coracle::raft {
 //   Borrows    `node` until it returns.
 [[nodiscard]] Task<> keep_time(NodeCore& node, Epoch leadership);
 
+// A task of the leader, too: steps log time forward to a date on which a majority of the voters has
+// agreed for a minute. (R8)
+[[nodiscard]] Task<> keep_date(NodeCore& node, Epoch leadership);
+
 }  // namespace coracle::raft

@@ -2,13 +2,17 @@
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
+#include <functional>
 #include <string>
 #include <utility>
 
 #include <coracle/raft/node/transfer.h>
+#include <coracle/raft/peers/liveness.h>
+#include <coracle/raft/policy/succession.h>
 #include <coracle/raft/proposal_errors.h>
 #include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/task_group.h>
 #include <coracle/runtime/timeout.h>
 
 namespace coracle::raft {
@@ -26,7 +30,7 @@ Task<ServerId> HandOver::transfer(ServerId to, TransferCause cause) {
   node_.demand_leadership(kOperation);
   const ServerId self = state_.identity().self;
   if (to == self) {
-    state_.stay_leader();
+    state_.succession().set_chosen(true);
     co_return self;
   }
   if (to != kNobody && !state_.configuration().is_voter(to)) {
@@ -54,11 +58,11 @@ Task<std::vector<ServerId>> HandOver::await_successors(ServerId to) {
   const TimePoint began = now();
   std::vector<ServerId> ready;
   while (!node_.ended && state_.still(epoch) && !state_.voting_peers().empty()) {
-    ready = state_.successors(now());
+    ready = state_.succession().successors(now());
     std::erase_if(ready, [&](ServerId id) {
-      return (to != kNobody && id != to) || state_.is_far_behind(id, now());
+      return (to != kNobody && id != to) || state_.succession().is_far_behind(id, now());
     });
-    const TimePoint deadline = deadline_after(began, state_.quorum_timeout());
+    const TimePoint deadline = deadline_after(began, state_.liveness().quorum_timeout());
     if (!ready.empty() || now() >= deadline) break;
     co_await node_.changed.wait_until(deadline);
   }
@@ -66,9 +70,11 @@ Task<std::vector<ServerId>> HandOver::await_successors(ServerId to) {
 }
 
 std::string HandOver::explain_failure(ServerId to) const {
-  for (const ServerId id : state_.successors(now())) {
+  for (const ServerId id : state_.succession().successors(now())) {
     const LogIndex missing = state_.log().last().index - state_.progress(id).matched();
-    if ((to != kNobody && id != to) || missing == 0 || !state_.is_far_behind(id, now())) continue;
+    if ((to != kNobody && id != to) || missing == 0 ||
+        !state_.succession().is_far_behind(id, now()))
+      continue;
     const bool is_known = state_.progress(id).matched() > 0;
     return "server " + std::to_string(id) + " is " + (is_known ? std::to_string(missing) : "some") +
            " entries behind: let it catch up, or check its disk and its link.";
@@ -76,21 +82,94 @@ std::string HandOver::explain_failure(ServerId to) const {
   return "no other server could take over: are they up and connected?";
 }
 
-// ---- For any cause ----
+// ---- By itself ----
 
+Task<> HandOver::give_way_to_any(std::vector<BetterLeader> better) {
+  const std::optional<Mutex::Guard> turn = giving_way_.try_lock();
+  if (!turn) co_return;
+  for (const BetterLeader& each : better) co_await give_way(each);
+}
+
+// Writes go on during the trial, so anything may have changed after it.
 Task<> HandOver::give_way(BetterLeader better) {
-  if (state_.role() != Role::leader || !state_.is_peer(better.id)) co_return;
+  const auto is_due = [&] {
+    return !handing_over_.locked() &&
+           state_.succession().advantage_of(better.id, now()) == better.cause;
+  };
+  if (!is_due()) co_return;
+  const bool knows_voters =
+      state_.progress(better.id).matched() >= state_.configurations().latest_index();
+  if (!knows_voters) co_return;
+  const std::uint64_t members = state_.members_changed();
+  const bool has_passed = co_await passes_trial(better);
+  if (!is_due() || state_.members_changed() != members) co_return;
+  if (!has_passed) {
+    state_.succession().failed_trial();
+    co_return node_.watchdog.failed_trial(better);
+  }
+  state_.succession().gives_way(better, now());
   std::vector<ServerId> successors(1, better.id);
   const Attempt attempt = plan(successors, better.cause);
   co_await hand_over(std::move(successors), attempt);
 }
 
+// A pause of this process does not extend the deadline: the reply would be old evidence.
+Task<bool> HandOver::passes_trial(BetterLeader better) {
+  const std::optional<TransferTrial> trial = state_.succession().trial_for(better);
+  if (!trial) co_return true;
+  const Outgoing<TimeoutNow> request = state_.compose_trial(better.id, *trial);
+  const TimePoint deadline = deadline_after(now(), trial->timeout);
+  const std::optional<TimeoutNowReply> reply =
+      co_await node_.transport.call(request.message, deadline);
+  if (!reply) co_return false;
+  const bool has_passed = state_.handle(request, *reply, now());
+  node_.state_changed();
+  co_return has_passed&& now() <= deadline;
+}
+
+// ---- As the successor ----
+
+Task<std::optional<AnyReply>> HandOver::answer(const TimeoutNow& request) {
+  Reply<TimeoutNowReply> reply = state_.handle(request, now());
+  node_.state_changed();
+  if (!reply) co_return std::nullopt;
+  co_await node_.durable(reply->durable_first);
+  if (request.trial && reply->message.accepted) {
+    reply->message.accepted = co_await reaches_majority(request.header.from, *request.trial);
+  }
+  co_return reply->message;
+}
+
+Task<bool> HandOver::reaches_majority(ServerId leader, TransferTrial trial) {
+  const TimePoint deadline = deadline_after(now(), std::min(trial.timeout, kSlowestAnswer));
+  std::vector<ServerId> reached(1, state_.identity().self);
+  const auto ask = [&](ServerId voter, TaskGroup& requests) -> Task<> {
+    const Outgoing<PreVote> request = state_.compose_trial_vote(voter);
+    co_await node_.durable(request.durable_first);
+    const std::optional<PreVoteReply> reply =
+        co_await node_.transport.call(request.message, deadline);
+    if (reply && state_.counts_in_trial(request, *reply)) reached.push_back(voter);
+    if (state_.configuration().has_majority(reached)) requests.cancel();
+  };
+  co_await task_group([&](TaskGroup& requests) -> Task<> {
+    for (const ServerId voter : state_.voting_peers()) {
+      if (voter == leader && !trial.counts_leader) continue;
+      requests.spawn("ask_voter", ask, voter, std::ref(requests));
+    }
+    co_return;
+  });
+  co_return state_.configuration().has_majority(reached);
+}
+
+// ---- For any cause ----
+
 // A slow state machine gets the time to finish the batch that it has, and one more. If it hangs,
 // its last batch was quick.
 HandOver::Attempt HandOver::plan(const std::vector<ServerId>& successors,
                                  TransferCause cause) const {
-  Duration timeout = state_.quorum_timeout();
-  for (const ServerId id : successors) timeout = std::max(timeout, state_.transfer_timeout(id));
+  Duration timeout = state_.liveness().quorum_timeout();
+  for (const ServerId id : successors)
+    timeout = std::max(timeout, state_.succession().transfer_timeout(id));
   Duration results = std::min(2 * node_.apply_time, kSlowestAnswer);
   if (cause == TransferCause::slow_apply) results = {};
   if (cause == TransferCause::stopping) {
@@ -167,7 +246,7 @@ Task<> HandOver::leave() {
   state_.stop_standing(now());
   node_.state_changed();
   if (state_.role() == Role::leader) {
-    std::vector<ServerId> successors = state_.successors(now());
+    std::vector<ServerId> successors = state_.succession().successors(now());
     const Attempt attempt = plan(successors, TransferCause::stopping);
     co_await hand_over(std::move(successors), attempt);
     if (state_.role() != Role::leader) co_await await_leader(attempt.deadline);

@@ -2,6 +2,7 @@
 // Internal to node.h.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -18,8 +19,12 @@ class HandOver {
   // See Node::transfer_leadership().
   [[nodiscard]] Task<ServerId> transfer(ServerId to,
                                         TransferCause cause = TransferCause::requested);
-  // Hands over to a follower that would do better.
+  // Hands over to a follower that would do better, if it passes its trial (L11); or to the first of
+  // several that does.
   [[nodiscard]] Task<> give_way(BetterLeader better);
+  [[nodiscard]] Task<> give_way_to_any(std::vector<BetterLeader> better);
+  // The leader asks this server to take over, or for a trial.
+  [[nodiscard]] Task<std::optional<AnyReply>> answer(const TimeoutNow& request);
   // This server was told to stop: it hands over, and answers the requests in progress.
   [[nodiscard]] Task<> leave();
 
@@ -30,6 +35,8 @@ class HandOver {
     TimePoint deadline{};
   };
 
+  [[nodiscard]] Task<bool> passes_trial(BetterLeader better);
+  [[nodiscard]] Task<bool> reaches_majority(ServerId leader, TransferTrial trial);
   // Returns    `to`, or the line of successors, without those that are far behind.
   [[nodiscard]] Task<std::vector<ServerId>> await_successors(ServerId to);
   [[nodiscard]] std::string explain_failure(ServerId to) const;
@@ -42,6 +49,7 @@ class HandOver {
 
   NodeCore& node_;
   State& state_;
+  Mutex giving_way_;
   Mutex handing_over_;
 };
 

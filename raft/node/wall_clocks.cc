@@ -5,6 +5,7 @@
 #include <functional>
 #include <vector>
 
+#include <coracle/raft/peers/liveness.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/wall_time.h>
 
@@ -51,10 +52,20 @@ void WallClocks::note(ServerId peer, std::optional<std::int64_t> reading, TimePo
 std::int64_t WallClocks::date(TimePoint now) {
   const std::int64_t date = own_date();
   const Duration own = offset_of(date, now);
-  const bool is_decided =
-      decided_with_ && std::chrono::abs(own - *decided_with_) < std::chrono::milliseconds(1);
+  const bool is_decided = decided_with_ && decided_for_ == state_.members_changed() &&
+                          std::chrono::abs(own - *decided_with_) < std::chrono::milliseconds(1);
   if (!is_decided) decide(own);
   return plausible(date - error_.count());
+}
+
+bool WallClocks::majority_has(std::int64_t date, TimePoint now) const {
+  return state_.configuration().holds_for_majority([&](ServerId voter) {
+    if (voter == state_.identity().self)
+      return std::chrono::abs(Duration(own_date() - date)) <= kClockTolerance;
+    const auto reading = offsets_.find(voter);
+    return reading != offsets_.end() && reading->second.agrees_with(offset_of(date, now)) &&
+           state_.liveness().is_proven_alive(voter, now);
+  });
 }
 
 void WallClocks::decide(Duration own) {
@@ -69,6 +80,7 @@ void WallClocks::decide(Duration own) {
   const std::size_t majority = state_.configuration().majority();
   const Duration chosen = reached[std::min(majority, reached.size()) - 1];
   decided_with_ = own;
+  decided_for_ = state_.members_changed();
   error_ = own - chosen;
 
   // Those that elected this server may have disagreed, so that it began with too early a date.

@@ -30,6 +30,8 @@ class WallClocks {
   // Returns    the latest date that a majority of the voters is known to have reached, because log
   //            time cannot go back. A clock that agrees with this server's counts as equal to it.
   [[nodiscard]] std::int64_t date(TimePoint now);
+  // Returns    whether a majority of the voters is proven alive, and has this date.
+  [[nodiscard]] bool majority_has(std::int64_t date, TimePoint now) const;
 
  private:
   // How far a wall clock is ahead of this server's monotonic clock.
@@ -48,6 +50,7 @@ class WallClocks {
   std::map<ServerId, Offset> offsets_;
   std::map<ServerId, TimePoint> next_warning_;
   std::optional<Duration> decided_with_;  // this server's offset; nothing after a new reading
+  std::uint64_t decided_for_ = 0;         // State::members_changed() then
   Duration error_{};                      // of this server's clock
   bool is_confirmed_ = false;             // a majority has agreed since the election began
 };

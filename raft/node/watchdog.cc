@@ -4,6 +4,9 @@
 #include <chrono>
 #include <string>
 
+#include <coracle/raft/peers/liveness.h>
+#include <coracle/raft/policy/election_timer.h>
+#include <coracle/raft/policy/succession.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/sleep.h>
 
@@ -47,16 +50,20 @@ bool Watchdog::Alarm::rings() {
   return true;
 }
 
-Duration Watchdog::Standstill::observe(LogIndex value, bool should_grow) {
+TimePoint Watchdog::Standstill::observe(LogIndex value, bool should_grow) {
   if (!should_grow || value != value_ || since_ == kNever) since_ = now();
   value_ = value;
-  return now() - since_;
+  return since_;
+}
+
+Duration Watchdog::since(TimePoint then) const {
+  return state_.liveness().pauses().running_since(then, now());
 }
 
 // ---- Slowness ----
 
 void Watchdog::wrote() {
-  const Duration took = state_.patience().write_time();
+  const Duration took = state_.timer().patience().write_time();
   if (took <= state_.options().timing.timeout_min || !disk_is_slow_.rings()) return;
   log_warn(
       "node={} event=slow_disk write={}ms advice=\"writes take longer than the election timeout: "
@@ -73,7 +80,7 @@ void Watchdog::answered(ServerId peer, Duration took, TimePoint now) {
   if (is_loaded) watched.loaded_at = now;
   const bool is_slow = took > state_.options().timing.timeout_min && now - took > watched.loaded_at;
   watched.slow_since = is_slow ? std::min(watched.slow_since, now) : kNever;
-  if (!is_slow || now - watched.slow_since < kSlowFor || !watched.is_slow.rings()) return;
+  if (!is_slow || since(watched.slow_since) < kSlowFor || !watched.is_slow.rings()) return;
   log_warn(
       "node={} event=slow_peer peer={} round_trip={}ms advice=\"its answers take longer than the "
       "election timeout: if it is so far away, give all servers {}\"",
@@ -81,6 +88,14 @@ void Watchdog::answered(ServerId peer, Duration took, TimePoint now) {
 }
 
 // ---- No progress ----
+
+void Watchdog::failed_trial(const BetterLeader& better) {
+  if (!cannot_hand_over_.rings()) return;
+  log_warn(
+      "node={} event=cannot_hand_over to={} reason={} advice=\"that server reaches no majority of "
+      "voters with working disks: check them, and the links between them\"",
+      state_.identity().self, better.id, to_string(better.cause));
+}
 
 Task<> Watchdog::run() {
   for (;;) {
@@ -96,12 +111,12 @@ Task<> Watchdog::run() {
 
 void Watchdog::check_machine() {
   const Duration patience = call_ == "restore" ? kLongRestore : kLongCall;
-  if (now() < deadline_after(call_began_, patience) || !machine_hangs_.rings()) return;
+  if (since(call_began_) < patience || !machine_hangs_.rings()) return;
   const bool stays = state_.role() == Role::leader && state_.options().apply_timeout == 0s;
   log_warn(
       "node={} event=state_machine_hangs call={} for={}s applied={} commit={} advice=\"commands "
       "and reads on this server wait for it{}\"",
-      state_.identity().self, call_, (now() - call_began_) / 1s, state_.applied_index(),
+      state_.identity().self, call_, since(call_began_) / 1s, state_.applied_index(),
       state_.commit_index(),
       stays ? "; `coracle transfer` lets another server lead, and --apply-timeout "
               "(Options::apply_timeout) does so by itself"
@@ -110,28 +125,29 @@ void Watchdog::check_machine() {
 
 // A state machine that hangs, or restores a snapshot, has its own warning.
 void Watchdog::check_applying() {
-  const bool hangs = now() >= deadline_after(call_began_, kLongCall);
+  const bool hangs = since(call_began_) >= kLongCall;
   if (hangs && call_ != "apply") applying_ = Lag();
-  applying_.update(state_.applied_index(), state_.commit_index(), now());
-  if (hangs || applying_.at(now()) < kLongBehind || !applies_slowly_.rings()) return;
+  const TimePoint time = state_.liveness().pauses().applying_time(now());
+  applying_.update(state_.applied_index(), state_.commit_index(), time);
+  const Duration lag = applying_.at(time);
+  if (hangs || lag < kLongBehind || !applies_slowly_.rings()) return;
   log_warn(
       "node={} event=applies_slowly behind={}s applied={} commit={} advice=\"apply() does not keep "
       "up with the log: make it faster, or write less\"",
-      state_.identity().self, applying_.at(now()) / 1s, state_.applied_index(),
-      state_.commit_index());
+      state_.identity().self, lag / 1s, state_.applied_index(), state_.commit_index());
 }
 
 void Watchdog::check_disk() {
-  const TimePoint since = state_.waits_for_disk_since();
-  if (now() < deadline_after(since, kLongCall) || !disk_stalls_.rings()) return;
+  const Duration stalled = since(state_.waits_for_disk_since());
+  if (stalled < kLongCall || !disk_stalls_.rings()) return;
   log_warn("node={} event=disk_stalls for={}s advice=\"it stores nothing: check the disk\"",
-           state_.identity().self, (now() - since) / 1s);
+           state_.identity().self, stalled / 1s);
 }
 
 void Watchdog::check_leader() {
-  const Duration patience = std::max(kLongOutage, 5 * state_.quorum_timeout());
+  const Duration patience = std::max(kLongOutage, 5 * state_.liveness().quorum_timeout());
   const bool lacks_leader = state_.has_configuration() && state_.leader() == kNobody;
-  const Duration leaderless = leaderless_.observe(0, lacks_leader);
+  const Duration leaderless = since(leaderless_.observe(0, lacks_leader));
   if (leaderless >= patience && has_no_leader_.rings()) {
     log_warn(
         "node={} event=no_leader for={}s advice=\"a majority of the voters must run, reach each "
@@ -140,7 +156,7 @@ void Watchdog::check_leader() {
   }
   const LogIndex commit = state_.commit_index();
   const bool waits = state_.role() == Role::leader && commit < state_.log().last().index;
-  const Duration uncommitted = committed_.observe(commit, waits);
+  const Duration uncommitted = since(committed_.observe(commit, waits));
   if (uncommitted >= patience && commits_nothing_.rings()) {
     log_warn(
         "node={} event=commits_nothing for={}s advice=\"no majority stores entries: `coracle "
@@ -154,11 +170,11 @@ void Watchdog::check_followers() {
   for (const ServerId peer : state_.peers()) {
     Watched& watched = peers_[peer];
     check_progress(peer, watched);
-    if (!state_.is_unsteady(peer, now()) || !watched.is_unsteady.rings()) continue;
+    if (!state_.succession().is_unsteady(peer, now()) || !watched.is_unsteady.rings()) continue;
     log_warn(
         "node={} event=preferred_server_is_unsteady follower={} waits={}s advice=\"it has failed "
         "as leader again, and must now be healthy for so long before it leads: see its log\"",
-        state_.identity().self, peer, state_.probation_of(peer, now()) / 1s);
+        state_.identity().self, peer, state_.succession().probation_of(peer, now()) / 1s);
   }
 }
 
@@ -167,10 +183,11 @@ void Watchdog::check_progress(ServerId follower, Watched& watched) {
   const LogIndex matched = state_.progress(follower).matched();
   const LogIndex last = state_.log().last().index;
   const bool should_grow = state_.role() == Role::leader && matched < last &&
-                           state_.has_heard(follower, kSlowestAnswer, now());
-  const bool gets_entries = should_grow && state_.has_heard(follower, kLookEvery, now()) &&
+                           state_.liveness().seems_alive(follower, kSlowestAnswer, now());
+  const bool gets_entries = should_grow &&
+                            state_.liveness().seems_alive(follower, kLookEvery, now()) &&
                             !state_.needs_snapshot(follower);
-  const Duration stuck = watched.matched.observe(matched, gets_entries);
+  const Duration stuck = since(watched.matched.observe(matched, gets_entries));
   if (stuck >= kLongBehind && watched.is_stuck.rings()) {
     log_warn(
         "node={} event=follower_is_stuck follower={} matched={} for={}s advice=\"it answers, but "
@@ -178,19 +195,18 @@ void Watchdog::check_progress(ServerId follower, Watched& watched) {
         state_.identity().self, follower, matched, stuck / 1s);
   }
   const bool is_behind =
-      should_grow && stuck < kLongBehind && state_.is_far_behind(follower, now());
+      should_grow && stuck < kLongBehind && state_.succession().is_far_behind(follower, now());
   watched.behind_since = is_behind ? std::min(watched.behind_since, now()) : kNever;
-  if (now() < deadline_after(watched.behind_since, kLongCatchUp) || !watched.is_behind.rings())
-    return;
+  if (since(watched.behind_since) < kLongCatchUp || !watched.is_behind.rings()) return;
   log_warn(
       "node={} event=follower_is_behind follower={} entries={} for={}s advice=\"it has not caught "
       "up: its link or its disk may be slower than the writes\"",
-      state_.identity().self, follower, last - matched, (now() - watched.behind_since) / 1s);
+      state_.identity().self, follower, last - matched, since(watched.behind_since) / 1s);
 }
 
 void Watchdog::check_waits() {
   for (const Wait* const wait : waits_) {
-    const Duration lasts = now() - wait->began_;
+    const Duration lasts = since(wait->began_);
     if (lasts < wait->patience_ || !waits_long_[wait->what_].rings()) continue;
     log_warn("node={} event=waits_long what=\"{}\" for={}s", state_.identity().self, wait->what_,
              lasts / 1s);

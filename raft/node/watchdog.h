@@ -56,6 +56,8 @@ class Watchdog {
   // State has been told how long a write took; a peer has answered after this time.
   void wrote();
   void answered(ServerId peer, Duration took, TimePoint now);
+  // This leader should hand over, but the follower could not win an election.
+  void failed_trial(const BetterLeader& better);
 
   // A task of the node, which runs until it is canceled.
   [[nodiscard]] Task<> run();
@@ -69,10 +71,10 @@ class Watchdog {
    private:
     TimePoint next_{};
   };
-  // For how long a number has stood still although it should grow.
+  // Since when a number has stood still although it should grow.
   class Standstill {
    public:
-    [[nodiscard]] Duration observe(LogIndex value, bool should_grow);
+    [[nodiscard]] TimePoint observe(LogIndex value, bool should_grow);
 
    private:
     LogIndex value_ = 0;
@@ -89,6 +91,8 @@ class Watchdog {
     Alarm is_unsteady;
   };
 
+  // Returns    the time since then, without the pauses of this process. (C3)
+  [[nodiscard]] Duration since(TimePoint then) const;
   void check_machine();
   void check_applying();
   void check_disk();
@@ -109,6 +113,7 @@ class Watchdog {
   Alarm disk_stalls_;
   Alarm has_no_leader_;
   Alarm commits_nothing_;
+  Alarm cannot_hand_over_;
   std::map<ServerId, Watched> peers_;
   std::list<const Wait*> waits_;
   std::map<std::string_view, Alarm> waits_long_;

@@ -78,6 +78,7 @@ bool Peers::is_expected(ServerId server, std::uint64_t directory) const {
 void Peers::begin_leadership(TimePoint now, LogIndex next) {
   for (auto& [id, peer] : members_) {
     peer.heard = now;
+    peer.proven_until = TimePoint::min();
     peer.durable = peer.missed = {};
     peer.is_full = peer.refuses_entries = false;
     peer.progress.begin(next);

@@ -32,7 +32,7 @@ struct Peer {
   std::optional<Term> append_refused{};      // the last refused term, so that it is reported once
   Duration round_trip{};                     // of the newest request that was timed
   RequestId timed = 0;                       // that request
-  // How often in a row this server has replaced it because it had failed as leader, and when last.
+  // How often in a row it has failed as leader, or to take over, and when last. (L10)
   int failures = 0;
   TimePoint failed_at{};
   // As leader:
@@ -53,13 +53,20 @@ struct Peer {
   ReadRound read_sent = 0;      // the last round that a message to it carried
   ReadRound read_answered = 0;  // the last one that it has answered
   LogIndex commit_sent = 0;     // the commit index that it has been sent, and could use
-  // How well it would do as leader. (L8)
-  Fitness fitness{};             // as last reported
-  Lag storing = Lag::unknown();  // its log behind the leader's
-  bool keeps_up = false;         // it answers, and stores entries in time
-  TimePoint fit_since = kNever;  // since when it has kept up and could serve
+  // How well it would do as leader, by Pauses::running_time(). (L8)
+  Fitness fitness{};                          // as last reported
+  Lag storing = Lag::unknown();               // its log behind the leader's
+  bool keeps_up = false;                      // it answers, and stores entries in time
+  TimePoint fit_since = kNever;               // since when it has kept up and could serve
+  TimePoint proven_until = TimePoint::min();  // see Liveness
 
   [[nodiscard]] bool is_fit() const { return fit_since != kNever; }
+};
+
+// A follower that should lead instead, and why.
+struct BetterLeader {
+  ServerId id = kNobody;
+  TransferCause cause = TransferCause::priority;
 };
 
 class Peers {

@@ -4,6 +4,7 @@
 #include <csignal>
 #include <utility>
 
+#include <coracle/raft/policy/election_timer.h>
 #include <coracle/raft/sim/invariants.h>
 #include <coracle/raft/sim/simulated_server.h>
 #include <coracle/runtime/check.h>
@@ -186,7 +187,7 @@ bool RaftCluster::elect(ServerId server, Duration limit) {
       ask_to_take_over(current, server);
     } else if (state(server).role() != Role::leader) {
       const View seen = simulated(server).view();
-      const Duration ahead = state(server).election_deadline() - seen.now;
+      const Duration ahead = state(server).timer().deadline() - seen.now;
       if (ahead > Duration::zero()) host(server).jump_clock(ahead);
     }
     static_cast<void>(world_.run_until(leads, timing.timeout_min));

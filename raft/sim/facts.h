@@ -3,6 +3,8 @@
 
 #include <cstdint>
 
+#include <coracle/raft/peers/liveness.h>
+#include <coracle/raft/policy/election_timer.h>
 #include <coracle/raft/state/state.h>
 #include <coracle/raft/types.h>
 #include <coracle/runtime/time.h>
@@ -22,7 +24,7 @@ struct Facts {
   TimePoint now{};                  // the server's own clock
   ServerId heard_leader = kNobody;  // the last leader that it has heard in this life, and when
   TimePoint heard_at{};
-  Duration silence_max{};         // for how long that leader counts as alive
+  TimePoint running_time{};       // the clock of `heard_at`, which stands still during pauses
   std::uint64_t resumptions = 0;  // of its loop: if unchanged, no other fiber has run
 };
 
@@ -34,11 +36,11 @@ struct Facts {
           .vote = state.vote(),
           .leader = state.leader(),
           .epoch = state.epoch(),
-          .election_deadline = state.election_deadline(),
+          .election_deadline = state.timer().deadline(),
           .last_change = state.last_change(),
           .last_log = state.log().last(),
           .now = now,
-          .silence_max = state.patience().silence_max(),
+          .running_time = state.liveness().pauses().running_time(now),
           .resumptions = resumptions};
 }
 

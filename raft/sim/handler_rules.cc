@@ -14,7 +14,7 @@ void check_unchanged(const Handled& handled) {
   const Facts& after = handled.after;
   CORACLE_CHECK(after.term == before.term, "this request must not change the term (P1, T2, V8)");
   CORACLE_CHECK(after.vote == before.vote, "this request must not change the vote (P1, T2, V8)");
-  CORACLE_CHECK(after.last_change == before.last_change,
+  CORACLE_CHECK(after.last_change == before.last_change || handled.request.trial,
                 "this request must not change anything durable");
   CORACLE_CHECK(after.role == before.role, "this request must not change the role (P1, T2, V8)");
   CORACLE_CHECK(after.epoch == before.epoch, "this request must not end a round (P1, T2, V8)");
@@ -87,7 +87,7 @@ bool must_hold_off(const Handled& handled, const Options& options) {
   if (!options.sticky_leader || before.heard_leader == kNobody || request.transfer) return false;
   if (before.role == Role::leader || request.term < before.term) return false;
   return request.from != before.heard_leader &&
-         before.now < deadline_after(before.heard_at, before.silence_max);
+         before.running_time < deadline_after(before.heard_at, options.timing.timeout_min);
 }
 
 // The reason of a refusal must be true: else a candidate that deserves the vote would wait in vain.
@@ -127,11 +127,11 @@ void HandlerRules::receives(ServerId server, const Message& message, const Facts
       message.kind == MessageKind::append_entries || message.kind == MessageKind::install_snapshot;
   if (!is_from_leader || message.ignored) return;
   if (message.term < facts.term) return;
-  contact_[server] = {.leader = message.from, .when = facts.now};
+  contact_[server] = {.leader = message.from, .when = facts.running_time};
 }
 
 void HandlerRules::progresses(ServerId server, ServerId sender, const Facts& facts) {
-  if (facts.leader == sender) contact_[server] = {.leader = sender, .when = facts.now};
+  if (facts.leader == sender) contact_[server] = {.leader = sender, .when = facts.running_time};
 }
 
 void HandlerRules::event(ServerId server, const Event& event) {
@@ -149,6 +149,7 @@ void HandlerRules::add_contact(ServerId server, Facts& facts) const {
 void HandlerRules::handled(const Handled& handled, const Options& options) {
   const Message& request = handled.request;
   const Facts& before = handled.before;
+  if (request.trial && request.kind == MessageKind::pre_vote) return check_unchanged(handled);
   const bool held_off = asks_for_vote(request) && must_hold_off(handled, options);
   CORACLE_CHECK(!held_off || !handled.reply.granted,
                 "a server must not vote if it heard a leader within the shortest timeout (V8)");

@@ -26,6 +26,7 @@ struct Message {
   Term term = 0;
   LogPosition log{};      // the end of the sender's log; in AppendEntries, the previous entry
   bool transfer = false;  // a RequestVote at the leader's request
+  bool trial = false;     // a TimeoutNow or a PreVote that only tests whether a transfer can work
   bool ignored = false;   // a request that is not meant for this life of the addressee (N1)
   bool granted = false;   // a positive reply
   Refusal refusal = Refusal::none;

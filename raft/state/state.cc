@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include <coracle/raft/peers/liveness.h>
+#include <coracle/raft/policy/election_timer.h>
+#include <coracle/raft/policy/succession.h>
 #include <coracle/runtime/check.h>
 
 namespace coracle::raft {
@@ -16,11 +19,25 @@ State::State(const Identity& identity, const Options& options, const Addresses& 
       log_(std::move(recovered.log)),
       random_(random),
       sink_(std::move(sink)),
-      timeouts_(std::move(timeouts)),
       hard_state_(recovered.hard_state),
       hard_state_change_(recovered.change),
       changes_(recovered.change),
       peers_(configurations_.latest(), identity_.self, recovered.starts.known),
+      liveness_(std::make_unique<Liveness>(identity_.self, options_, peers_)),
+      timer_(std::make_unique<ElectionTimer>(options_, configuration_, *liveness_, random,
+                                             std::move(timeouts))),
+      succession_(std::make_unique<Succession>(Succession::Server{.self = identity_.self,
+                                                                  .options = options_,
+                                                                  .role = role_,
+                                                                  .configuration = configuration_,
+                                                                  .log = log_,
+                                                                  .commit_index = commit_index_,
+                                                                  .applied_index = applied_index_,
+                                                                  .changes = changes_,
+                                                                  .space = space_,
+                                                                  .liveness = *liveness_,
+                                                                  .timer = *timer_},
+                                               peers_)),
       handshake_(identity, recovered.starts,
                  ClusterVersion(options, newest_behaviour, std::move(state_machine))) {
   commit_index_ = std::max(recovered.snapshot.index, recovered.committed);
@@ -32,16 +49,17 @@ State::State(const Identity& identity, const Options& options, const Addresses& 
   CORACLE_CHECK(identity_.self != kNobody, "a server's id must not be 0");
   CORACLE_CHECK(hard_state_.term >= log_.last().term,
                 "a server's term must not be lower than its last entry's");
-  election_deadline_ = kNever;
   if (has_configuration()) await_leader(now);
   emit({.kind = EventKind::started, .position = log_.last()});
   handshake_.start(started_with, recovered, for_handshake(now));
 }
 
+State::~State() = default;
+
 void State::await_leader(TimePoint now) {
-  draw_deadline(now);
+  timer().restart(ElectionTimer::Wait::for_anybody, now);
   const bool is_alone = is_voter() && configuration_.majority() == 1;
-  if (is_alone) election_deadline_ = now;  // nobody to wait for (V14)
+  if (is_alone) timer().expire(now);  // (V14)
 }
 
 bool State::is_voter() const {
@@ -51,6 +69,12 @@ bool State::is_voter() const {
 
 std::string_view State::role_name() const {
   return asks_for_pre_votes_ ? "pre-candidate" : to_string(role_);
+}
+
+bool State::is_held_up_by_disk(TimePoint now) const {
+  return !is_durable(hard_state_change_) &&
+         liveness().pauses().running_since(changes_.waits_since(), now) >=
+             liveness().quorum_timeout();
 }
 
 void State::durable_up_to(ChangeNumber change, TimePoint now) {
@@ -78,11 +102,11 @@ void State::update_term(Term term, ServerId from, TimePoint now) {
 // The server keeps its vote, because the term does not change. (T4, B03)
 void State::step_down(StepDown reason, TimePoint now) {
   CORACLE_CHECK(role_ != Role::follower, "a server must be a candidate or leader to step down");
-  if (leadership_transfer_) note_failed_takeover(now);
+  if (leadership_transfer_) succession().be_modest(now);
   if (role_ == Role::leader) {
     leader_ = kNobody;
     transfer_to_ = kNobody;
-    draw_deadline(now);
+    timer().restart(ElectionTimer::Wait::for_anybody, now);
     proposals_.end_all();  // (L4, R4)
   }
   role_ = Role::follower;

@@ -1,6 +1,7 @@
 // The rules of a server that stands for election. (Raft §5.2; dissertation §3.10, §9.6)
 #include <algorithm>
 
+#include <coracle/raft/policy/election_timer.h>
 #include <coracle/raft/state/state.h>
 #include <coracle/runtime/check.h>
 
@@ -10,18 +11,19 @@ namespace coracle::raft {
 // pre-vote off, it begins the next term, with a new timeout (K5).
 void State::timeout(TimePoint now) {
   CORACLE_CHECK(role_ != Role::leader, "a leader must not have an election timeout");
-  CORACLE_CHECK(now >= election_deadline(), "the election deadline must have passed");
+  CORACLE_CHECK(now >= timer().deadline(), "the election deadline must have passed");
   if (role_ == Role::candidate && !is_durable(hard_state_change_)) {
     // No vote has been requested yet, because this server's own vote is still being written.
     // Another term would only queue up after this one: forever, if the disk is slower than the
     // timeout.
-    draw_deadline(now, Wait::for_election);
+    timer().restart(ElectionTimer::Wait::for_election, now);
     return;
   }
   leader_ = kNobody;
-  if (!is_voter() || !takes_part() || !may_stand_ ||
-      (role_ == Role::follower && !asks_for_pre_votes_ && yields_to_others())) {
-    draw_deadline(now);
+  const bool may_stand = is_voter() && takes_part() && !timer().is_retired();
+  const bool has_begun = role_ == Role::candidate || asks_for_pre_votes_;
+  if (!may_stand || (!has_begun && timer().try_yield())) {
+    timer().restart(ElectionTimer::Wait::for_anybody, now);
   } else if (options_.pre_vote) {
     start_pre_vote(now);
   } else {
@@ -33,10 +35,8 @@ void State::timeout(TimePoint now) {
 void State::start_pre_vote(TimePoint now) {
   if (role_ == Role::candidate) step_down(StepDown::round_failed, now);
   asks_for_pre_votes_ = true;
-  is_first_round_ = wait_ == Wait::for_leader && options_.adaptive_timeouts;
-  defers_ = false;
   enter_next_epoch();
-  draw_deadline(now, Wait::for_pre_votes);
+  timer().restart(ElectionTimer::Wait::for_pre_votes, now);
   emit({.kind = EventKind::began_pre_vote, .term = term() + 1});
 }
 
@@ -53,12 +53,12 @@ void State::start_election(bool transfer, TimePoint now) {
   leadership_transfer_ = transfer;
   change_hard_state({.term = term() + 1, .vote = identity_.self}, now);
   enter_next_epoch();
-  draw_deadline(now, Wait::for_election);
+  timer().restart(ElectionTimer::Wait::for_election, now);
   emit({.kind = EventKind::became_candidate});
 }
 
 bool State::pre_vote_won() const {
-  return asks_for_pre_votes_ && !defers_ && knows_more_ == kNobody &&
+  return asks_for_pre_votes_ && !timer().defers() && knows_more_ == kNobody &&
          configuration_.has_majority(votes());
 }
 
@@ -74,12 +74,13 @@ std::vector<ServerId> State::votes() const {
   return votes;
 }
 
+// It does not wait for entries that are being written, so it must not name them. (V11)
 Outgoing<PreVote> State::compose_pre_vote(ServerId voter) {
   CORACLE_CHECK(asks_for_pre_votes_, "a server must be in a pre-vote round to ask for pre-votes");
   return outgoing(PreVote{.header = header_to(voter),
                           .term = term() + 1,
                           .last_log = log_.durable(),
-                          .rank = is_first_round_ ? std::optional(rank_) : std::nullopt});
+                          .rank = timer().rank_in_round()});
 }
 
 // Sent once the server's own vote is durable. By then all its entries are, too, because they are
@@ -136,8 +137,8 @@ void State::compare_committed(ServerId voter, LogPosition committed) {
   report_lost_entries();
 }
 
-// A majority has the entries, and refuses its votes. Else they are lost on most servers. Pre-votes
-// show nothing: the entries may have been committed after some of them were granted.
+// If a majority votes for a log without a committed entry, one of these voters has lost that entry.
+// Pre-votes show nothing: it may have been committed after some of them were granted.
 void State::report_lost_entries() {
   if (role_ != Role::candidate || knows_more_ == kNobody) return;
   if (!configuration_.has_majority(votes())) return;

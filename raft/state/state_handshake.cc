@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include <coracle/raft/peers/liveness.h>
 #include <coracle/raft/state/state.h>
 
 namespace coracle::raft {
@@ -10,9 +11,9 @@ namespace coracle::raft {
 // A leader that was paused may not know yet that it has been deposed.
 Handshake::Server State::for_handshake(TimePoint now) {
   const bool leads = role_ == Role::leader && knows_commit_index() &&
-                     now < deadline_after(quorum_contact(), options_.timing.timeout_max);
-  const bool follows = role_ == Role::follower && leader_ != kNobody && last_contact_ &&
-                       now < deadline_after(*last_contact_, options_.timing.timeout_max);
+                     liveness().majority_is_proven_alive(configuration_, now);
+  const bool follows =
+      role_ == Role::follower && leader_ != kNobody && liveness().leader_is_proven_alive(now);
   const auto join = [this, now](Membership first, std::optional<Term> voted_in) {
     if (voted_in) change_hard_state({.term = *voted_in, .vote = identity_.self}, now);
     take_configuration(std::move(first), now);

@@ -2,6 +2,7 @@
 // change. (U1 to U4, U6)
 #include <algorithm>
 
+#include <coracle/raft/policy/election_timer.h>
 #include <coracle/raft/state/state.h>
 
 namespace coracle::raft {
@@ -39,7 +40,7 @@ void State::entries_unreadable(ServerId follower, TimePoint now) {
   }
   if (configuration_.has_majority(readers)) return;
   step_down(StepDown::unreadable, now);
-  election_deadline_ = deadline_after(election_deadline_, 3 * options_.timing.timeout_max);
+  timer().hold_back();
 }
 
 // ---- As follower ----

@@ -1,11 +1,13 @@
 // The rules of a server that is asked for its vote. (Raft §5.2, §5.4.1; dissertation §4.2.3, §9.6)
+#include <coracle/raft/peers/liveness.h>
+#include <coracle/raft/policy/election_timer.h>
 #include <coracle/raft/state/state.h>
 #include <coracle/runtime/check.h>
 
 namespace coracle::raft {
 
 // (TLA+ HandleRequestVoteRequest) A voter first checks whether the leader is alive, and only then
-// adopts the term. So a server that was cut off cannot depose a leader with its later term. (T1,
+// adopts the term. So a server that was cut off cannot depose a leader by asking for votes. (T1,
 // V8)
 Reply<RequestVoteReply> State::handle(const RequestVote& request, TimePoint now) {
   if (!accept(request.header)) return std::nullopt;
@@ -15,7 +17,7 @@ Reply<RequestVoteReply> State::handle(const RequestVote& request, TimePoint now)
   if (request.term > term() && !held_off) update_term(request.term, candidate, now);
 
   const Refusal refusal = held_off ? Refusal::leader_alive : refusal_of(request);
-  if (refusal == Refusal::log_behind) stop_yielding();
+  timer().answered_candidate(refusal);
   if (refusal == Refusal::none) {
     grant_vote(candidate, now);
   } else {
@@ -47,17 +49,17 @@ void State::grant_vote(ServerId candidate, TimePoint now) {
                 "a server must vote for at most one candidate per term (Raft §5.2)");
   end_pre_vote();
   if (vote() == kNobody) change_hard_state({.term = term(), .vote = candidate}, now);
-  draw_deadline(now, Wait::for_election);
+  timer().restart(ElectionTimer::Wait::for_election, now);
   emit({.kind = EventKind::granted_vote, .peer = candidate});
 }
 
-// Changes nothing: no term, no vote, no timer. (P1)
+// Changes no term, no vote and no deadline. (P1)
 Reply<PreVoteReply> State::handle(const PreVote& request, TimePoint now) {
   if (!accept(request.header)) return std::nullopt;
+  if (request.is_trial.value_or(false)) return answer_trial(request, now);
   const Refusal refusal = refusal_of(request, now);
   const bool granted = refusal == Refusal::none;
-  if (refusal == Refusal::log_behind) stop_yielding();
-  if (granted && is_first_round_ && request.rank && *request.rank < rank_) defers_ = true;  // P12
+  timer().answered_candidate(refusal, request.rank);
   emit({.kind = granted ? EventKind::granted_pre_vote : EventKind::refused_pre_vote,
         .peer = request.header.from,
         .term = request.term,
@@ -85,9 +87,8 @@ Refusal State::refusal_of(const PreVote& request, TimePoint now) const {
 // itself alive for the same time after it heard from a majority (V7).
 bool State::leader_is_alive(ServerId asker, TimePoint now) const {
   if (!options_.sticky_leader) return false;
-  if (role_ == Role::leader) return now < quorum_deadline(options_.timing.timeout_min);
-  const Duration patience = patience_.silence_max();
-  return last_contact_ && asker != last_leader_ && now < deadline_after(*last_contact_, patience);
+  if (role_ != Role::leader) return asker != last_leader_ && liveness().leader_seems_alive(now);
+  return liveness().majority_seems_alive(configuration_, options_.timing.timeout_min, now);
 }
 
 }  // namespace coracle::raft

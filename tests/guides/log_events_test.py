@@ -23,6 +23,7 @@ CALL = re.compile(rf"\b(?:log_(trace|debug|info|warn|error)\(|write_log\((?=leve
 RAISED = {"objection_raised": ("objection_raised", "warning", True),
           "slow_disk": ("began_transfer", "warning", False),
           "slow_apply": ("began_transfer", "warning", False),
+          "full_disk": ("began_transfer", "warning", False),
           "unreadable": ("stepped_down", "error", False),
           "breaks_raft": ("ignored_message", "error", False)}
 

@@ -43,6 +43,7 @@ coracle_test(raft_tests
     state/identity_test.cc
     state/install_snapshot_test.cc
     state/leadership_test.cc
+    state/liveness_test.cc
     state/log_beginning_test.cc
     state/log_model_test.cc
     state/log_test.cc

@@ -8,6 +8,7 @@
 #include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/sim/sim_process.h>
 
+#include <coracle/raft/policy/election_timer.h>
 #include <coracle/raft/service/recorder/fault_sentences.h>
 #include <coracle/raft/service/recorder/tree_changes.h>
 
@@ -40,7 +41,7 @@ ServerPicture picture_of(const raft::sim::RaftCluster& cluster, ServerId id) {
   picture.accepts = state.accepts().number;
   if (state.is_voter()) picture.voters.push_back(id);
   std::ranges::sort(picture.voters);
-  const TimePoint deadline = host.clock().world_time_of(state.election_deadline());
+  const TimePoint deadline = host.clock().world_time_of(state.timer().deadline());
   if (state.role() != raft::Role::leader && deadline != kNever) {
     picture.timeout = in_milliseconds(cluster.drawn_timeouts(id).last);
     picture.deadline = page_time(deadline);

@@ -6,6 +6,7 @@
 #include <utility>
 #include <variant>
 
+#include <coracle/raft/policy/election_timer.h>
 #include <coracle/raft/service/page/records.h>
 #include <coracle/raft/service/view/data_window.h>
 #include <coracle/runtime/random.h>
@@ -136,12 +137,12 @@ Task<Observation> ServerObserver::observe(std::uint64_t life, std::uint64_t afte
   }
   const raft::State& state = node_->state();
   Observation seen{.life = life_, .status = status_of(*node_), .timing = state.options().timing};
-  seen.timeout = timeout_ + state.timeout_extension();
+  seen.timeout = timeout_ + state.timer().extension();
   seen.adaptive_timeouts = state.options().adaptive_timeouts;
   if (stalls_.disk.is_set()) seen.stalls.emplace_back("disk");
   if (stalls_.apply.is_set()) seen.stalls.emplace_back("apply");
-  if (state.election_deadline() != kNever) {
-    seen.until_election = std::max(state.election_deadline() - now(), Duration::zero());
+  if (state.timer().deadline() != kNever) {
+    seen.until_election = std::max(state.timer().deadline() - now(), Duration::zero());
   }
   seen.log = last_terms(state.log());
   seen.durable = state.log().durable().index;

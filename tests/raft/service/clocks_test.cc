@@ -85,6 +85,45 @@ TEST(LogTime, CatchesUpWhenAThirdClockBreaksATie) {
   EXPECT_LT(service.propose("last").steady - first, 3s) << "the step must not count";
 }
 
+TEST(LogTime, StepsForwardOnceAMajorityHasAgreedForAMinute) {
+  for (const ServerId stays_behind : {kNobody, ServerId{1}, ServerId{3}}) {
+    ServiceWorld service;
+    const Duration first = service.propose("set lease 3600000").steady;
+    const TimePoint begin = service.world.now();
+    for (ServerId id = 1; id <= 3; ++id) {
+      if (id != stays_behind) service.host(id).set_wall_time(24h);
+    }
+    service.world.run_for(58s);
+    EXPECT_GT(error_of_date(service, 2), 23h);
+    service.world.run_for(5s);
+    EXPECT_LT(error_of_date(service, 2), 20ms);
+    const Duration passed = service.propose("last").steady - first;
+    EXPECT_LT(std::chrono::abs(passed - (service.world.now() - begin)), 10ms);
+    EXPECT_EQ(service.machine(1).count("!lease"), 0);
+    EXPECT_TRUE(mentions(service.warnings, "event=log_time_steps_forward"));
+  }
+}
+
+TEST(LogTime, TakesNoStepBackAndNoneForClocksThatAreSoonSetAgain) {
+  ServiceWorld service;
+  Duration last = service.propose("first").date;
+  for (const Duration offset : {kYear, 2 * kYear, -kYear, -kYear}) {
+    for (ServerId id = 1; id <= 3; ++id) service.host(id).set_wall_time(offset);
+    service.world.run_for(40s);
+    const Duration date = service.propose("next").date;
+    EXPECT_LT(std::chrono::abs(date - std::exchange(last, date) - 40s), 6s);
+  }
+}
+
+TEST(LogTime, TakesNoStepOnTheWordOfADeadServer) {
+  ServiceWorld service;
+  for (const ServerId id : {1U, 3U}) service.host(id).set_wall_time(kYear);
+  service.world.run_for(1s);
+  service.host(3).crash();
+  service.world.run_for(70s);
+  EXPECT_LT(error_of_date(service, 2), 20s);
+}
+
 TEST(LogTime, ASlowLinkIsNoDisagreement) {
   ServiceWorld service;
   service.host(3).pause();

@@ -616,5 +616,38 @@ TEST(SlowService, WarnsOfAPeerThatIsFarAwayAndOfAMissingLeader) {
   EXPECT_EQ(at.count("event=no_leader"), 1);
 }
 
+// (C3)
+TEST(PausedService, WarnsOfNoDiskNoApplyAndNoPeer) {
+  SlowWorld service;
+  service.start();
+  service.at(1).machine.each = 1ms;
+  service.at(1).job = [&]() -> Task<> {
+    Node& node = *service.at(1).node;
+    for (;;) co_await node.propose(SharedBytes("x"));
+  };
+  service.world.run_for(20ms);
+  for (int round = 0; round < 20; ++round) {
+    for (const Duration running : {Duration(300us), Duration(200ms)}) {
+      for (SlowWorld::Server& server : service.servers) server.host->pause();
+      service.world.run_for(70s);
+      for (SlowWorld::Server& server : service.servers) server.host->resume();
+      service.world.run_for(running);
+    }
+  }
+  EXPECT_EQ(service.count("advice="), 0) << service.warnings;
+  EXPECT_EQ(service.at(1).node->state().role(), Role::leader);
+}
+
+// (L11)
+TEST(Successor, IsNamedInAWarningIfItCouldNotWin) {
+  SlowWorld service;
+  service.start();
+  service.network.partition({service.at(2).host}, {service.at(3).host});
+  service.at(1).host->disk().hold();
+  EXPECT_EQ(service.run(write_once), "");
+  service.world.run_for(5s);
+  EXPECT_EQ(service.count("event=cannot_hand_over to=2 reason=slow_disk"), 1) << service.warnings;
+}
+
 }  // namespace
 }  // namespace coracle::raft

@@ -96,5 +96,48 @@ TEST(Transfer, ACandidateThatWillStopGivesUp) {
   EXPECT_EQ(server.state.vote(), 1U) << "it keeps its vote";
 }
 
+// (L11)
+TEST(TrialOfATransfer, WaitsForTheVotersDiskAndChangesNoVote) {
+  Server voter({.hard_state = {.term = 1, .vote = 2}});
+  ASSERT_TRUE(voter.state.handle(heartbeat(2, 1), at({})));
+  PreVote request = pre_vote_request(3, 2);
+  request.is_trial = true;
+  const Outgoing<PreVoteReply> reply = voter.state.handle(request, at({})).value();
+  EXPECT_TRUE(reply.message.granted);
+  EXPECT_FALSE(voter.state.is_durable(reply.durable_first));
+  EXPECT_EQ(voter.state.hard_state(), (HardState{.term = 1, .vote = 2}));
+  voter.state.set_space(Space::exhausted);
+  EXPECT_FALSE(voter.state.handle(request, at({})).value().message.granted);
+}
+
+TEST(TrialOfATransfer, CountsAVoterThatKnowsNoTrials) {
+  Server successor;
+  const Outgoing<PreVote> asked = successor.state.compose_trial_vote(3);
+  EXPECT_TRUE(successor.state.counts_in_trial(asked, refuse(asked, 0, Refusal::leader_alive)));
+  EXPECT_FALSE(successor.state.counts_in_trial(asked, refuse(asked, 0, Refusal::disk_full)));
+  EXPECT_FALSE(successor.state.counts_in_trial(asked, refuse(asked, 5, Refusal::stale_term)));
+}
+
+// (L6)
+TEST(StalledLeader, StaysWhileItsFollowersCommitAndMemoryLasts) {
+  Options options;
+  options.replication.cache_bytes = 1000;
+  Server server({.options = options});
+  const TimePoint stalled = win_election(server);
+  const auto commit = [&](std::size_t bytes, TimePoint now) {
+    server.state.append(EntryKind::command, SharedBytes(std::string(bytes, 'x')), now, {});
+    for (const ServerId follower : {2U, 3U}) {
+      const Outgoing<AppendEntries> batch = server.state.compose_entries(follower);
+      server.state.handle(batch, acknowledge(batch), now);
+      server.state.entries_ended(batch);
+    }
+    server.state.check_leadership(now);
+  };
+  commit(1, stalled + std::chrono::seconds(20));
+  ASSERT_EQ(server.state.role(), Role::leader);
+  commit(1000, stalled + std::chrono::seconds(21));
+  EXPECT_EQ(server.state.role(), Role::follower);
+}
+
 }  // namespace
 }  // namespace coracle::raft

@@ -1,0 +1,112 @@
+#include <coracle/raft/peers/liveness.h>
+
+#include <algorithm>
+#include <chrono>
+
+namespace coracle::raft {
+namespace {
+
+using namespace std::chrono_literals;
+
+// A wrong suspicion costs a round of pre-votes, but a leader that gives up costs an election. So
+// short election timeouts do not make a leader less patient than this.
+constexpr Duration kShortestQuorumTimeout = 300ms;
+constexpr Duration kLongestQuorumTimeout = 5s;  // unless `timeout_max` is longer
+
+}  // namespace
+
+// ---- Evidence ----
+
+void Liveness::heard_follower(ServerId follower, Contact contact, TimePoint now) {
+  Peer* const peer = peers_.find(follower);
+  if (peer == nullptr) return;
+  peer->heard = std::max(peer->heard, now);
+  if (contact == Contact::message)
+    peer->proven_until = std::max(peer->proven_until, end_of_proof(now));
+}
+
+void Liveness::answered_request_of(TimePoint sent, ServerId follower) {
+  Peer* const peer = peers_.find(follower);
+  if (peer == nullptr) return;
+  peer->proven_until =
+      std::max(peer->proven_until, deadline_after(sent, options_.timing.timeout_max));
+}
+
+void Liveness::heard_leader(Contact contact, TimePoint now) {
+  leader_heard_ = now;
+  leader_has_ended_ = false;
+  if (contact == Contact::message) leader_proven_until_ = end_of_proof(now);
+}
+
+bool Liveness::note_round_trip(ServerId member, RequestId request, Duration took) {
+  Peer* const peer = peers_.find(member);
+  if (peer == nullptr || request < peer->timed) return false;
+  peer->timed = request;
+  peer->round_trip = took;
+  return true;
+}
+
+// ---- Patient ----
+
+Duration Liveness::quorum_timeout() const {
+  const Duration longest = options_.timing.timeout_max;
+  return options_.adaptive_timeouts ? std::max(longest, kShortestQuorumTimeout) : longest;
+}
+
+Duration Liveness::quorum_timeout(ServerId member) const {
+  return patience_with(peers_.member(member), quorum_timeout());
+}
+
+Duration Liveness::patience_with(const Peer& peer, Duration timeout) const {
+  if (!options_.adaptive_timeouts) return timeout;
+  return std::max(timeout, std::min(2 * peer.round_trip, kLongestQuorumTimeout));
+}
+
+bool Liveness::seems_alive(ServerId follower, Duration timeout, TimePoint now) const {
+  const Peer* const peer = peers_.find(follower);
+  return peer != nullptr && pauses_.running_since(peer->heard, now) < patience_with(*peer, timeout);
+}
+
+bool Liveness::majority_seems_alive(const Configuration& voters, Duration timeout,
+                                    TimePoint now) const {
+  return voters.holds_for_majority(
+      [&](ServerId voter) { return voter == self_ || seems_alive(voter, timeout, now); });
+}
+
+TimePoint Liveness::quorum_deadline(const Configuration& voters) const {
+  return voters.reached_by_majority([this](ServerId voter) {
+    if (voter == self_) return kNever;
+    return pauses_.deadline(peers_.member(voter).heard, quorum_timeout(voter));
+  });
+}
+
+std::optional<Duration> Liveness::silence_of_leader(TimePoint now) const {
+  if (!leader_heard_ || leader_has_ended_) return std::nullopt;
+  return pauses_.running_since(*leader_heard_, now);
+}
+
+bool Liveness::leader_seems_alive(TimePoint now) const {
+  return silence_of_leader(now).value_or(Duration::max()) < options_.timing.timeout_min;
+}
+
+// ---- Strict ----
+
+TimePoint Liveness::end_of_proof(TimePoint now) const {
+  return deadline_after(now - pauses_.age_of_input(now), options_.timing.timeout_max);
+}
+
+bool Liveness::is_proven_alive(ServerId follower, TimePoint now) const {
+  const Peer* const peer = peers_.find(follower);
+  return peer != nullptr && is_proven_alive(*peer, now);
+}
+
+bool Liveness::majority_is_proven_alive(const Configuration& voters, TimePoint now) const {
+  return voters.holds_for_majority(
+      [&](ServerId voter) { return voter == self_ || is_proven_alive(voter, now); });
+}
+
+bool Liveness::leader_is_proven_alive(TimePoint now) const {
+  return !leader_has_ended_ && now < leader_proven_until_;
+}
+
+}  // namespace coracle::raft

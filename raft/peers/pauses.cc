@@ -1,0 +1,60 @@
+#include <coracle/raft/peers/pauses.h>
+
+#include <algorithm>
+#include <cstddef>
+
+namespace coracle::raft {
+namespace {
+
+constexpr std::size_t kPausesKept = 64;
+
+}  // namespace
+
+// Due a little after the next heartbeat, which wakes the reporting task anyway.
+TimePoint Pauses::report_running(TimePoint now) {
+  if (now > overdue_) {
+    total_ += now - overdue_;
+    latest_.push_front({.begin = overdue_, .end = now});
+    if (latest_.size() > kPausesKept) latest_.pop_back();
+  }
+  const Duration margin = heartbeat_ / 4;
+  overdue_ = deadline_after(now, heartbeat_ + 2 * margin);
+  return overdue_ - margin;
+}
+
+Duration Pauses::running_since(TimePoint since, TimePoint now) const {
+  const TimePoint until = std::min(now, overdue_);
+  return since < until ? until - since - paused_since(since) : Duration();
+}
+
+TimePoint Pauses::deadline(TimePoint since, Duration span) const {
+  return deadline_after(deadline_after(since, span), paused_since(since));
+}
+
+void Pauses::applied(TimePoint began, TimePoint now) {
+  in_batches_ = {in_batches_[1], in_batches_[2], now - began - running_since(began, now)};
+  blocked_ += std::ranges::min(in_batches_);
+}
+
+// It allows two heartbeat intervals to read what has piled up.
+Duration Pauses::age_of_input(TimePoint now) const {
+  Duration longest = current(now);
+  for (const Pause& pause : latest_) {
+    if (running_since(pause.end, now) >= 2 * heartbeat_) break;
+    longest = std::max(longest, pause.end - pause.begin);
+  }
+  return longest;
+}
+
+Duration Pauses::current(TimePoint now) const { return now - std::min(now, overdue_); }
+
+Duration Pauses::paused_since(TimePoint since) const {
+  Duration sum{};
+  for (const Pause& pause : latest_) {
+    if (pause.end <= since) break;
+    sum += pause.end - std::max(pause.begin, since);
+  }
+  return sum;
+}
+
+}  // namespace coracle::raft

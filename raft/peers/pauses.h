@@ -1,0 +1,57 @@
+// When this process did not run: it was stopped, its machine was suspended or overloaded, or a task
+// blocked its loop. Whatever the server was waiting for then looks late, and is not to blame. (C3)
+#pragma once
+
+#include <array>
+#include <deque>
+
+#include <coracle/runtime/time.h>
+
+namespace coracle::raft {
+
+// A task reports about once per heartbeat interval that the process runs. A pause begins when a
+// report is overdue, and ends with the next one. So the functions that take `now` know of a pause
+// even if they are called before that task has resumed. There are no pauses before the first
+// report.
+class Pauses {
+ public:
+  explicit Pauses(Duration heartbeat) : heartbeat_(heartbeat) {}
+
+  // Returns    when the next report is due.
+  TimePoint report_running(TimePoint now);
+
+  // Returns    the time of a clock that stands still during pauses.
+  [[nodiscard]] TimePoint running_time(TimePoint now) const { return now - total_ - current(now); }
+  // Returns    for how long the process has run since then; zero for kNever.
+  [[nodiscard]] Duration running_since(TimePoint since, TimePoint now) const;
+  // Returns    when it will have run for `span` since then, as of the last report.
+  [[nodiscard]] TimePoint deadline(TimePoint since, Duration span) const;
+
+  // A batch of entries was applied. If three in a row were paused, apply() itself blocks the loop.
+  void applied(TimePoint began, TimePoint now);
+  // Returns    running_time(), except that such pauses count: the state machine is to blame.
+  [[nodiscard]] TimePoint applying_time(TimePoint now) const {
+    return running_time(now) + blocked_;
+  }
+
+  // Returns    for how long a message that is read now may have waited in its socket.
+  [[nodiscard]] Duration age_of_input(TimePoint now) const;
+
+ private:
+  struct Pause {
+    TimePoint begin;
+    TimePoint end;
+  };
+
+  [[nodiscard]] Duration current(TimePoint now) const;
+  [[nodiscard]] Duration paused_since(TimePoint since) const;
+
+  const Duration heartbeat_;
+  TimePoint overdue_ = kNever;
+  std::deque<Pause> latest_;  // the newest first
+  Duration total_{};
+  std::array<Duration, 3> in_batches_{};
+  Duration blocked_{};  // by apply()
+};
+
+}  // namespace coracle::raft

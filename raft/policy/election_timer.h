@@ -1,0 +1,123 @@
+// When a server stands for election. It owns the election deadline, and has no access to term, vote
+// or log: whatever it decides can make an election early or late, but never unsafe. (Raft §5.2)
+//
+// Why an election ends. Assume a majority of voters that are connected, are not stopping, and whose
+// disks and links answer within kSlowestAnswer; and timeout_min < timeout_max.
+//   - A leader that lacks a majority steps down (L5), and its followers vote again after
+//     timeout_min (V8).
+//   - All of the majority may vote for the one with the best log. It has every committed entry, so
+//     nobody vetoes it (V16). Its timer expires: a refused candidate never restarts it (V4).
+//   - The leader gives each follower a *rank*, its place in the line of successors. Ranks decide
+//   only
+//     the first *round* of requests after that leader (C9, P12), and a server with priority 0 lets
+//     only two timeouts pass (L8). All later timeouts are random, as in the paper, so that soon one
+//     server stands alone.
+//   - Its round lasts longer than answers have been measured to take (C10).
+// Options::plain() leaves only the second point and random timeouts, with the paper's premise
+// (§5.6).
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include <coracle/raft/log/configuration.h>
+#include <coracle/raft/log/messages.h>
+#include <coracle/raft/options.h>
+#include <coracle/raft/peers/liveness.h>
+#include <coracle/raft/policy/patience.h>
+#include <coracle/runtime/random.h>
+#include <coracle/runtime/time.h>
+
+namespace coracle::raft {
+
+class ElectionTimer {
+ public:
+  // It is stopped at first.
+  //   Borrows    all but `timeouts` for its own life.
+  ElectionTimer(const Options& options, const Configuration& configuration, Liveness& liveness,
+                Random& random, TimeoutSource timeouts);
+
+  // ---- The timer of the paper ----
+  // Returns    kNever while it is stopped. Any call may move it, even to an earlier time.
+  [[nodiscard]] TimePoint deadline() const;
+  // Draws a new timeout. What the server waits for decides how long it is. (C7)
+  enum class Wait : std::uint8_t {
+    for_anybody,    // random
+    for_leader,     // that it has just heard: by its rank
+    for_pre_votes,  // random, and long enough for a round trip
+    for_election,   // its own or another one: the same, and for the writes of the votes
+  };
+  void restart(Wait wait, TimePoint now);
+  void stop();
+
+  // ---- Sooner ----
+  // The only voter has nobody to wait for. (V14)
+  void expire(TimePoint now) { early_ = now; }
+  // The leader's connection has ended; that hint holds until the timer restarts. (H1 to H7)
+  void note_hint() { has_hint_ = true; }
+  [[nodiscard]] bool has_hint() const { return has_hint_; }
+  // The process of this term's leader has ended: the timer expires within milliseconds.
+  //   Returns    false if it does not, because it has done so before in this term.
+  bool hurry(Term term, TimePoint now);
+  void stop_hurrying() { early_ = kNever; }
+
+  // ---- In turns (C9, P12) ----
+  // The leader has named this server's place in the line of successors.
+  void set_rank(std::uint32_t rank) { rank_ = rank; }
+  // Returns    that place, during the first pre-vote round after a leader.
+  [[nodiscard]] std::optional<std::uint32_t> rank_in_round() const;
+  // This server has answered a request for a vote or a pre-vote, which may have named a rank.
+  // It defers to a better rank; and it yields no more if its log is the better one.
+  void answered_candidate(Refusal refusal, std::optional<std::uint32_t> its_rank = {});
+  // Returns    whether it leaves the current pre-vote round to a server that is ahead in line.
+  [[nodiscard]] bool defers() const { return defers_; }
+
+  // ---- Later, or never ----
+  // The deadline has passed.
+  //   Returns    whether it lets this timeout pass, because it has priority 0. (L8)
+  [[nodiscard]] bool try_yield();
+  // Leaves the others the time to elect one of themselves. (U4)
+  void hold_back();
+  // This server will stop soon.
+  void retire() { is_retired_ = true; }
+  [[nodiscard]] bool is_retired() const { return is_retired_; }
+
+  // ---- Measurements, which lengthen timeouts (C10) ----
+  // The same leader is heard again; to be called before Liveness is told.
+  void measure_silence(TimePoint now);
+  void wrote_in(Duration took);
+  void answered_in(Duration took, const RequestHeader& request, MessageKind kind, TimePoint now);
+  // A leader that hands over names the round trip, which no pre-vote will measure.
+  void told_round_trip(ServerId leader, Duration took, TimePoint now);
+  [[nodiscard]] const Patience& patience() const { return patience_; }
+  // Returns    how much longer than drawn the current timeout is.
+  [[nodiscard]] Duration extension() const { return extension_; }
+
+ private:
+  [[nodiscard]] Duration turn() const;
+  void extend();
+
+  const Options& options_;
+  const Configuration& configuration_;
+  Liveness& liveness_;
+  Random& random_;
+  const TimeoutSource timeouts_;
+  Patience patience_{options_.timing};
+
+  // The current wait.
+  Wait wait_ = Wait::for_anybody;
+  TimePoint began_ = kNever;
+  Duration drawn_{};
+  Duration extension_{};
+  TimePoint early_ = kNever;
+  bool has_hint_ = false;
+  bool is_first_round_ = false;
+  bool defers_ = false;
+
+  std::uint32_t rank_ = 0;
+  Term hurried_in_ = 0;
+  int yielded_ = 0;  // timeouts since it last heard a leader
+  bool is_retired_ = false;
+};
+
+}  // namespace coracle::raft

@@ -1,0 +1,254 @@
+#include <coracle/raft/policy/succession.h>
+
+#include <algorithm>
+#include <chrono>
+#include <tuple>
+#include <utility>
+
+namespace coracle::raft {
+namespace {
+
+using namespace std::chrono_literals;
+
+// A preferred server that has just come back may fail again.
+constexpr Duration kHealthyFor = 5s;
+// The waits for a server double with each further failure, unless there was none for long.
+constexpr int kDoublingsMax = 7;
+constexpr Duration kFailureCounts = 30min;
+constexpr Duration kLongestPause = 1min;
+constexpr int kTrialDoublingsMax = 3;
+
+int recent_failures(const Peer& peer, TimePoint now) {
+  return now - peer.failed_at < kFailureCounts ? peer.failures : 0;
+}
+
+Duration backed_off(Duration first, const Peer& peer, TimePoint now) {
+  return first * (1 << std::clamp(recent_failures(peer, now) - 1, 0, kDoublingsMax));
+}
+
+}  // namespace
+
+// ---- What happens ----
+
+void Succession::heard_leader(ServerId leader) {
+  is_chosen_ = false;
+  if (std::exchange(given_to_, kNobody) != leader) return;
+  Peer* const peer = peers_.find(leader);
+  if (peer != nullptr && peer->failures > 0) --peer->failures;
+}
+
+// The next leader keeps count, because a server that crashes would forget it.
+void Succession::elected(ServerId failed, TimePoint now) {
+  count_failure(failed, now);
+  given_to_ = kNobody;
+  leading_ = {.first_index = server_.log.last().index + 1};
+}
+
+void Succession::be_modest(TimePoint now) { modest_until_ = deadline_after(now, kLongestPause); }
+
+void Succession::count_failure(ServerId member, TimePoint now) {
+  Peer* const peer = peers_.find(member);
+  if (peer == nullptr) return;
+  peer->failures = recent_failures(*peer, now) + 1;
+  peer->failed_at = now;
+}
+
+// ---- The line of successors ----
+
+Fitness Succession::fitness(LogIndex leaders_commit, TimePoint now) {
+  const Options& options = server_.options;
+  const TimePoint time = pauses().applying_time(now);
+  applying_.update(server_.applied_index, std::max(server_.commit_index, leaders_commit), time);
+  Duration lag_max = quorum_timeout();
+  if (options.apply_timeout > 0s) lag_max = std::min(lag_max, options.apply_timeout);
+  return {.priority = now < modest_until_ ? 0 : options.priority,
+          .can_serve = applying_.at(time) < lag_max && !server_.timer.is_retired(),
+          .applied = server_.applied_index,
+          .write_time = server_.timer.patience().write_time(),
+          .runs_trials = options.newest_release >= kNewestRelease};
+}
+
+bool Succession::answers(ServerId follower, TimePoint now) const {
+  return server_.liveness.seems_alive(follower, server_.options.timing.timeout_min, now);
+}
+
+void Succession::assess(const Membership& members, TimePoint now) {
+  const TimePoint running = pauses().running_time(now);
+  const Duration allowed = quorum_timeout() + 2 * server_.timer.patience().write_time();
+  LogIndex most_stored = 0;
+  LogIndex most_applied = 0;
+  for (const Member& member : members.members) {
+    if (member.id == server_.self) continue;
+    Peer& peer = peers_.member(member.id);
+    peer.storing.update(peer.progress.matched(), server_.log.last().index, running);
+    if (!member.votes) continue;
+    peer.keeps_up = !peer.is_full && peer.fitness.write_time < allowed / 2 &&
+                    peer.storing.at(running) < allowed + 2 * peer.round_trip &&
+                    answers(member.id, now);
+    most_stored = std::max(most_stored, peer.progress.matched());
+    if (peer.keeps_up) most_applied = std::max(most_applied, peer.fitness.applied);
+    const bool is_fit = peer.keeps_up && peer.fitness.can_serve;
+    peer.fit_since = is_fit ? std::min(peer.fit_since, running) : kNever;
+  }
+  const LogIndex durable = server_.log.durable().index;
+  const LogIndex commit = server_.commit_index;
+  leading_.disk.update(durable, commit, running);
+  leading_.machine.update(server_.applied_index, most_applied, pauses().applying_time(now));
+  const bool commits = std::exchange(leading_.committed, commit) != commit;
+  if (commits || leading_.stuck_since == kNever) leading_.stuck_since = now;
+  if (most_stored <= std::max(commit, durable)) leading_.stuck_since = kNever;
+}
+
+// Those that are fit come first; then by priority, by log, and by id.
+std::uint32_t Succession::rank_of(ServerId follower) const {
+  if (!server_.configuration.is_voter(follower)) return 0;
+  const auto merits = [this](ServerId id) {
+    const Peer& peer = peers_.member(id);
+    return std::tuple(peer.is_fit(), peer.keeps_up, peer.fitness.priority, peer.durable,
+                      peer.is_fit() ? 0 : peer.fitness.applied, ~id);
+  };
+  const auto its = merits(follower);
+  const auto precedes = [&](ServerId id) { return id != server_.self && merits(id) > its; };
+  return static_cast<std::uint32_t>(
+      std::ranges::count_if(server_.configuration.voters(), precedes));
+}
+
+std::vector<ServerId> Succession::successors(TimePoint now) const {
+  std::vector<ServerId> answering = server_.configuration.voters_except(server_.self);
+  std::erase_if(answering, [&](ServerId voter) { return !answers(voter, now); });
+  std::ranges::sort(answering, {}, [this](ServerId voter) { return rank_of(voter); });
+  return answering;
+}
+
+// Its round trip counts only up to a limit: entries that wait in a slow link make it long, too.
+bool Succession::is_far_behind(ServerId follower, TimePoint now) const {
+  const Peer& peer = peers_.member(follower);
+  const bool needs_snapshot = peer.progress.next() <= server_.log.beginning().index;
+  if (!answers(follower, now) || needs_snapshot) return true;
+  const Duration round_trip = std::min<Duration>(peer.round_trip, 1s);
+  const Duration lag_max = quorum_timeout() + 2 * (round_trip + peer.fitness.write_time);
+  return peer.progress.matched() < server_.log.last().index &&
+         peer.storing.at(pauses().running_time(now)) >= lag_max;
+}
+
+// The successor stores the last entries, then its vote, and then the voters store theirs.
+Duration Succession::transfer_timeout(ServerId to) const {
+  const Peer& peer = peers_.member(to);
+  return quorum_timeout() + 4 * (peer.round_trip + peer.fitness.write_time);
+}
+
+// ---- Whether another server would do better ----
+
+std::optional<TransferCause> Succession::advantage_of(ServerId follower, TimePoint now) const {
+  if (server_.role != Role::leader || !server_.configuration.is_voter(follower))
+    return std::nullopt;
+  const Peer& peer = peers_.member(follower);
+  if (peer.progress.matched() < leading_.first_index || !answers(follower, now))
+    return std::nullopt;
+  if (recent_failures(peer, now) > 0) {  // each attempt holds up writes
+    const Duration pause = backed_off(2 * transfer_timeout(follower), peer, now);
+    if (now - peer.failed_at < std::min(pause, kLongestPause)) return std::nullopt;
+  }
+  if (const std::optional<TransferCause> cause = stores_worse_than(peer, now)) return cause;
+  if (applies_worse_than(peer, now)) return TransferCause::slow_apply;
+  if (!is_preferred(peer)) return std::nullopt;
+  const Duration fit_for = pauses().running_time(now) - peer.fit_since;
+  const bool is_due = server_.options.priority == 0 || fit_for >= probation_of(follower, now);
+  return is_due ? std::optional(TransferCause::priority) : std::nullopt;
+}
+
+// (L6) Among equally slow disks, any one may be behind by a write. But any disk is better than a
+// full one.
+std::optional<TransferCause> Succession::stores_worse_than(const Peer& peer, TimePoint now) const {
+  if (!server_.options.check_quorum || peer.is_full || !peer.fitness.can_serve) return std::nullopt;
+  const bool is_full = server_.space != Space::enough;
+  const Duration lag = leading_.disk.at(pauses().running_time(now));
+  const bool is_slow = peer.keeps_up && lag >= quorum_timeout() + 2 * peer.fitness.write_time;
+  if (!is_full && !is_slow) return std::nullopt;
+  const bool others_have_space = server_.configuration.holds_for_majority(
+      [this](ServerId id) { return id != server_.self && !peers_.member(id).is_full; });
+  if (!others_have_space) return std::nullopt;
+  return is_full ? TransferCause::full_disk : TransferCause::slow_disk;
+}
+
+// (L9)
+bool Succession::applies_worse_than(const Peer& peer, TimePoint now) const {
+  if (!peer.keeps_up || peer.fitness.applied <= server_.applied_index) return false;
+  const Options& options = server_.options;
+  const Duration lag = leading_.machine.at(pauses().applying_time(now));
+  if (options.apply_timeout > 0s && lag >= options.apply_timeout) return true;
+  return options.adaptive_timeouts && !has_served() && peer.is_fit() && lag >= quorum_timeout();
+}
+
+// (L10)
+bool Succession::is_preferred(const Peer& peer) const {
+  return !is_chosen_ && peer.is_fit() && peer.fitness.priority > server_.options.priority;
+}
+
+Duration Succession::probation_of(ServerId follower, TimePoint now) const {
+  return backed_off(kHealthyFor, peers_.member(follower), now);
+}
+
+bool Succession::is_unsteady(ServerId follower, TimePoint now) const {
+  const Peer& peer = peers_.member(follower);
+  return server_.role == Role::leader && server_.options.priority > 0 && is_preferred(peer) &&
+         recent_failures(peer, now) > (follower == given_to_ ? 2 : 1);
+}
+
+// ---- Giving way ----
+
+std::vector<BetterLeader> Succession::find_better_leaders(TimePoint now) {
+  std::vector<BetterLeader> found;
+  if (now < leading_.next_search) return found;
+  for (const ServerId voter : server_.configuration.voters()) {
+    if (voter == server_.self) continue;
+    if (const auto cause = advantage_of(voter, now)) found.push_back({voter, *cause});
+  }
+  if (found.empty()) {
+    leading_.failed_trials = 0;
+    return found;
+  }
+  std::ranges::sort(found, {}, [this](const BetterLeader& each) { return rank_of(each.id); });
+  leading_.next_search = deadline_after(now, quorum_timeout());
+  return found;
+}
+
+std::optional<TransferTrial> Succession::trial_for(const BetterLeader& better) const {
+  if (!peers_.member(better.id).fitness.runs_trials.value_or(false)) return std::nullopt;
+  const bool has_bad_disk =
+      better.cause == TransferCause::slow_disk || better.cause == TransferCause::full_disk;
+  return TransferTrial{.counts_leader = !has_bad_disk, .timeout = trial_timeout()};
+}
+
+// The successor may need the slowest voter, which may be this one. And its round trips may be
+// longer than this leader's, so the time doubles after a failure.
+Duration Succession::trial_timeout() const {
+  Duration timeout{};
+  for (const ServerId voter : server_.configuration.voters_except(server_.self)) {
+    timeout = std::max(timeout, transfer_timeout(voter));
+  }
+  timeout += 2 * server_.timer.patience().write_time();
+  return timeout * (1 << std::min(leading_.failed_trials, kTrialDoublingsMax));
+}
+
+void Succession::gives_way(const BetterLeader& better, TimePoint now) {
+  count_failure(better.id, now);
+  given_to_ = better.id;
+  if (better.cause != TransferCause::priority && has_served()) be_modest(now);
+}
+
+// While its followers commit, the term works, and the leader stays as long as memory allows.
+// Otherwise the others may be a majority that this leader does not reach. (L6)
+TimePoint Succession::disk_deadline() const {
+  const Configuration& configuration = server_.configuration;
+  if (configuration.voters().size() - 1 < configuration.majority()) return kNever;
+  const Log& log = server_.log;
+  const LogIndex durable = log.durable().index;
+  const bool fills_memory = server_.commit_index > durable && log.first_cached() > durable &&
+                            log.cached_bytes() > server_.options.replication.cache_bytes;
+  const TimePoint stalled = server_.changes.waits_since();
+  return pauses().deadline(fills_memory ? stalled : std::max(stalled, leading_.stuck_since),
+                           std::max(kSlowestAnswer, quorum_timeout()));
+}
+
+}  // namespace coracle::raft

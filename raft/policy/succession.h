@@ -1,0 +1,114 @@
+// Who should lead: the line of successors, and when a leader gives way to a better one. It only
+// advises, and cannot change term, vote or log: whoever it chooses must win an ordinary election.
+// (L6, L8 to L11)
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include <coracle/raft/events.h>
+#include <coracle/raft/log/configuration.h>
+#include <coracle/raft/log/durable_changes.h>
+#include <coracle/raft/log/log.h>
+#include <coracle/raft/log/messages.h>
+#include <coracle/raft/peers/lag.h>
+#include <coracle/raft/peers/liveness.h>
+#include <coracle/raft/peers/peers.h>
+#include <coracle/raft/policy/election_timer.h>
+
+namespace coracle::raft {
+
+class Succession {
+ public:
+  // What it may read of its server.
+  struct Server {
+    ServerId self;
+    const Options& options;
+    const Role& role;
+    const Configuration& configuration;
+    const Log& log;
+    const LogIndex& commit_index;
+    const LogIndex& applied_index;
+    const DurableChanges& changes;
+    const Space& space;
+    const Liveness& liveness;
+    const ElectionTimer& timer;
+  };
+
+  // It keeps its assessment of each member in `peers`.
+  //   Borrows    `peers`, and what `server` refers to, for its own life.
+  Succession(const Server& server, Peers& peers) : server_(server), peers_(peers) {}
+
+  // ---- What happens ----
+  void heard_leader(ServerId leader);
+  // This server leads from now on, in place of a leader that has `failed`, or kNobody.
+  void elected(ServerId failed, TimePoint now);
+  // This server has done badly as leader, or failed to take over: it claims no priority for a
+  // while.
+  void be_modest(TimePoint now);
+  // Whether an operator wants this server to lead, whatever its priority.
+  void set_chosen(bool is_chosen) { is_chosen_ = is_chosen; }
+
+  // ---- The line of successors (L8) ----
+  // Returns    what this follower tells its leader.
+  [[nodiscard]] Fitness fitness(LogIndex leaders_commit, TimePoint now);
+  // A leader judges its followers and itself. To be called at each reply.
+  void assess(const Membership& members, TimePoint now);
+  [[nodiscard]] std::uint32_t rank_of(ServerId follower) const;
+  // Returns    the voters that answer, the best first.
+  [[nodiscard]] std::vector<ServerId> successors(TimePoint now) const;
+  // Returns    whether a follower is silent, or so far behind that writes must not wait for it.
+  [[nodiscard]] bool is_far_behind(ServerId follower, TimePoint now) const;
+  // Returns    how long it may take to hand over to this member.
+  [[nodiscard]] Duration transfer_timeout(ServerId to) const;
+
+  // ---- Giving way (L6, L9 to L11) ----
+  // Returns    why this server should hand over to that one now; nothing if it should not.
+  [[nodiscard]] std::optional<TransferCause> advantage_of(ServerId follower, TimePoint now) const;
+  // Returns    the followers with an advantage, the best first; and then none for a quorum timeout.
+  [[nodiscard]] std::vector<BetterLeader> find_better_leaders(TimePoint now);
+  // Returns    what the follower must show first; nothing if its binary is too old for that.
+  [[nodiscard]] std::optional<TransferTrial> trial_for(const BetterLeader& better) const;
+  void failed_trial() { ++leading_.failed_trials; }
+  // The transfer begins. It counts as a failure of the follower, unless that is the next leader.
+  void gives_way(const BetterLeader& better, TimePoint now);
+  // Returns    when a leader with a stalled disk steps down without a successor; usually kNever.
+  [[nodiscard]] TimePoint disk_deadline() const;
+
+  // Return     for how long a follower must have been fit before its priority makes it lead; and
+  //            whether it waits for longer than usual, because it has failed more than once.
+  [[nodiscard]] Duration probation_of(ServerId follower, TimePoint now) const;
+  [[nodiscard]] bool is_unsteady(ServerId follower, TimePoint now) const;
+
+ private:
+  [[nodiscard]] Duration quorum_timeout() const { return server_.liveness.quorum_timeout(); }
+  [[nodiscard]] const Pauses& pauses() const { return server_.liveness.pauses(); }
+  [[nodiscard]] bool has_served() const { return server_.applied_index >= leading_.first_index; }
+  [[nodiscard]] bool answers(ServerId follower, TimePoint now) const;
+  [[nodiscard]] std::optional<TransferCause> stores_worse_than(const Peer& peer,
+                                                               TimePoint now) const;
+  [[nodiscard]] bool applies_worse_than(const Peer& peer, TimePoint now) const;
+  [[nodiscard]] bool is_preferred(const Peer& peer) const;
+  [[nodiscard]] Duration trial_timeout() const;
+  void count_failure(ServerId member, TimePoint now);
+
+  const Server server_;
+  Peers& peers_;
+  Lag applying_ = Lag::unknown();  // as follower
+  TimePoint modest_until_{};
+  bool is_chosen_ = false;
+  ServerId given_to_ = kNobody;  // until the next leader is known
+
+  struct Leading {
+    LogIndex first_index = 0;  // of its term
+    Lag disk{};                // its durable log behind the commit index
+    Lag machine{};             // its applied index behind that of a follower
+    LogIndex committed = 0;
+    TimePoint stuck_since = kNever;  // a follower has stored more, but nothing more is committed
+    TimePoint next_search{};
+    int failed_trials = 0;
+  } leading_;
+};
+
+}  // namespace coracle::raft

@@ -1,0 +1,50 @@
+// What the transport reports besides messages. None of it changes term, vote or log.
+//
+// When a process ends, its kernel closes its connections. But connections also end while the leader
+// lives, so that is only a hint. It is confirmed if nobody listens at the leader's address any
+// more, or if a later start of that server answers. Otherwise the timeouts apply. (H1 to H7)
+#include <coracle/raft/peers/liveness.h>
+#include <coracle/raft/policy/election_timer.h>
+#include <coracle/raft/state/state.h>
+
+namespace coracle::raft {
+
+void State::connection_ended(ServerId peer) {
+  handshake_.lose(peer);
+  if (peer == leader_) timer().note_hint();
+}
+
+void State::connection_refused(ServerId peer, TimePoint now) {
+  handshake_.lose(peer);
+  if (timer().has_hint() && peer == leader_) forget_leader(now);
+}
+
+// From now on it grants votes, as if the leader had been silent for long.
+void State::forget_leader(TimePoint now) {
+  const bool follows = role_ == Role::follower && leader_ != kNobody;
+  if (!follows || !is_voter() || !timer().hurry(term(), now)) return;
+  emit({.kind = EventKind::lost_leader, .peer = leader_});
+  leader_ = kNobody;
+  liveness().set_leader_has_ended(true);
+}
+
+// The same process has connected again: a firewall had only refused this server's connections. (H3)
+void State::recall_leader() {
+  const bool waits = role_ == Role::follower && !asks_for_pre_votes_ && last_leader_term_ == term();
+  if (!waits || !liveness().leader_has_ended()) return;
+  leader_ = last_leader_;
+  liveness().set_leader_has_ended(false);
+  timer().stop_hurrying();
+  emit({.kind = EventKind::found_leader, .peer = leader_});
+}
+
+// On either connection, because both share the link. (N6)
+void State::transfer_progresses(ServerId server, TimePoint now) {
+  if (role_ == Role::leader) liveness().heard_follower(server, Contact::part_of_message, now);
+  if (role_ != Role::follower || server != leader_ || !takes_part()) return;
+  timer().measure_silence(now);
+  liveness().heard_leader(Contact::part_of_message, now);
+  timer().restart(ElectionTimer::Wait::for_leader, now);
+}
+
+}  // namespace coracle::raft
