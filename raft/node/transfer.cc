@@ -104,8 +104,8 @@ Task<> HandOver::give_way(BetterLeader better) {
   const bool has_passed = co_await passes_trial(better);
   if (!is_due() || state_.members_changed() != members) co_return;
   if (!has_passed) {
-    state_.succession().failed_trial();
-    co_return node_.watchdog.failed_trial(better);
+    if (state_.succession().count_failed_trial()) node_.watchdog.failed_trial(better);
+    co_return;
   }
   state_.succession().gives_way(better, now());
   std::vector<ServerId> successors(1, better.id);
@@ -124,7 +124,7 @@ Task<bool> HandOver::passes_trial(BetterLeader better) {
   if (!reply) co_return false;
   const bool has_passed = state_.handle(request, *reply, now());
   node_.state_changed();
-  co_return has_passed&& now() <= deadline;
+  co_return now() <= deadline&& has_passed;
 }
 
 // ---- As the successor ----

@@ -7,6 +7,7 @@ namespace coracle::raft {
 namespace {
 
 constexpr std::size_t kPausesKept = 64;
+constexpr int kBatchesToBlame = 3;
 
 }  // namespace
 
@@ -14,6 +15,7 @@ constexpr std::size_t kPausesKept = 64;
 TimePoint Pauses::report_running(TimePoint now) {
   if (now > overdue_) {
     total_ += now - overdue_;
+    if (paused_batches_ >= kBatchesToBlame) blocked_ += now - overdue_;
     latest_.push_front({.begin = overdue_, .end = now});
     if (latest_.size() > kPausesKept) latest_.pop_back();
   }
@@ -32,8 +34,14 @@ TimePoint Pauses::deadline(TimePoint since, Duration span) const {
 }
 
 void Pauses::applied(TimePoint began, TimePoint now) {
-  in_batches_ = {in_batches_[1], in_batches_[2], now - began - running_since(began, now)};
-  blocked_ += std::ranges::min(in_batches_);
+  const bool was_paused = running_since(began, now) < now - began;
+  if (was_paused) report_running(now);
+  paused_batches_ = std::clamp(paused_batches_ + (was_paused ? 1 : -1), 0, 2 * kBatchesToBlame);
+}
+
+TimePoint Pauses::applying_time(TimePoint now) const {
+  const bool blocks = paused_batches_ >= kBatchesToBlame;
+  return running_time(now) + blocked_ + (blocks ? current(now) : Duration());
 }
 
 // It allows two heartbeat intervals to read what has piled up.

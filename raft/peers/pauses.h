@@ -2,7 +2,6 @@
 // blocked its loop. Whatever the server was waiting for then looks late, and is not to blame. (C3)
 #pragma once
 
-#include <array>
 #include <deque>
 
 #include <coracle/runtime/time.h>
@@ -27,12 +26,10 @@ class Pauses {
   // Returns    when it will have run for `span` since then, as of the last report.
   [[nodiscard]] TimePoint deadline(TimePoint since, Duration span) const;
 
-  // A batch of entries was applied. If three in a row were paused, apply() itself blocks the loop.
+  // A batch of entries was applied. While most batches are paused, apply() itself blocks the loop.
   void applied(TimePoint began, TimePoint now);
-  // Returns    running_time(), except that such pauses count: the state machine is to blame.
-  [[nodiscard]] TimePoint applying_time(TimePoint now) const {
-    return running_time(now) + blocked_;
-  }
+  // Returns    running_time(), except that it runs on while apply() is to blame.
+  [[nodiscard]] TimePoint applying_time(TimePoint now) const;
 
   // Returns    for how long a message that is read now may have waited in its socket.
   [[nodiscard]] Duration age_of_input(TimePoint now) const;
@@ -50,8 +47,8 @@ class Pauses {
   TimePoint overdue_ = kNever;
   std::deque<Pause> latest_;  // the newest first
   Duration total_{};
-  std::array<Duration, 3> in_batches_{};
-  Duration blocked_{};  // by apply()
+  int paused_batches_ = 0;  // more than other batches, of late
+  Duration blocked_{};      // the part of `total_` for which apply() is to blame
 };
 
 }  // namespace coracle::raft

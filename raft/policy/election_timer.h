@@ -8,13 +8,11 @@
 //   - All of the majority may vote for the one with the best log. It has every committed entry, so
 //     nobody vetoes it (V16). Its timer expires: a refused candidate never restarts it (V4).
 //   - The leader gives each follower a *rank*, its place in the line of successors. Ranks decide
-//   only
-//     the first *round* of requests after that leader (C9, P12), and a server with priority 0 lets
-//     only two timeouts pass (L8). All later timeouts are random, as in the paper, so that soon one
-//     server stands alone.
+//     only the first *round* of requests after that leader (C9, P12), and a server with priority 0
+//     lets only two timeouts pass (L8). All later timeouts are random, as in the paper, so that
+//     soon one server stands alone.
 //   - Its round lasts longer than answers have been measured to take (C10).
-// Options::plain() leaves only the second point and random timeouts, with the paper's premise
-// (§5.6).
+// Options::plain() leaves the second point and random timeouts, with the paper's premise (§5.6).
 #pragma once
 
 #include <cstdint>

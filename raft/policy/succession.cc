@@ -65,7 +65,7 @@ Fitness Succession::fitness(LogIndex leaders_commit, TimePoint now) {
           .can_serve = applying_.at(time) < lag_max && !server_.timer.is_retired(),
           .applied = server_.applied_index,
           .write_time = server_.timer.patience().write_time(),
-          .runs_trials = options.newest_release >= kNewestRelease};
+          .runs_trials = options.newest_release >= kNewestRelease};  // or simulates an old binary
 }
 
 bool Succession::answers(ServerId follower, TimePoint now) const {
@@ -230,6 +230,8 @@ Duration Succession::trial_timeout() const {
   timeout += 2 * server_.timer.patience().write_time();
   return timeout * (1 << std::min(leading_.failed_trials, kTrialDoublingsMax));
 }
+
+bool Succession::count_failed_trial() { return ++leading_.failed_trials > kTrialDoublingsMax; }
 
 void Succession::gives_way(const BetterLeader& better, TimePoint now) {
   count_failure(better.id, now);

@@ -70,7 +70,8 @@ class Succession {
   [[nodiscard]] std::vector<BetterLeader> find_better_leaders(TimePoint now);
   // Returns    what the follower must show first; nothing if its binary is too old for that.
   [[nodiscard]] std::optional<TransferTrial> trial_for(const BetterLeader& better) const;
-  void failed_trial() { ++leading_.failed_trials; }
+  // Returns    whether trials keep failing, although they have the longest time by now.
+  bool count_failed_trial();
   // The transfer begins. It counts as a failure of the follower, unless that is the next leader.
   void gives_way(const BetterLeader& better, TimePoint now);
   // Returns    when a leader with a stalled disk steps down without a successor; usually kNever.

@@ -28,7 +28,9 @@ bool State::has_heard(ServerId member, Duration within, TimePoint now) const {
 }
 
 bool State::majority_answers(const Membership& next, TimePoint now) const {
-  return liveness().majority_is_proven_alive(next.configuration(), now);
+  return next.configuration().holds_for_majority([&](ServerId voter) {
+    return voter == identity_.self || has_heard(voter, options_.timing.timeout_max, now);
+  });
 }
 
 std::vector<ServerId> State::successors(TimePoint now) const {

@@ -42,11 +42,17 @@ TEST(PausesOfAProcess, AreKnownBeforeAndAfterTheNextReport) {
 
 TEST(PausesOfAProcess, DoNotExcuseAnApplyThatKeepsBlockingTheLoop) {
   Pauses pauses(50ms);
-  for (int second = 0; second < 5; ++second) {
-    pauses.report_running(at(second * 1s));
-    pauses.applied(at(second * 1s), at(second * 1s + 1s));
-  }
-  EXPECT_EQ(pauses.applying_time(at(5s)), at(3s + 2 * 75ms));
+  TimePoint now = at(0s);
+  const auto counted_of = [&](Duration batch) {
+    pauses.report_running(now);
+    const TimePoint before = pauses.applying_time(now);
+    now += batch;
+    pauses.applied(now - batch, now);
+    return pauses.applying_time(now) - before;
+  };
+  for (const Duration batch : {100ms, 1500ms, 100ms}) EXPECT_EQ(counted_of(batch), 75ms);
+  for (const Duration batch : {1500ms, 1ms, 1500ms, 1ms, 1ms}) EXPECT_EQ(counted_of(batch), batch);
+  EXPECT_EQ(counted_of(10s), 75ms);
 }
 
 TEST(BeingAlive, IsNotProvenByAnElectionOrAPartOfAMessage) {

@@ -58,6 +58,18 @@ TEST(ClusterRelease, ChangesOnceAllMembersKnowTheNextOne) {
   EXPECT_EQ(leader.state.members().version, 0U) << "the members are still those that founded it";
 }
 
+// It may come back with an earlier binary. (U2, C11)
+TEST(ClusterRelease, StaysWhileAMemberHasFallenSilent) {
+  Leader leader;
+  leader.meet(2, kNext);
+  leader.meet(3, kNext);
+  leader.catch_up(2);
+  leader.now += leader.state.options().timing.timeout_max;
+  leader.catch_up(3);
+  EXPECT_EQ(leader.state.release(), kUnnamedRelease);
+  EXPECT_EQ(leader.state.release_waits_for(leader.now), std::vector<ServerId>{2});
+}
+
 TEST(ClusterRelease, StaysWhileAMemberKnowsOnlyAnEarlierOne) {
   Leader leader;
   leader.meet(2, kNext);

@@ -27,6 +27,16 @@ TEST(Transfer, GoesToTheVoterWithTheMostUpToDateLogThatAnswers) {
       << "4 has not answered for a shortest timeout, and 5 is a learner";
 }
 
+TEST(Transfer, WaitsForEntriesThatOthersHaveCommitted) {
+  Server server;
+  const TimePoint now = become_leader(server);
+  acknowledge_all(server, 3, now);
+  server.state.begin_transfer(2);
+  EXPECT_FALSE(server.state.successor_is_ready());
+  acknowledge_all(server, 2, now);
+  EXPECT_TRUE(server.state.successor_is_ready());
+}
+
 TEST(Transfer, WaitsForTheSuccessorsLogAndForAllResults) {
   Server server;
   const TimePoint now = become_leader(server);
