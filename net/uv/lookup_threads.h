@@ -71,7 +71,7 @@ class LookupThreads {
   std::list<Question> questions_;  // unanswered ones, oldest first
   std::size_t threads_ = 0;
   unsigned forks_ = forks();  // of the process that has these threads
-  std::size_t asked_ = 0;  // since the last sweep
+  std::size_t asked_ = 0;     // since the last sweep
   std::size_t sweep_after_ = 0;
 };
 

@@ -14,7 +14,6 @@
 #include <thread>
 
 #include <coracle/net/host_port.h>
-#include <coracle/runtime/combinators.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task_group.h>
 #include <coracle/runtime/timeout.h>
@@ -326,14 +325,14 @@ TEST(Resolve, AsksAgainAfterAFork) {
 TEST(Resolve, AsksOnlyOnceRightAfterAFork) {
   gate.close();
   in_loop([]() -> Task<> {
+    co_await resolved(resolve("two.test", 80));
     const bool is_good = co_await passes_after_fork([]() -> Task<bool> {
       const int before = gate.entered();
-      const auto open_later = [before]() -> Task<> {
-        while (gate.entered() == before) std::this_thread::yield();
-        co_await sleep_for(50ms);
-        gate.open();
-      };
-      co_await when_all(resolved(resolve("slow.test", 80)), open_later());
+      ResolveOperation lookup = resolve("slow.test", 80);
+      lookup.start();  // by hand, so that its thread gets ahead of the loop
+      while (gate.entered() == before) std::this_thread::yield();
+      co_await sleep_for(50ms);
+      lookup.on_tear_down();
       co_return gate.entered() == before + 1;
     });
     EXPECT_TRUE(is_good);
