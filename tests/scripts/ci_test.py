@@ -19,6 +19,7 @@ class InTree(unittest.TestCase):
             (self.tree / name).parent.mkdir(exist_ok=True)
             shutil.copy(ROOT / name, self.tree / name)
         self.stand_in("cmake/setup", "")
+        self.stand_in("tests/mutants/run", 'echo "0 passed, 0 failed"')
         self.stand_in("bin/git", "")
         self.stand_in("bin/xargs", "")  # starts the linters
         self.stand_in("tests/run", 'echo "tests/run $*"; echo "7 passed, 0 failed"')
@@ -49,6 +50,15 @@ class Steps(InTree):
         status, lines = self.run_in_tree(".ci/run")
         self.assertEqual((status, lines[-1]), (1, "0 passed, 2 failed"))
         self.assertNotIn("tests/run", "\n".join(lines))
+
+    def test_ci_builds_nothing_if_a_mutant_does_not_apply(self):
+        self.stand_in("tests/mutants/run", 'echo "4 passed, 1 failed"; exit 1')
+        status, lines = self.run_in_tree(".ci/run")
+        self.assertEqual((status, lines[-1]), (1, "6 passed, 1 failed"))
+
+    def test_the_last_lines_name_the_failed_tests(self):
+        self.stand_in("tests/run", r"printf 'The following tests FAILED:\n\t 26 - a:b (Failed)\n'")
+        self.assertEqual(self.run_in_tree(".ci/run")[1][-3], "release: failed: 26 - a:b (Failed)")
 
     def test_ci_stops_after_the_quick_tests_have_failed(self):
         self.stand_in("tests/run", 'echo "5 passed, 3 failed"; exit 1')
