@@ -101,9 +101,9 @@ Task<> ApplyLoop::apply_committed() {
       continue;
     }
     const std::size_t count = Applier::first_part(state_.applied_index() + 1, rest);
-    const TimePoint part_began = now();
+    state_.liveness().pauses().begin_batch();
     const std::size_t done = co_await apply_next(rest.first(count));
-    state_.liveness().pauses().applied(part_began, now());
+    state_.liveness().pauses().end_batch(now());
     rest = rest.subspan(done);
   }
   if (rest.size() == entries.size()) co_return;

@@ -7,7 +7,7 @@ namespace coracle::raft {
 namespace {
 
 constexpr std::size_t kPausesKept = 64;
-constexpr int kBatchesToBlame = 3;
+constexpr int kPausesToBlame = 3;
 
 }  // namespace
 
@@ -15,7 +15,11 @@ constexpr int kBatchesToBlame = 3;
 TimePoint Pauses::report_running(TimePoint now) {
   if (now > overdue_) {
     total_ += now - overdue_;
-    if (paused_batches_ >= kBatchesToBlame) blocked_ += now - overdue_;
+    if (suspicion_ >= kPausesToBlame) blocked_ += now - overdue_;
+    if (batch_ != Batch::none) {
+      batch_ = Batch::was_paused;
+      suspicion_ = std::min(suspicion_ + 1, 2 * kPausesToBlame);
+    }
     latest_.push_front({.begin = overdue_, .end = now});
     if (latest_.size() > kPausesKept) latest_.pop_back();
   }
@@ -33,14 +37,14 @@ TimePoint Pauses::deadline(TimePoint since, Duration span) const {
   return deadline_after(deadline_after(since, span), paused_since(since));
 }
 
-void Pauses::applied(TimePoint began, TimePoint now) {
-  const bool was_paused = running_since(began, now) < now - began;
-  if (was_paused) report_running(now);
-  paused_batches_ = std::clamp(paused_batches_ + (was_paused ? 1 : -1), 0, 2 * kBatchesToBlame);
+void Pauses::end_batch(TimePoint now) {
+  if (now > overdue_) report_running(now);
+  if (batch_ == Batch::runs && suspicion_ > 0) --suspicion_;
+  batch_ = Batch::none;
 }
 
 TimePoint Pauses::applying_time(TimePoint now) const {
-  const bool blocks = paused_batches_ >= kBatchesToBlame;
+  const bool blocks = suspicion_ >= kPausesToBlame;
   return running_time(now) + blocked_ + (blocks ? current(now) : Duration());
 }
 

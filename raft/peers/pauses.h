@@ -26,8 +26,10 @@ class Pauses {
   // Returns    when it will have run for `span` since then, as of the last report.
   [[nodiscard]] TimePoint deadline(TimePoint since, Duration span) const;
 
-  // A batch of entries was applied. While most batches are paused, apply() itself blocks the loop.
-  void applied(TimePoint began, TimePoint now);
+  // Enclose the call of apply() for a batch of entries. While such calls see more pauses than there
+  // are calls without a pause, apply() itself blocks the loop.
+  void begin_batch() { batch_ = Batch::runs; }
+  void end_batch(TimePoint now);
   // Returns    running_time(), except that it runs on while apply() is to blame.
   [[nodiscard]] TimePoint applying_time(TimePoint now) const;
 
@@ -47,8 +49,9 @@ class Pauses {
   TimePoint overdue_ = kNever;
   std::deque<Pause> latest_;  // the newest first
   Duration total_{};
-  int paused_batches_ = 0;  // more than other batches, of late
-  Duration blocked_{};      // the part of `total_` for which apply() is to blame
+  enum class Batch { none, runs, was_paused } batch_ = Batch::none;
+  int suspicion_ = 0;   // pauses in batches, less batches without a pause, of late
+  Duration blocked_{};  // the part of `total_` for which apply() is to blame
 };
 
 }  // namespace coracle::raft

@@ -46,13 +46,22 @@ TEST(PausesOfAProcess, DoNotExcuseAnApplyThatKeepsBlockingTheLoop) {
   const auto counted_of = [&](Duration batch) {
     pauses.report_running(now);
     const TimePoint before = pauses.applying_time(now);
+    pauses.begin_batch();
     now += batch;
-    pauses.applied(now - batch, now);
+    pauses.end_batch(now);
     return pauses.applying_time(now) - before;
   };
   for (const Duration batch : {100ms, 1500ms, 100ms}) EXPECT_EQ(counted_of(batch), 75ms);
   for (const Duration batch : {1500ms, 1ms, 1500ms, 1ms, 1ms}) EXPECT_EQ(counted_of(batch), batch);
   EXPECT_EQ(counted_of(10s), 75ms);
+}
+
+TEST(PausesOfAProcess, DoNotExcuseOneLongBatchWhoseCommandsEachBlockTheLoop) {
+  Pauses pauses(50ms);
+  pauses.report_running(at(0s));
+  pauses.begin_batch();
+  for (int command = 1; command <= 16; ++command) pauses.report_running(at(command * 200ms));
+  EXPECT_EQ(pauses.applying_time(at(16 * 200ms)), at(3 * 75ms + 13 * 200ms));
 }
 
 TEST(BeingAlive, IsNotProvenByAnElectionOrAPartOfAMessage) {
