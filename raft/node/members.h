@@ -54,7 +54,7 @@ class MemberChanges {
   void add_learner(ServerId id, const std::string& address);
   [[nodiscard]] Task<std::vector<ServerId>> connected_peers();
   // Returns    whether a majority of the other voters is among `alive`, and has answered this
-  // leader.
+  //            leader.
   //   Throws     Error if most of them are down.
   [[nodiscard]] bool can_do_without(ServerId id, std::vector<ServerId> alive) const;
   void change_members(Membership next);

@@ -17,6 +17,8 @@ constexpr int kDoublingsMax = 7;
 constexpr Duration kFailureCounts = 30min;
 constexpr Duration kLongestPause = 1min;
 constexpr int kTrialDoublingsMax = 3;
+// A lower Options::newest_release simulates an old binary.
+constexpr std::uint64_t kReleaseOfTrials = 3;
 
 int recent_failures(const Peer& peer, TimePoint now) {
   return now - peer.failed_at < kFailureCounts ? peer.failures : 0;
@@ -41,7 +43,7 @@ void Succession::heard_leader(ServerId leader) {
 void Succession::elected(ServerId failed, TimePoint now) {
   count_failure(failed, now);
   given_to_ = kNobody;
-  leading_ = {.first_index = server_.log.last().index + 1};
+  leading_ = {};
 }
 
 void Succession::be_modest(TimePoint now) { modest_until_ = deadline_after(now, kLongestPause); }
@@ -65,7 +67,7 @@ Fitness Succession::fitness(LogIndex leaders_commit, TimePoint now) {
           .can_serve = applying_.at(time) < lag_max && !server_.timer.is_retired(),
           .applied = server_.applied_index,
           .write_time = server_.timer.patience().write_time(),
-          .runs_trials = options.newest_release >= kNewestRelease};  // or simulates an old binary
+          .runs_trials = options.newest_release >= kReleaseOfTrials};
 }
 
 bool Succession::answers(ServerId follower, TimePoint now) const {
@@ -143,7 +145,7 @@ std::optional<TransferCause> Succession::advantage_of(ServerId follower, TimePoi
   if (server_.role != Role::leader || !server_.configuration.is_voter(follower))
     return std::nullopt;
   const Peer& peer = peers_.member(follower);
-  if (peer.progress.matched() < leading_.first_index || !answers(follower, now))
+  if (peer.progress.matched() < server_.first_index_of_term || !answers(follower, now))
     return std::nullopt;
   if (recent_failures(peer, now) > 0) {  // each attempt holds up writes
     const Duration pause = backed_off(2 * transfer_timeout(follower), peer, now);

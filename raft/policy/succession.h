@@ -28,6 +28,7 @@ class Succession {
     const Role& role;
     const Configuration& configuration;
     const Log& log;
+    const LogIndex& first_index_of_term;
     const LogIndex& commit_index;
     const LogIndex& applied_index;
     const DurableChanges& changes;
@@ -85,7 +86,9 @@ class Succession {
  private:
   [[nodiscard]] Duration quorum_timeout() const { return server_.liveness.quorum_timeout(); }
   [[nodiscard]] const Pauses& pauses() const { return server_.liveness.pauses(); }
-  [[nodiscard]] bool has_served() const { return server_.applied_index >= leading_.first_index; }
+  [[nodiscard]] bool has_served() const {
+    return server_.applied_index >= server_.first_index_of_term;
+  }
   [[nodiscard]] bool answers(ServerId follower, TimePoint now) const;
   [[nodiscard]] std::optional<TransferCause> stores_worse_than(const Peer& peer,
                                                                TimePoint now) const;
@@ -102,9 +105,8 @@ class Succession {
   ServerId given_to_ = kNobody;  // until the next leader is known
 
   struct Leading {
-    LogIndex first_index = 0;  // of its term
-    Lag disk{};                // its durable log behind the commit index
-    Lag machine{};             // its applied index behind that of a follower
+    Lag disk{};     // its durable log behind the commit index
+    Lag machine{};  // its applied index behind that of a follower
     LogIndex committed = 0;
     TimePoint stuck_since = kNever;  // a follower has stored more, but nothing more is committed
     TimePoint next_search{};

@@ -34,11 +34,10 @@ void State::entries_unreadable(ServerId follower, TimePoint now) {
   Peer* const peer = peers_.find(follower);
   if (role_ != Role::leader || peer == nullptr) return;
   peer->reads_entries = false;
-  std::vector<ServerId> readers;
-  for (const ServerId voter : configuration_.voters()) {
-    if (voter == identity_.self || peers_.member(voter).reads_entries) readers.push_back(voter);
-  }
-  if (configuration_.has_majority(readers)) return;
+  const auto reads = [this](ServerId voter) {
+    return voter == identity_.self || peers_.member(voter).reads_entries;
+  };
+  if (configuration_.holds_for_majority(reads)) return;
   step_down(StepDown::unreadable, now);
   timer().hold_back();
 }
