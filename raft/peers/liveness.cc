@@ -82,11 +82,12 @@ TimePoint Liveness::quorum_deadline(const Configuration& voters) const {
 
 std::optional<Duration> Liveness::silence_of_leader(TimePoint now) const {
   if (!leader_heard_ || leader_has_ended_) return std::nullopt;
-  return pauses_.running_since(*leader_heard_, now);
+  return now - *leader_heard_;
 }
 
 bool Liveness::leader_seems_alive(TimePoint now) const {
-  return silence_of_leader(now).value_or(Duration::max()) < options_.timing.timeout_min;
+  return silence_of_leader(now) &&
+         pauses_.running_since(*leader_heard_, now) < options_.timing.timeout_min;
 }
 
 // ---- Strict ----

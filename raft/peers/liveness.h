@@ -61,7 +61,8 @@ class Liveness {
   void set_leader_has_ended(bool has_ended) { leader_has_ended_ = has_ended; }
   [[nodiscard]] bool leader_has_ended() const { return leader_has_ended_; }
 
-  // Returns    nothing if no leader was heard since the start, or its process has ended.
+  // Pauses of this process count here, as a sign that machines are busy. (C10)
+  //   Returns    nothing if no leader was heard since the start, or its process has ended.
   [[nodiscard]] std::optional<Duration> silence_of_leader(TimePoint now) const;
   // By the minimum election timeout, however patient this server's own timer has become: it must
   // not hold up the other followers. (V8)

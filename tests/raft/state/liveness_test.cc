@@ -1,5 +1,6 @@
 // Pauses of the process, and the two strengths of being alive. (C3, C11)
 #include <coracle/raft/peers/liveness.h>
+#include <coracle/raft/policy/election_timer.h>
 
 #include <gtest/gtest.h>
 
@@ -62,6 +63,16 @@ TEST(PausesOfAProcess, DoNotExcuseOneLongBatchWhoseCommandsEachBlockTheLoop) {
   pauses.begin_batch();
   for (int command = 1; command <= 16; ++command) pauses.report_running(at(command * 200ms));
   EXPECT_EQ(pauses.applying_time(at(16 * 200ms)), at(3 * 75ms + 13 * 200ms));
+}
+
+TEST(PausesOfAProcess, MakeAFollowerMorePatientIfTheyAreShort) {
+  Server server;
+  Pauses& pauses = server.state.liveness().pauses();
+  for (const Duration time : {0ms, 95ms, 10'000ms}) {
+    pauses.report_running(at(time));
+    ASSERT_TRUE(server.state.handle(heartbeat(2, 1), at(time)));
+  }
+  EXPECT_EQ(server.state.timer().patience().silence_max(), 50ms + 5 * 45ms);
 }
 
 TEST(BeingAlive, IsNotProvenByAnElectionOrAPartOfAMessage) {
