@@ -58,6 +58,13 @@ class Fabric {
     return connections_;
   }
 
+  void set_certificates(std::function<Certificate(const Address&)> of) {
+    certificates_ = std::move(of);
+  }
+  [[nodiscard]] Certificate certificate_at(const Address& address) const {
+    return certificates_ ? certificates_(address) : Certificate();
+  }
+
   // Returns    how many connections of Unix sockets there are on all machines.
   [[nodiscard]] std::size_t local_connections() const;
 
@@ -95,6 +102,7 @@ class Fabric {
   std::map<std::pair<std::uint32_t, std::uint32_t>, Path> paths_;
   std::map<std::string, std::vector<Address>> names_;  // in addition to the names of the hosts
   std::map<std::uint32_t, Lookups> lookups_;
+  std::function<Certificate(const Address&)> certificates_;
   std::vector<SimLookup*> hanging_;
   std::list<std::unique_ptr<Connection>> connections_;  // in the order of connecting
   Datagrams datagrams_{*this};

@@ -99,6 +99,10 @@ void Network::set_lookups(Host& host, Lookups lookups) {
   fabric_->set_lookups(fabric_->kernel_of(host), lookups);
 }
 
+void Network::set_certificates(std::function<Certificate(const Address&)> of) {
+  fabric_->set_certificates(std::move(of));
+}
+
 void Network::set_addresses(const std::string& name, std::vector<Address> addresses) {
   fabric_->set_addresses(name, std::move(addresses));
 }

@@ -25,6 +25,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -59,6 +60,12 @@ enum class Lookups : std::uint8_t {
   answered,  // within 0.2 to 2 ms
   failing,   // ResolveError::try_again
   hanging,   // no answer until set to another value
+};
+
+// Whom a host is taken for. See Stream::peer_subject() and Stream::proves_name().
+struct Certificate {
+  std::string subject{};
+  std::string name{};
 };
 
 // What the network has done so far.
@@ -128,6 +135,9 @@ class Network {
   // Makes lookups of `name` return these addresses, in this order, even if a host has that name. If
   // `addresses` is empty, the name does not exist.
   void set_addresses(const std::string& name, std::vector<Address> addresses);
+  // Lets each TCP connection know who its peer is, as mutual TLS would: `of` gets the peer's
+  // address.
+  void set_certificates(std::function<Certificate(const Address&)> of);
 
   // ---- Observing ----
   // Returns    the address of a host: 10.0.0.1 for the first one.

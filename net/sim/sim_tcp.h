@@ -3,6 +3,7 @@
 
 #include <coracle/net/core/tcp_core.h>
 #include <coracle/net/sim/connection.h>
+#include <coracle/net/sim/network.h>
 #include <coracle/net/sim/sim_stream.h>
 
 namespace coracle::net::sim {
@@ -17,12 +18,17 @@ class SimTcp final : public SimStream, public TcpSocket {
   void set_keep_alive(const KeepAlive& /*probes*/) override {}
   void set_buffers(int /*send_bytes*/, int /*receive_bytes*/) override {}
   [[nodiscard]] int descriptor() const override { return -1; }
+  [[nodiscard]] std::string peer_subject() const override { return certificate_.subject; }
+  [[nodiscard]] bool proves_name(std::string_view name) const override {
+    return !name.empty() && name == certificate_.name;
+  }
 
  private:
   ~SimTcp() override = default;
 
   const Address local_;
   const Address peer_;
+  const Certificate certificate_;  // of the peer
 };
 
 }  // namespace coracle::net::sim
