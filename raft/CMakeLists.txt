@@ -351,6 +351,7 @@ coracle_library(program
     service/method.h
     service_client.h
     service_server.h
+    service_simulation.h
     timing_flags.h
     tls_flag.h
   USES raft_metrics raft http tls flags json xxhash)
@@ -366,17 +367,22 @@ coracle_library(service
     service/recorder/tree_changes.cc
     service/sim/baseline.cc
     service/sim/baseline_files.cc
+    service/sim/crash_report.cc
+    service/sim/event_follower.cc
+    service/sim/http_clients.cc
     service/sim/model.cc
+    service/sim/recorded_machine.cc
     service/sim/replica.cc
     service/sim/report.cc
     service/sim/scenario_command.cc
     service/sim/scenario_pages.cc
     service/sim/script_process.cc
     service/sim/service_clients.cc
-    service/sim/service_load.cc
+    service/sim/service_history.cc
     service/sim/simulate_command.cc
     service/sim/simulated_program.cc
-  USES program raft_sim json)
+    service/sim/simulated_service.cc
+  USES program raft_sim json xxhash)
 
 # A user's project builds these only if it links them.
 if(NOT PROJECT_IS_TOP_LEVEL AND NOT CORACLE_INSTALL)

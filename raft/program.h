@@ -19,13 +19,23 @@ namespace coracle {
 class Flags;  // runtime/flags.h
 }
 
+namespace coracle::service_detail {
+struct SimulationPlan;  // service_simulation.h
+}
+
+namespace coracle::net {
+class RpcServer;  // net/rpc_server.h
+}
+
 namespace coracle::raft {
 
 struct DiskLogOptions;  // disk_options.h
 class LocalCluster;     // local_cluster.h
+class Node;             // node.h
 struct Options;         // options.h
 struct ServerSetup;     // service_server.h
 class ServiceServer;    // service_server.h
+class TimersAndEvents;  // service.h
 namespace sim {
 class Workload;  // sim/workload.h
 }
@@ -103,12 +113,15 @@ class Program {
   // ---- The server ----
 
   // Calls `extend` when a server starts, before it serves: to add routes, middleware, RPC methods,
-  // metrics and tasks. The simulator does not call it.
+  // metrics and tasks.
   void on_start(std::function<void(ServiceServer& server)> extend);
+  // Has simulated servers call those functions, too. All servers then share one thread and its
+  // variables, so the functions must use Coracle's sockets, files, clocks and random numbers.
+  void simulate_on_start();
 
   // Lets `change` adjust each server's options after the flags, such as the size of commands.
   void configure(std::function<void(Options& options)> change);
-  // The same for its log on disk, such as `quick_start`. The simulator does not call it.
+  // The same for its log on disk, such as `quick_start`.
   void configure_log(std::function<void(DiskLogOptions& options)> change);
 
   // Decides who may call what, on a server with TLS. `client` is the subject of a certificate, such
@@ -140,7 +153,7 @@ class Program {
   // encoding of its own needs it.
   void describe_commands(std::function<std::string(const SharedBytes& command)> describe);
 
-  // Replaces the simulator's clients and its verdict.
+  // Has the simulator run the key-value store, with these clients and their verdict.
   void simulate_with(std::function<std::unique_ptr<sim::Workload>()> make);
 
   // ---- Mechanism ----
@@ -162,6 +175,14 @@ class Program {
   void add_invariant(
       std::string_view rule,
       std::function<bool(const StateMachine& before, const StateMachine& after)> holds);
+  void add_rule(std::string_view rule,
+                std::function<bool(const StateMachine& before, const StateMachine& after,
+                                   const TimersAndEvents& effects)>
+                    holds);
+  void add_preparation(std::function<void(service_detail::SimulationPlan&)> prepare);
+  void set_server_type(std::shared_ptr<ServiceServer> (*make)(const service_detail::Definition&,
+                                                              Node&, StateMachine&,
+                                                              net::RpcServer&));
 
  private:
   std::unique_ptr<service_detail::Definition> definition_;

@@ -16,11 +16,14 @@
 #pragma once
 
 #include <concepts>
+#include <map>
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <string_view>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
 #include <coracle/net/fields.h>
 #include <coracle/raft/command.h>
@@ -73,6 +76,59 @@ class Step : public Command {
 
   const service_detail::Definition& service_;
 };
+
+// What an invariant sees besides the state: the timers that are set after a command, and the events
+// that this command has published.
+class TimersAndEvents {
+ public:
+  struct Timer {
+    Duration due{};  // as Command::steady_time
+    SharedBytes command{};
+  };
+
+  // Returns    the timers by their keys.
+  [[nodiscard]] const std::map<std::string, Timer, std::less<>>& timers() const { return timers_; }
+  [[nodiscard]] bool has_timer(std::string_view key) const { return timers_.contains(key); }
+  // Returns    what Step::set_timer() was given; nothing without a timer of this key and type.
+  template <class Request>
+  [[nodiscard]] std::optional<Request> timer(std::string_view key) const {
+    const auto packed = request_of(key, service_detail::TypeOf<Request>::kType);
+    if (!packed) return std::nullopt;
+    return service_detail::unpacked<Request>(*packed);
+  }
+  // Returns    the command's Command::steady_time.
+  [[nodiscard]] Duration steady_time() const { return steady_time_; }
+
+  // Returns    keys and events, in order. Published is the type that Service::events() names.
+  //   Throws     std::logic_error for another type.
+  template <class Published>
+  [[nodiscard]] std::vector<std::pair<std::string, Published>> events() const {
+    std::vector<std::pair<std::string, Published>> all;
+    for (const auto& [key, data] : events_of(service_detail::TypeOf<Published>::kType))
+      all.emplace_back(key, service_detail::unpacked<Published>(data));
+    return all;
+  }
+
+  // Mechanism.
+  explicit TimersAndEvents(const service_detail::Definition& service) : service_(service) {}
+  void applied(const Command& command);
+
+ private:
+  [[nodiscard]] std::optional<std::span<const std::byte>> request_of(
+      std::string_view key, const service_detail::Type& type) const;
+  [[nodiscard]] const std::vector<CommandEffects::Published>& events_of(
+      const service_detail::Type& type) const;
+
+  const service_detail::Definition& service_;
+  std::map<std::string, Timer, std::less<>> timers_;
+  std::vector<CommandEffects::Published> events_;
+  Duration steady_time_{};
+};
+
+template <class Data>
+class ServerOf;  // service_server.h
+template <class Data>
+class ServiceSimulation;  // service_simulation.h
 
 // Data is the replicated state: a struct with CORACLE_FIELDS, or any StateMachine.
 //
@@ -164,6 +220,16 @@ class Service : public Program {
     set_events(service_detail::TypeOf<Published>::kType);
   }
 
+  // Program::on_start() also takes a function of ServerOf<Data>&, which knows the types of replies.
+  using Program::on_start;
+  template <class Extend>
+    requires(!std::invocable<Extend&, ServiceServer&>)
+  void on_start(Extend extend) {
+    set_server_type(ServerOf<Data>::make);
+    Program::on_start(
+        [extend](ServiceServer& server) mutable { extend(static_cast<ServerOf<Data>&>(server)); });
+  }
+
   // For the simulator: `ServiceRequest draw(const Data&, Random&)` makes a random command or query.
   // It sees the state of some server, which may be out of date.
   template <class Draw>
@@ -174,18 +240,34 @@ class Service : public Program {
   }
 
   // For the simulator: `bool holds(const Data&)` must be true after each command, and `bool
-  // holds(const Data& before, const Data& after)` across each command.
+  // holds(const Data& before, const Data& after)` across each command. Either may have
+  // `const TimersAndEvents&` as its last parameter: name that type, not `auto`.
   template <class Holds>
   void invariant(std::string_view rule, Holds holds) {
-    add_invariant(
+    add_rule(
         rule,
-        [holds]([[maybe_unused]] const StateMachine& before, const StateMachine& after) -> bool {
+        [holds]([[maybe_unused]] const StateMachine& before, const StateMachine& after,
+                [[maybe_unused]] const TimersAndEvents& effects) -> bool {
           if constexpr (std::invocable<const Holds&, const Data&>) {
             return holds(state_in(after));
-          } else {
+          } else if constexpr (std::invocable<const Holds&, const Data&, const Data&>) {
             return holds(state_in(before), state_in(after));
+          } else if constexpr (std::invocable<const Holds&, const Data&, const TimersAndEvents&>) {
+            return holds(state_in(after), effects);
+          } else {
+            return holds(state_in(before), state_in(after), effects);
           }
         });
+  }
+
+  // For the simulator: calls `prepare(ServiceSimulation<Data>&)` (service_simulation.h) before each
+  // run, to add hosts, requests and checks. It may be called more than once for a seed.
+  template <class Prepare>
+  void on_simulation(Prepare prepare) {
+    add_preparation([prepare](service_detail::SimulationPlan& plan) {
+      ServiceSimulation<Data> simulation(plan);
+      prepare(simulation);
+    });
   }
 
   // For the web UI of `demo` and `simulate`: `std::string describe(const Data&)` sums up the state

@@ -17,7 +17,22 @@ namespace coracle::service_detail {
 struct Deduced;
 
 template <class Reply, class State, class Request>
-struct ChosenReply : std::type_identity<Reply> {};
+constexpr bool may_be_reply() {
+  if constexpr (std::is_base_of_v<raft::StateMachine, State> || std::is_void_v<Reply> ||
+                std::is_same_v<Reply, std::monostate>) {
+    return true;
+  } else if constexpr (HasApply<State, Request> || HasQuery<State, Request>) {
+    return std::is_same_v<std::remove_cv_t<Reply>, ReplyOf<State, Request>>;
+  } else {
+    return false;
+  }
+}
+
+template <class Reply, class State, class Request>
+struct ChosenReply : std::type_identity<Reply> {
+  static_assert(may_be_reply<Reply, State, Request>(),
+                "the state has no such reply to this request: write call(request) without a type");
+};
 template <class State, class Request>
 struct ChosenReply<Deduced, State, Request> {
   static_assert(HasApply<State, Request> || HasQuery<State, Request>,
@@ -25,7 +40,7 @@ struct ChosenReply<Deduced, State, Request> {
   using type = ReplyOf<State, Request>;
 };
 
-//   Requires   a command or query with these types; nil fits any reply.
+//   Throws     std::logic_error without a command or query with these types; nil fits any reply.
 [[nodiscard]] const Method& method_with(const Definition& service, const Type& request,
                                         const Type& reply);
 
@@ -61,10 +76,10 @@ class ServiceClient : public Client {
   // Calls a command or query. If the state is a StateMachine, name the type of the reply. A query
   // can also set `position`, to watch from the state that it has read.
   //   Returns    a Task of the reply.
-  //   Throws     Refused, without its HTTP status; what Client::write() throws.
+  //   Throws     Refused, without its HTTP status; what Client::write() throws. std::logic_error
+  //              if the service has no such request, with such a reply.
   //   Canceled   throws; a command may be applied.
   //   Borrows    this client and `position` until it returns.
-  //   Requires   a request that the service has added.
   template <class Reply = service_detail::Deduced, class Request>
   [[nodiscard]] auto call(Request&& request, WatchPosition* position = nullptr) {
     using Chosen =

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -67,9 +68,9 @@ class ServiceServer {
 
   // Carries out a command or query of this service, without authorization. With a key, a command is
   // applied once.
-  //   Throws     Refused; what Node::propose_once() and Node::read_state() throw.
+  //   Throws     Refused; what Node::propose_once() and Node::read_state() throw. std::logic_error
+  //              if the request was not added, or Reply is neither the type of its reply nor void.
   //   Canceled   throws; a command may be applied.
-  //   Requires   a request that was added; the type of its reply, or void.
   template <class Reply = void, class Request>
   [[nodiscard]] Task<Reply> call(Request&& request, std::optional<IdempotencyKey> key = {}) {
     const service_detail::Method& method = service_detail::method_for<Reply, Request>(service_);
@@ -78,7 +79,7 @@ class ServiceServer {
 
   // The same for a command that a task of Node::while_leading() has decided on: it is appended in
   // that term, or never.
-  //   Throws     Refused; what Leadership::propose() throws.
+  //   Throws     Refused; what Leadership::propose() throws; std::logic_error also for a query.
   template <class Reply = void, class Request>
   [[nodiscard]] Task<Reply> call(Request&& request, Leadership leadership) {
     const service_detail::Method& method = service_detail::method_for<Reply, Request>(service_);
@@ -116,6 +117,39 @@ class ServiceServer {
   net::WebSocketOptions websocket_options_;
   net::Metrics metrics_;
   TaskGroup* tasks_ = nullptr;
+};
+
+// The server of a Service<Data>. If Data is a struct, call() deduces the type of the reply, and a
+// wrong type does not compile.
+//
+//   shop.on_start([](raft::ServerOf<Shop>& server) { ... co_await server.call(count) ... });
+template <class Data>
+class ServerOf final : public ServiceServer {
+ public:
+  template <class Reply = service_detail::Deduced, class Request>
+  [[nodiscard]] auto call(Request&& request, std::optional<IdempotencyKey> key = {}) {
+    return ServiceServer::call<Chosen<Reply, Request>>(std::forward<Request>(request),
+                                                       std::move(key));
+  }
+  template <class Reply = service_detail::Deduced, class Request>
+  [[nodiscard]] auto call(Request&& request, Leadership leadership) {
+    static_assert(!service_detail::HasQuery<Data, std::remove_cvref_t<Request>> ||
+                      service_detail::HasApply<Data, std::remove_cvref_t<Request>>,
+                  "call a query without a leadership");
+    return ServiceServer::call<Chosen<Reply, Request>>(std::forward<Request>(request), leadership);
+  }
+
+  // Mechanism.
+  using ServiceServer::ServiceServer;
+  static std::shared_ptr<ServiceServer> make(const service_detail::Definition& service, Node& node,
+                                             StateMachine& machine, net::RpcServer& rpc) {
+    return std::make_shared<ServerOf>(service, node, machine, rpc);
+  }
+
+ private:
+  template <class Reply, class Request>
+  using Chosen =
+      typename service_detail::ChosenReply<Reply, Data, std::remove_cvref_t<Request>>::type;
 };
 
 }  // namespace coracle::raft

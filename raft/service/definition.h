@@ -43,7 +43,9 @@ struct DemoCommand {
 
 struct Invariant {
   std::string rule;
-  std::function<bool(const raft::StateMachine& before, const raft::StateMachine& after)> holds;
+  std::function<bool(const raft::StateMachine& before, const raft::StateMachine& after,
+                     const raft::TimersAndEvents& effects)>
+      holds;
 };
 
 struct Definition {
@@ -68,6 +70,10 @@ struct Definition {
   std::uint64_t version = 1;
   bool runs_on_thread = false;
 
+  // Set if a function of `on_start` needs a ServerOf<Data>.
+  std::shared_ptr<raft::ServiceServer> (*make_server)(const Definition&, raft::Node&,
+                                                      raft::StateMachine&,
+                                                      net::RpcServer&) = nullptr;
   std::vector<std::function<void(raft::ServiceServer&)>> on_start;
   std::vector<std::function<void(raft::Options&)>> configure;
   std::vector<std::function<void(raft::DiskLogOptions&)>> configure_log;
@@ -82,6 +88,8 @@ struct Definition {
 
   std::function<raft::ServiceRequest(const raft::StateMachine&, Random&)> draw;
   std::vector<Invariant> invariants;
+  bool simulates_on_start = false;
+  std::vector<std::function<void(SimulationPlan&)>> on_simulation;
   std::function<std::unique_ptr<raft::sim::Workload>()> make_workload;
 };
 

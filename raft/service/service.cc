@@ -7,6 +7,7 @@
 #include <set>
 
 #include <coracle/raft/client_codec.h>
+#include <coracle/raft/log/log_clock.h>
 #include <coracle/raft/service/definition.h>
 #include <coracle/raft/service/struct_machine.h>
 #include <coracle/runtime/check.h>
@@ -69,6 +70,34 @@ void Step::publish_value(std::string_view key, service_detail::Value event) cons
   const std::string title(event.type.shape().title);
   throw std::logic_error("the service must name the type of this event, with events<" +
                          (title.empty() ? "T" : title) + ">() or in a variant");
+}
+
+void TimersAndEvents::applied(const Command& command) {
+  steady_time_ = command.steady_time;
+  events_ = command.effects->events;
+  if (command.timer) timers_.erase(std::string(*command.timer));
+  for (const auto& [key, after, data] : command.effects->timers) {
+    timers_.erase(key);
+    if (after) timers_[key] = {Duration(time_after(steady_time_.count(), *after)), data};
+  }
+}
+
+std::optional<std::span<const std::byte>> TimersAndEvents::request_of(std::string_view key,
+                                                                      const Type& type) const {
+  if (service_.state == nullptr)
+    throw std::logic_error("a StateMachine must decode the commands in timers() itself");
+  const auto found = timers_.find(key);
+  if (found == timers_.end()) return std::nullopt;
+  net::Unpacker in(found->second.command);
+  const Method* const method = take_method(service_, in);
+  if (method == nullptr || method->request.id != type.id) return std::nullopt;
+  return in.rest();
+}
+
+const std::vector<CommandEffects::Published>& TimersAndEvents::events_of(const Type& type) const {
+  if (service_.event != nullptr && service_.event->id != type.id)
+    throw std::logic_error("events<T>() must name the same type as that of the service");
+  return events_;
 }
 
 ServiceRequest::ServiceRequest(service_detail::Value value)
@@ -138,8 +167,25 @@ void Program::set_draw(std::function<ServiceRequest(const StateMachine&, Random&
 
 void Program::add_invariant(std::string_view rule,
                             std::function<bool(const StateMachine&, const StateMachine&)> holds) {
+  add_rule(rule, [holds = std::move(holds)](const StateMachine& before, const StateMachine& after,
+                                            const TimersAndEvents& /*effects*/) {
+    return holds(before, after);
+  });
+}
+
+void Program::add_rule(std::string_view rule, decltype(service_detail::Invariant::holds) holds) {
   definition_->invariants.push_back({std::string(rule), std::move(holds)});
 }
+
+void Program::add_preparation(std::function<void(service_detail::SimulationPlan&)> prepare) {
+  definition_->on_simulation.push_back(std::move(prepare));
+}
+
+void Program::set_server_type(decltype(Definition::make_server) make) {
+  definition_->make_server = make;
+}
+
+void Program::simulate_on_start() { definition_->simulates_on_start = true; }
 
 void Program::on_start(std::function<void(ServiceServer&)> extend) {
   definition_->on_start.push_back(std::move(extend));

@@ -1,26 +1,27 @@
 #include <coracle/raft/service_client.h>
 
+#include <stdexcept>
 #include <utility>
 
 #include <coracle/raft/service/definition.h>
-#include <coracle/runtime/check.h>
 
 namespace coracle::service_detail {
 
 const Method& method_with(const Definition& service, const Type& request, const Type& reply) {
   const Method* const method = service.find(request);
-  CORACLE_CHECK(method != nullptr && method->kind != Method::Kind::timer,
-                "the service must have added " + std::string(request.shape().title) +
-                    " as a command or query");
-  CORACLE_CHECK(method->reply.id == reply.id || reply.id == typeid(std::monostate),
-                "a call of " + method->name + " must name the type of its reply");
+  if (method == nullptr || method->kind == Method::Kind::timer) {
+    throw std::logic_error("the service must have added " + std::string(request.shape().title) +
+                           " as a command or query");
+  }
+  if (method->reply.id != reply.id && reply.id != typeid(std::monostate))
+    throw std::logic_error("a call of " + method->name + " must name the type of its reply");
   return *method;
 }
 
 Task<raft::SharedBytes> call_packed(raft::Client& client, const Method& method,
                                     raft::SharedBytes request, raft::WatchPosition* position) {
-  CORACLE_CHECK(position == nullptr || method.kind == Method::Kind::query,
-                "only a query must be asked for its position");
+  if (position != nullptr && method.kind != Method::Kind::query)
+    throw std::logic_error(method.name + " is a command: only a query has a position");
   const Encoded argument{std::move(request)};
   const raft::ClientMethod called(method.name);
   try {

@@ -3,7 +3,6 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <span>
 #include <string_view>
 
 #include <coracle/net/tcp.h>
@@ -19,31 +18,15 @@ namespace {
 
 constexpr std::string_view kImage = "/image";
 
-// A map with the behaviour of the original's program.
-class ClonedMachine final : public StateMachine {
- public:
-  explicit ClonedMachine(std::uint64_t behaviour) : behaviour_(behaviour) {}
-
-  Task<std::vector<SharedBytes>> apply(std::span<const Command> commands) override {
-    return map_.apply(commands);
-  }
-  Task<std::unique_ptr<StateImage>> image() override { return map_.image(); }
-  Task<> restore(SnapshotReader& in) override { return map_.restore(in); }
-  [[nodiscard]] std::uint64_t newest_behaviour() const override { return behaviour_; }
-  [[nodiscard]] std::string state_machine_name() const override { return std::string(kMapName); }
-
- private:
-  ReplicatedMap map_;
-  std::uint64_t behaviour_;
-};
-
 Task<> serve_clone(coracle::sim::Host& host, ServerId self, Addresses members, Options options,
-                   std::uint64_t behaviour) {
+                   const HostedService* service, HostedService::Kind kind) {
   DiskLogOptions small;
   small.segment_bytes = kSegmentBytes;
   DiskStorage storage = co_await DiskStorage::open(kImage, self, small);
   RpcTransport transport(net::TcpListener::listen(net::sim::Network::address_of(host, kPort)));
-  ClonedMachine machine(behaviour);
+  ScriptedMachine machine(
+      service != nullptr ? service->make_machine() : std::make_unique<ReplicatedMap>(), kind.name,
+      kind.newest_behaviour);
   Node node(storage, members, transport, machine, options);
   co_await node.run();
 }
@@ -69,7 +52,8 @@ void Clones::start(RaftCluster& cluster, const std::vector<ServerId>& servers, C
     }
     host->options().log_level = LogLevel::error;
     host->start(serve_clone, std::ref(*host), id, members, cluster.state(id).options(),
-                cluster.state(id).knows().behaviour);
+                cluster.service(),
+                HostedService::Kind{cluster.kind_.name, cluster.state(id).knows().behaviour});
   }
 }
 

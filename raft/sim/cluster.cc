@@ -23,7 +23,12 @@ bool is_refusal(ClientAnswer::Kind kind) {
 }  // namespace
 
 RaftCluster::RaftCluster(const ClusterSetup& setup)
-    : world_(setup.seed), workload_(setup.workload), port_(kPort) {
+    : world_(setup.seed),
+      workload_(setup.workload),
+      service_(setup.service),
+      kind_{.name = std::string(kMapName)},
+      is_upgrade_(setup.release.number < kNewestRelease),
+      port_(kPort) {
   CORACLE_CHECK(setup.servers > 0, "a cluster must have at least one server");
   CORACLE_CHECK(validate(setup.options).empty(), "options must be valid");
   for (ServerId id = 1; id <= setup.servers; ++id) {
@@ -32,17 +37,20 @@ RaftCluster::RaftCluster(const ClusterSetup& setup)
     servers_.push_back(std::make_unique<SimulatedServer>(*this, id, world_.add_host(name)));
     ids_.push_back(id);
   }
+  if (service_ != nullptr) kind_ = service_->begin(*this);
   const std::vector<ServerId>& founders = setup.members.empty() ? ids_ : setup.members;
   for (const auto& server : servers_) {
     server->options = setup.options;
-    if (setup.release.number > 0) set_program(server->id, setup.release);
+    server->state_machine = kind_.name;
+    if (setup.release.number > 0 || service_ != nullptr) set_program(server->id, setup.release);
     set_members(server->id, founders);
     if (std::ranges::count(founders, server->id) == 0) let_join(server->id);
   }
   if (!setup.is_new) {
     founded_.cluster = 1;
     founded_.release = setup.release;
-    if (names_state_machine(setup.release)) founded_.state_machine = kMapName;
+    if (service_ != nullptr) founded_.release = {.behaviour = behaviour_for(1)};
+    if (names_state_machine(founded_.release)) founded_.state_machine = kind_.name;
     for (const auto& [id, address] : servers_.front()->members) {
       founded_.members.push_back({.id = id,
                                   .directory = id,
@@ -75,9 +83,28 @@ void RaftCluster::set_options(ServerId server, const Options& options) {
   simulated(server).options.newest_release = newest_release;
 }
 
+// Services have never run on earlier cluster versions: their upgrades are those of their own rules.
 void RaftCluster::set_program(ServerId server, const Release& newest) {
-  simulated(server).options.newest_release = newest.number;
-  simulated(server).newest_behaviour = newest.behaviour;
+  SimulatedServer& at = simulated(server);
+  at.options.newest_release = service_ == nullptr ? newest.number : kNewestRelease;
+  at.newest_behaviour = behaviour_for(newest.behaviour);
+  // The script expects that this binary is too old for the data, also if there is only one version.
+  if (service_ != nullptr && is_upgrade_ && is_restored_ && newest.behaviour < 2)
+    --at.options.newest_release;
+}
+
+std::uint64_t RaftCluster::behaviour_for(std::uint64_t scripted) const {
+  if (service_ == nullptr) return scripted;
+  const bool is_previous = is_upgrade_ && scripted < 2 && kind_.newest_behaviour > 1;
+  return kind_.newest_behaviour - (is_previous ? 1 : 0);
+}
+
+Duration RaftCluster::stretched(Duration limit) const {
+  if (service_ == nullptr) return limit;
+  const Options& given = servers_.front()->options;
+  const Duration own = service_->options_for(given).timing.timeout_max;
+  const auto factor = (own - Duration(1)) / given.timing.timeout_max + 1;
+  return limit < Duration::max() / factor ? limit * factor : Duration::max();
 }
 
 void RaftCluster::set_state_machine(ServerId server, std::string name) {
@@ -275,7 +302,9 @@ void RaftCluster::heal() {
 
 void RaftCluster::repair() {
   heal();
+  outside_.restart();
   for (const ServerId id : ids_) {
+    outside_.mend(host(id));
     host(id).set_clock_rate(coracle::sim::HostClock::kTrueRate);
     disk(id).heal();
     slow_down_apply(id, {});
@@ -300,6 +329,8 @@ void RaftCluster::post(ServerId to, AnyRequest request) {
 
 bool RaftCluster::ask(ServerId server, ClientRequest request, LocalClientPort::Answered answered) {
   if (!is_up(server) || host(server).paused()) return false;
+  auto* const command = std::get_if<AskedCommand>(&request);
+  if (command != nullptr) command->is_random = service_ != nullptr;
   if (observer_ != nullptr) {
     observer_->asked(server, request);
     answered = [this, server, request, answered](const ClientAnswer& answer) {
@@ -307,8 +338,7 @@ bool RaftCluster::ask(ServerId server, ClientRequest request, LocalClientPort::A
       answered(answer);
     };
   }
-  const auto* command = std::get_if<AskedCommand>(&request);
-  if (command != nullptr && invariants_ != nullptr) {
+  if (command != nullptr && !command->is_random && invariants_ != nullptr) {
     const SharedBytes bytes = encode(command->command);
     invariants_->asked(bytes);
     if (!command->session) {
@@ -362,7 +392,7 @@ const Node& RaftCluster::node(ServerId server) const {
 const State& RaftCluster::state(ServerId server) const { return node(server).state(); }
 
 const ReplicatedMap& RaftCluster::map(ServerId server) const {
-  CORACLE_CHECK(is_up(server), "the server must be up");
+  CORACLE_CHECK(simulated(server).map != nullptr, "the server must be up, and run the store");
   return *simulated(server).map;
 }
 

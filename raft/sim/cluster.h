@@ -7,8 +7,9 @@
 //   cluster.run_for(2s);
 //   EXPECT_NE(cluster.leader(), first);
 //
-// The servers run the same code as `coracle serve`: Storage, RpcTransport and Node. The invariants
-// (invariants.h) are checked after each pass of a server and at each message.
+// The servers run DiskStorage, RpcTransport and Node with the key-value store, or the whole server
+// of a service (hosted_service.h). The invariants (invariants.h) are checked after each pass of a
+// server and at each message.
 #pragma once
 
 #include <cstdint>
@@ -28,9 +29,11 @@
 #include <coracle/raft/node.h>
 #include <coracle/raft/options.h>
 #include <coracle/raft/release.h>
+#include <coracle/raft/sim/hosted_service.h>
 #include <coracle/raft/sim/local_client_port.h>
 #include <coracle/raft/sim/message.h>
 #include <coracle/raft/sim/message_faults.h>
+#include <coracle/raft/sim/outside.h>
 #include <coracle/raft/sim/wire_tap.h>
 #include <coracle/raft/types.h>
 #include <coracle/runtime/sim/simulation.h>
@@ -38,8 +41,6 @@
 namespace coracle::raft::sim {
 
 class Invariants;
-class SimulatedServer;
-class Workload;
 
 struct ClusterSetup {
   std::size_t servers = 3;
@@ -54,7 +55,8 @@ struct ClusterSetup {
   Release release = {};
   std::uint64_t fail_disk_operation = 0;  // the nth on the first server fails with EIO; 0 for none
   bool check_invariants = true;
-  Workload* workload = nullptr;  // the servers offer its service; must outlive the cluster
+  Workload* workload = nullptr;      // the servers offer its service; must outlive the cluster
+  HostedService* service = nullptr;  // runs instead of the store; must outlive the cluster
 };
 
 // An event of one server.
@@ -109,7 +111,10 @@ class RaftCluster final : private WireObserver {
   void set_members(ServerId server, const std::vector<ServerId>& members);
   // From its next start on, it runs a program that knows only this release.
   void set_program(ServerId server, const Release& newest);
-  // The same for the name of its state machine, which is `map` at first.
+  // Returns    what a script's behaviour is for the state machine. A service has its newest version
+  //            throughout, unless the script is an upgrade: then 1 is its previous version.
+  [[nodiscard]] std::uint64_t behaviour_for(std::uint64_t scripted) const;
+  // As set_program(), for the name of its state machine, which is `map` for the store.
   void set_state_machine(ServerId server, std::string name);
   // The same for Options::priority.
   void set_priority(ServerId server, std::uint32_t priority);
@@ -194,6 +199,7 @@ class RaftCluster final : private WireObserver {
   void heal();                              // mends all cables, and ends message faults
   void repair();  // also repairs links, clocks, disks, apply() and member lists; resumes servers
   [[nodiscard]] MessageFaults& message_faults() { return message_faults_; }
+  [[nodiscard]] Outside& outside() { return outside_; }
   // Passes a request to a server as if the server in `request.header` had sent it; see header().
   //   Requires   is_up().
   void post(ServerId to, AnyRequest request);
@@ -219,8 +225,12 @@ class RaftCluster final : private WireObserver {
   [[nodiscard]] const Node& node(ServerId server) const;
   [[nodiscard]] const State& state(ServerId server) const;
   [[nodiscard]] const DrawnTimeouts& drawn_timeouts(ServerId server) const;
+  // Returns    nullptr if the servers run the store.
+  [[nodiscard]] HostedService* service() const { return service_; }
+  // Returns    a time limit of a script, made as much longer as the service has made the timeouts.
+  [[nodiscard]] Duration stretched(Duration limit) const;
   // Returns    its state machine.
-  //   Requires   is_up().
+  //   Requires   is_up(); no service().
   [[nodiscard]] const ReplicatedMap& map(ServerId server) const;
   // Returns    the term and vote that its disk would hold after a loss of power.
   [[nodiscard]] HardState durable(ServerId server) const;
@@ -283,6 +293,10 @@ class RaftCluster final : private WireObserver {
   MessageFaults message_faults_;
   Membership founded_;  // the first configuration, if the members have met before
   Workload* const workload_;
+  HostedService* const service_;
+  HostedService::Kind kind_;  // of the state machine
+  const bool is_upgrade_;
+  Outside outside_{network_};
   std::vector<ServerId> ids_;
   std::vector<std::unique_ptr<SimulatedServer>> servers_;  // of server 1, 2, ...
   std::unique_ptr<Invariants> invariants_;                 // null if they are not checked

@@ -34,6 +34,7 @@ void RaftCluster::restore(const std::vector<ServerId>& servers, ServerId from, b
   const SimulatedServer& source = simulated(from);
   CORACLE_CHECK(source.copy.has_value(), "a copy must have been made");
   is_restored_ = true;
+  if (service_ != nullptr) service_->end_history();
   for (const auto& server : servers_) {
     CORACLE_CHECK(server->node == nullptr || !server->node->state().has_configuration(),
                   "all members must be down when a cluster is restored");

@@ -28,7 +28,9 @@ void RaftCluster::node_ended(const SimulatedServer& server) const {
 }
 
 void RaftCluster::after_pass(const coracle::sim::Host& host) {
-  if (host.number() > servers_.size()) return;  // it is not one of our servers
+  const bool is_server = host.number() <= servers_.size();
+  if (service_ != nullptr) service_->after_pass(is_server ? &simulated(host.number()) : nullptr);
+  if (!is_server) return;
   SimulatedServer& server = *servers_[host.number() - 1];
   if (server.node == nullptr) return;
   tell_commit(server);

@@ -27,7 +27,7 @@ enum class FaultKind : std::uint8_t {
   copy,         // an old copy of a data directory is restored: the server stops for good
   members,      // a start with the wrong members
   strangers,    // another cluster lists the address of one of our servers
-  clients,      // the cables between clients and some servers are cut
+  clients,      // the cables between clients and some servers are cut; hosts outside fail
   stop,         // a process is told to stop, which is not a fault: a leader hands over
   replace,      // a lost disk: the server is replaced by a new one under its id
   transfer,     // an operator has another server lead, which is not a fault either

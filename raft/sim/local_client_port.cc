@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <coracle/raft/proposal_errors.h>
+#include <coracle/raft/sim/hosted_service.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/sleep.h>
@@ -75,32 +76,43 @@ Task<ClientAnswer> LocalClientPort::answer(ClientRequest request) {
     given.session = co_await node_.open_session(opened->idle_max);
   } else if (const auto* read = std::get_if<AskedRead>(&request)) {
     co_await node_.read_barrier();
-    given.value = map_.find(read->key);
+    if (map_ != nullptr) given.value = map_->find(read->key);
   } else if (const auto* transfer = std::get_if<AskedTransfer>(&request)) {
     given.leader = co_await node_.transfer_leadership(transfer->to);
   } else {
-    auto& asked = std::get<AskedCommand>(request);
-    const std::optional<Leadership> leadership = asked.decides ? leadership_ : std::nullopt;
-    if (asked.decides && !leadership) throw NotLeader("decide", node_.state().leader());
-    if (leadership) asked.command.value = std::to_string(leadership->term());
-    if (asked.after > Duration::zero()) co_await sleep_for(asked.after);
-    SharedBytes command = encode(asked.command);
-    SharedBytes result;
-    if (leadership) {
-      result = co_await leadership->propose(std::move(command));
-    } else if (asked.insists) {
-      result = co_await insist_on(std::move(command));
-    } else if (asked.session) {
-      result = co_await node_.propose(std::move(command), *asked.session);
-    } else {
-      result = co_await node_.propose(std::move(command));
-    }
-    const std::optional<MapResult> decoded = decode_map_result(result);
-    const bool may_be_too_new = asked.command.time_to_live > Duration::zero();
-    CORACLE_CHECK(decoded || may_be_too_new, "a map command must have a map result");
-    given.result = decoded.value_or(MapResult());
+    given.result = co_await write(std::get<AskedCommand>(request));
   }
   co_return given;
+}
+
+Task<MapResult> LocalClientPort::write(AskedCommand asked) {
+  constexpr std::size_t kBurstBytesMax = std::size_t{256} << 10;  // scripts count on small commands
+  const std::optional<Leadership> leadership = asked.decides ? leadership_ : std::nullopt;
+  if (asked.decides && !leadership) throw NotLeader("decide", node_.state().leader());
+  if (leadership) asked.command.value = std::to_string(leadership->term());
+  if (asked.after > Duration::zero()) co_await sleep_for(asked.after);
+  if (asked.is_random) {
+    const auto command = co_await service_->random_command(asked.insists || asked.session);
+    if (command && command->size() * asked.repetition <= kBurstBytesMax) {
+      co_await propose(*command, asked, leadership);
+    } else if (asked.session) {
+      co_await node_.keep_session(asked.session->session);
+    }
+    co_return MapResult();
+  }
+  const SharedBytes result = co_await propose(encode(asked.command), asked, leadership);
+  const std::optional<MapResult> decoded = decode_map_result(result);
+  const bool may_be_too_new = asked.command.time_to_live > Duration::zero();
+  CORACLE_CHECK(decoded || may_be_too_new, "a map command must have a map result");
+  co_return decoded.value_or(MapResult());
+}
+
+Task<SharedBytes> LocalClientPort::propose(SharedBytes command, const AskedCommand& asked,
+                                           std::optional<Leadership> leadership) {
+  if (leadership) return leadership->propose(std::move(command));
+  if (asked.insists) return insist_on(std::move(command));
+  if (asked.session) return node_.propose(std::move(command), *asked.session);
+  return node_.propose(std::move(command));
 }
 
 // As raft::Client does, but without a timeout.

@@ -20,13 +20,17 @@
 
 namespace coracle::raft::sim {
 
+class HostedService;
+
 // A client wants a command applied;
 struct AskedCommand {
   MapCommand command{};
   std::optional<SessionCommand> session{};
-  Duration after{};      // asks only then
-  bool insists = false;  // opens a session, and repeats the command until it has its result
-  bool decides = false;  // through the server's latest Leadership; the value becomes its term
+  Duration after{};            // asks only then
+  bool insists = false;        // opens a session, and repeats the command until it has its result
+  bool decides = false;        // through the server's latest Leadership; the value becomes its term
+  bool is_random = false;      // a service gets one of its own commands instead
+  std::size_t repetition = 0;  // how many came before it in a burst
 };
 // or opens a session;
 struct AskedSession {
@@ -67,8 +71,9 @@ class LocalClientPort {
  public:
   using Answered = std::function<void(const ClientAnswer&)>;
 
-  // Borrows both for its own life.
-  LocalClientPort(Node& node, const ReplicatedMap& map) : node_(node), map_(map) {}
+  // The node has either a map or a service. Borrows everything for its own life.
+  LocalClientPort(Node& node, const ReplicatedMap* map, HostedService* service)
+      : node_(node), map_(map), service_(service) {}
 
   // Takes a request. `answered` is called once, or never if the process ends before.
   //   Requires   the loop of this process as the current one.
@@ -86,11 +91,15 @@ class LocalClientPort {
 
   [[nodiscard]] Task<> serve(Waiting waiting);
   [[nodiscard]] Task<ClientAnswer> answer(ClientRequest request);
+  Task<MapResult> write(AskedCommand asked);
+  Task<SharedBytes> propose(SharedBytes command, const AskedCommand& asked,
+                            std::optional<Leadership> leadership);
   Task<> note_leaderships();
   Task<SharedBytes> insist_on(SharedBytes command);
 
   Node& node_;
-  const ReplicatedMap& map_;
+  const ReplicatedMap* const map_;
+  HostedService* const service_;
   std::deque<Waiting> waiting_;
   Condition asked_;
   std::optional<Leadership> leadership_;  // kept after its end

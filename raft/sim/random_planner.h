@@ -181,9 +181,11 @@ class RandomScript::Planner {
       if (round == 2 && one_in(3)) text += fmt::format("try transfer {}\n", other);
       const std::size_t magnitude = bytes_max >> random_.below(12);
       const std::size_t bytes = 1 + random_.below(magnitude + 1);
-      text += fmt::format(
-          "write {} slow={} bytes={} as slow{}\nrun until answer slow{} is=done within 120s\n",
-          asked, round, bytes, round, round);
+      text += fmt::format("write {0} slow={1} bytes={2} as slow{1}\n", asked, round, bytes);
+      // A service's own timers and tasks may be more than such a cluster can keep up with.
+      text += setup_.is_service
+                  ? "run 8s\n"
+                  : fmt::format("run until answer slow{} is=done within 120s\n", round);
     }
     return text;
   }
@@ -329,7 +331,8 @@ class RandomScript::Planner {
           fault.pauses == server || std::ranges::count(fault.lines, server, &Line::starts) > 0;
       if (!stops) return false;
       const auto [first, last] = std::ranges::minmax_element(fault.lines, {}, &Line::at);
-      return first->at < begin_ + 1s && begin_ < last->at + 3s;  // an orderly stop takes 2 s
+      const Duration stopping = 2s + (setup_.is_service ? kApiDrain : 0s);
+      return first->at < begin_ + 1s && begin_ < last->at + stopping + 1s;
     });
   }
 

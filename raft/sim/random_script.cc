@@ -9,7 +9,7 @@
 namespace coracle::raft::sim {
 
 RandomScript::RandomScript(const RandomSetup& setup)
-    : seed_(setup.seed), servers_(setup.servers), time_(setup.time) {
+    : seed_(setup.seed), servers_(setup.servers), time_(setup.time), is_service_(setup.is_service) {
   for (ServerId id = 1; id <= servers_; ++id) all_.push_back(id);
   Random random(setup.seed);
   const auto one_in = [&random](std::uint64_t n) { return random.below(n) == 0; };
@@ -75,10 +75,14 @@ RandomScript::RandomScript(const RandomSetup& setup)
     add_before_restore({.kind = FaultKind::slowness, .finale = planner.draw_slowness(bytes_max)});
   }
   if (setup.kinds.contains(FaultKind::database) && (setup.kinds.size() == 1 || one_in(3))) {
-    add_before_restore(draw_databases(random));
+    const Fault databases = draw_databases(random);
+    if (!is_service_) add_before_restore(databases);
   }
   if (setup.kinds.contains(FaultKind::service) && (setup.kinds.size() == 1 || one_in(2))) {
     for (const Fault& fault : draw_service(random)) add_before_restore(fault);
+  }
+  if (setup.kinds.contains(FaultKind::clients) && setup.has_outside) {
+    for (const Fault& fault : draw_outside(random)) add_before_restore(fault);
   }
 }
 

@@ -44,6 +44,8 @@ struct RandomSetup {
   Duration time = std::chrono::seconds(60);  // during which faults come and go
   std::set<FaultKind> kinds;
   double operations_per_second = 20;  // of all clients, at most; 0 for no clients
+  bool is_service = false;            // the servers run a HostedService
+  bool has_outside = false;           // which may add hosts
 };
 
 // Returns    how many servers a seed has by default: 3, 5 or 7.
@@ -98,6 +100,7 @@ class RandomScript {
 
   // random_service.cc
   [[nodiscard]] std::vector<Fault> draw_service(Random& random) const;
+  [[nodiscard]] std::vector<Fault> draw_outside(Random& random) const;
   [[nodiscard]] Fault draw_databases(Random& random) const;
 
   [[nodiscard]] std::string upgrade_all(const std::string& limit) const;
@@ -109,6 +112,7 @@ class RandomScript {
   std::size_t servers_;
   std::vector<ServerId> all_;
   Duration time_;
+  bool is_service_;
   Options options_;
   bool is_new_ = false;                     // the servers have not met before
   std::uint64_t release_ = kNewestRelease;  // that the data is from

@@ -51,6 +51,7 @@ std::string RandomScript::text(const std::set<std::size_t>& without) const {
   const Timing& timing = options_.timing;
   std::string text =
       fmt::format("# Drawn from seed {}.\ncluster {} seed={}", seed_, servers_, seed_);
+  if (is_service_) text += " service";
   if (is_new_) text += " new";
   if (release_ != kNewestRelease) text += fmt::format(" release={}", release_);
   if (!options_.pre_vote) text += " plain";
@@ -87,7 +88,8 @@ std::string RandomScript::text(const std::set<std::size_t>& without) const {
   if (!broken.empty()) text += fmt::format("crash {}\n", list_of(broken));
   // A server that is ending because of a fault may need this long, until its streams have lingered.
   text += fmt::format("start {0}\nrun {1}\nstart {0}\nrun {2}\n", all_whole,
-                      print_duration(net::kLinger), print_duration(kReconnection));
+                      print_duration(net::kLinger + (is_service_ ? kApiDrain : 0s)),
+                      print_duration(kReconnection));
   if (!cut_longer_.empty() && broken.empty()) {  // else there might be no connected majority
     for (const std::string& cables : cut_longer_) text += "cut " + cables + "\n";
     for (int round = 0; round < 2; ++round) {
@@ -107,7 +109,7 @@ std::string RandomScript::text(const std::set<std::size_t>& without) const {
       "run until agreed on {0} within {1}\nmark\nrun {2}\n"
       "expect no event became_leader\nexpect agreed on {0}\n",
       all_whole, limit, long_enough);
-  if (text.find("ttl=") != std::string::npos) {
+  if (!is_service_ && text.find("ttl=") != std::string::npos) {
     text += fmt::format("run until map on {}: lease0=none lease1=none lease2=none within 10s\n",
                         all_whole);
   }
@@ -131,14 +133,15 @@ std::string RandomScript::text(const std::set<std::size_t>& without) const {
   const bool restores =
       restore_.from != kNobody && !without.contains(faults_.size() - 1) && broken.empty();
   const std::string rest = (restores ? restore_all(limit) : "") + (broken.empty() ? finale : "");
-  if (clients_ == 0) return text + rest;
+  if (clients_ == 0 && !is_service_) return text + rest;
   constexpr std::string_view kAnswers = "run until clients done within 15s\n";
   if (falls_silent_) {
     text += fmt::format("run until applied equal on {} within 5s\n", all_whole);
-  } else {
+  } else if (clients_ > 0) {
     text += "clients stop\n";
   }
-  text += fmt::format("{0}clients finish {1}\n{0}expect linearizable\n", kAnswers, all_whole);
+  if (clients_ > 0) text += kAnswers;
+  text += fmt::format("clients finish {1}\n{0}expect linearizable\n", kAnswers, all_whole);
   return text + rest;
 }
 
@@ -232,6 +235,7 @@ std::string RandomScript::restore_all(const std::string& limit) const {
   // Until then, the cluster does not survive the failure of a server.
   text += fmt::format("run until on {0}: voters={0} within 10s\n", list_of(all_));
   text += fmt::format("run until applied equal on {} within 10s\n", list_of(all_));
+  if (is_service_) return text;
   return text + fmt::format("expect map on {}: found=1; new=none lost=none{}\n", list_of(all_),
                             restore_.only_snapshot ? "" : " before=1");
 }

@@ -13,6 +13,9 @@ namespace coracle::raft::sim {
 // A program of this release, whose service has another behaviour than before.
 inline constexpr std::string_view kNewestProgram = " behaviour=2";
 
+// The server of a service takes up to this much longer to stop.
+inline constexpr Duration kApiDrain = std::chrono::seconds(3);
+
 // Returns    "1,3": what scripts read as servers.
 [[nodiscard]] std::string list_of(const std::vector<ServerId>& servers);
 // Returns    "1500ms".

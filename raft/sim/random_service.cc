@@ -1,4 +1,4 @@
-// What a random script does with leadership, clocks, timers, watches and databases.
+// What a random script does with leadership, clocks, timers, watches, databases and hosts outside.
 #include <spdlog/fmt/fmt.h>
 
 #include <algorithm>
@@ -45,6 +45,24 @@ std::vector<RandomScript::Fault> RandomScript::draw_service(Random& random) cons
         {.at = at, .text = "watch " + (random.below(4) == 0 ? "stop" : list_of(order))});
   }
   return {timers, decisions, clocks, watches};
+}
+
+std::vector<RandomScript::Fault> RandomScript::draw_outside(Random& random) const {
+  const auto span = [&](Duration longest) { return random.between(1ms, longest) / 1ms * 1ms; };
+  std::vector<Fault> faults;
+  for (Duration at = span(5s); at < time_; at += span(10s)) {
+    const std::string servers =
+        random.chance(0.5) ? "all" : std::to_string(1 + random.below(servers_));
+    const std::array<std::array<std::string, 2>, 3> kinds = {
+        {{"crash", "start"},
+         {"cut " + servers, "mend " + servers},
+         {"slow " + servers + " " + milliseconds(span(1s)), "mend " + servers}}};
+    const auto& [begin, end] = kinds[random.below(kinds.size())];
+    faults.push_back({.kind = FaultKind::clients,
+                      .lines = {{.at = at, .text = "outside " + begin},
+                                {.at = at + span(6s), .text = "outside " + end}}});
+  }
+  return faults;
 }
 
 // Databases are lost, or set back, just before other faults start their servers again.

@@ -88,8 +88,14 @@ void WatchesMissNothing::applied(const Command& command) {
 
 void WatchesMissNothing::watched(const WatchPosition& after, const WatchBatch& batch) const {
   CORACLE_CHECK(batch.position >= after, "the position of a watch must not go back (R10)");
-  auto next = events_.upper_bound(after.index);
-  const auto end = events_.upper_bound(batch.position.index);
+  const auto event_after = [this](const WatchPosition& position) {
+    CORACLE_CHECK(position.offset <= events_.count(position.index + 1),
+                  "the position of a watch must exist (R10)");
+    return std::next(events_.upper_bound(position.index),
+                     static_cast<std::ptrdiff_t>(position.offset));
+  };
+  auto next = event_after(after);
+  const auto end = event_after(batch.position);
   for (const WatchEvent& event : batch.events) {
     const std::uint64_t hash = XXH3_64bits(event.data.data(), event.data.size());
     CORACLE_CHECK(next != end && next->second.first == event.key && next->second.second == hash,

@@ -11,15 +11,15 @@
 
 namespace coracle::raft::sim {
 
+SimulatedMachine::SimulatedMachine(SimulatedServer& server, std::unique_ptr<StateMachine> inner)
+    : ScriptedMachine(std::move(inner), server.state_machine, server.newest_behaviour),
+      server_(server) {}
+
 Task<std::vector<SharedBytes>> SimulatedMachine::apply(std::span<const Command> commands) {
-  CORACLE_CHECK(database_ == nullptr || commands.front().index > database_->committed.index,
-                "a command that the database includes must not be applied again (R12)");
   for (const Command& command : commands) server_.cluster.applies(server_.id, command);
   server_.machine_index = commands.back().index;
   if (server_.apply_delay > Duration::zero()) co_await delay();
-  std::vector<SharedBytes> results = co_await map_.apply(commands);
-  if (Workload* const workload = server_.cluster.workload_)
-    co_await workload->applied(map_, commands, results);
+  std::vector<SharedBytes> results = co_await ScriptedMachine::apply(commands);
   for (const Command& command : commands) server_.cluster.has_applied(server_.id, command);
   co_return results;
 }
@@ -33,18 +33,22 @@ Task<> SimulatedMachine::delay() {
   }
 }
 
+Task<std::vector<SharedBytes>> SimulatedStore::apply(std::span<const Command> commands) {
+  CORACLE_CHECK(database_ == nullptr || commands.front().index > database_->committed.index,
+                "a command that the database includes must not be applied again (R12)");
+  std::vector<SharedBytes> results = co_await map_.apply(commands);
+  if (workload_ != nullptr) co_await workload_->applied(map_, commands, results);
+  co_return results;
+}
+
 // Takes several transactions, as a large database would.
-Task<> SimulatedMachine::restore(SnapshotReader& in) {
+Task<> SimulatedStore::restore(SnapshotReader& in) {
   if (database_ != nullptr) database_->committed.map = {};
   co_await map_.restore(in);
   if (database_ != nullptr) co_await sleep_for(std::chrono::milliseconds(5));
 }
 
-std::uint64_t SimulatedMachine::newest_behaviour() const { return server_.newest_behaviour; }
-
-std::string SimulatedMachine::state_machine_name() const { return server_.state_machine; }
-
-Task<std::vector<SharedBytes>> SimulatedMachine::load_progress() {
+Task<std::vector<SharedBytes>> SimulatedStore::load_progress() {
   SimulatedDatabase::Content& content = database_->committed;
   content.records = std::make_shared<std::vector<SharedBytes>>(*content.records);
   content.records->resize(content.record_count);
@@ -53,7 +57,7 @@ Task<std::vector<SharedBytes>> SimulatedMachine::load_progress() {
   co_return *content.records;
 }
 
-Task<> SimulatedMachine::commit(const ApplyProgress& progress) {
+Task<> SimulatedStore::commit(const ApplyProgress& progress) {
   constexpr std::uint64_t kCommitsPerSync = 8;
   SimulatedDatabase::Content& content = database_->committed;
   if (progress.replaces) content.records = std::make_shared<std::vector<SharedBytes>>();

@@ -28,12 +28,12 @@ constexpr std::string_view kFirstDirectory = "/data";
 class SimulatedServer::Life {
  public:
   Life(SimulatedServer& server, const Node& node, WireTap& tap, LocalClientPort& port,
-       const ReplicatedMap& map)
+       const ReplicatedMap* map)
       : server_(server) {
     server_.node = &node;
     server_.tap = &tap;
     server_.port = &port;
-    server_.map = &map;
+    server_.map = map;
     server_.identity = node.state().identity();
     server_.cluster.node_started(server_);
   }
@@ -72,42 +72,68 @@ void SimulatedServer::start() {
   host.start([this] { return serve(); });
 }
 
-// Does what `coracle serve` does, with a WireTap in between.
 Task<> SimulatedServer::serve() {
-  shortest_drawn_ = options.timing.timeout_min;
-  longest_drawn_ = options.timing.timeout_max;
+  HostedService* const service = cluster.service();
+  const Options own = service == nullptr ? options : service->options_for(options);
+  shortest_drawn_ = own.timing.timeout_min;
+  longest_drawn_ = own.timing.timeout_max;
   machine_index = 0;
-  DiskLogOptions small;
-  small.segment_bytes = kSegmentBytes;
-  small.quick_start = has_database;
   Addresses started_with;
-  for (const auto& [member, address] : members) started_with[member] = address.to_string();
+  for (const auto& [member, where] : members) started_with[member] = where.to_string();
   const bool has_moved = cluster.port_ != kPort;
   const NewServer restored(directory, id, has_moved ? Addresses() : started_with);
   if (restores) co_await restore(*restores, restored);
+  if (service != nullptr) co_return co_await service->run_server(*this, own);
+  co_await serve_store(std::move(started_with));
+}
+
+// A bare node, as a program that embeds Raft has it.
+Task<> SimulatedServer::serve_store(Addresses started_with) {
+  DiskLogOptions small;
+  small.segment_bytes = kSegmentBytes;
+  small.quick_start = has_database;
   DiskStorage storage = co_await DiskStorage::open(directory, id, small);
-  RpcTransport transport(
-      net::TcpListener::listen(net::sim::Network::address_of(host, cluster.port_)));
-  WireTap wire(id, transport, cluster.message_faults_, cluster);
+  RpcTransport transport(net::TcpListener::listen(address()));
+  const std::unique_ptr<WireTap> wire = wire_tap_on(transport);
   ReplicatedMap values;
-  SimulatedMachine machine(*this, values, has_database ? &databases[directory] : nullptr);
-  Node server(
-      storage, started_with, wire, machine, options,
-      [this](const Event& event) { cluster.node_tells(*this, event); },
-      [this](Random& random, const Timing& timing) { return draw_timeout(random, timing); });
-  std::shared_ptr<void> service;
+  SimulatedDatabase* const database = has_database ? &databases[directory] : nullptr;
+  SimulatedMachine machine(
+      *this, std::make_unique<SimulatedStore>(*this, values, database, cluster.workload_));
+  Node server(storage, started_with, *wire, machine, options, events(), timeout_source());
+  std::shared_ptr<void> methods;
   if (cluster.workload_ != nullptr) {
-    service = cluster.workload_->serve(server, values, transport.server());
+    methods = cluster.workload_->serve(server, values, transport.server());
   } else {
     const auto clients = std::make_shared<ClientService>(server);
     clients->add_to(transport.server());
-    service = clients;
+    methods = clients;
   }
-  LocalClientPort clients(server, values);
-  const Life life(*this, server, wire, clients, values);
+  co_await run(server, *wire, &values);
+}
+
+net::Address SimulatedServer::address() const {
+  return net::sim::Network::address_of(host, cluster.port_);
+}
+
+std::unique_ptr<WireTap> SimulatedServer::wire_tap_on(Transport& transport) const {
+  WireObserver& observer = cluster;
+  return std::make_unique<WireTap>(id, transport, cluster.message_faults_, observer);
+}
+
+EventSink SimulatedServer::events() {
+  return [this](const Event& event) { cluster.node_tells(*this, event); };
+}
+
+TimeoutSource SimulatedServer::timeout_source() {
+  return [this](Random& random, const Timing& timing) { return draw_timeout(random, timing); };
+}
+
+Task<> SimulatedServer::run(Node& assembled, WireTap& wire, const ReplicatedMap* store) {
+  LocalClientPort clients(assembled, store, cluster.service());
+  const Life life(*this, assembled, wire, clients, store);
   co_await task_group([&](TaskGroup& group) -> Task<> {
     group.spawn("clients", &LocalClientPort::run, &clients, std::ref(group));
-    co_await server.run();
+    co_await assembled.run();
   });
 }
 
@@ -139,7 +165,7 @@ std::uint64_t SimulatedServer::content() const {
   std::vector<std::byte> bytes;
   net::Packer out(bytes);
   net::pack_value(out, node->sessions().save());
-  for (const auto* pair = map->all().first(); pair != nullptr;
+  for (const auto* pair = map == nullptr ? nullptr : map->all().first(); pair != nullptr;
        pair = map->all().next_after(pair->key)) {
     out.string(pair->key);
     out.string(*pair->value);

@@ -34,11 +34,20 @@ class SimulatedServer {
   // Starts its process for the first time.
   void start();
 
+  // ---- For whoever puts its node together, in its process ----
+  [[nodiscard]] net::Address address() const;
+  [[nodiscard]] std::unique_ptr<WireTap> wire_tap_on(Transport& transport) const;
+  [[nodiscard]] EventSink events();
+  [[nodiscard]] TimeoutSource timeout_source();
+  // Runs a node that has these three and a SimulatedMachine; with the store, if that is its state.
+  //   Returns, Throws, Canceled   as Node::run().
+  [[nodiscard]] Task<> run(Node& assembled, WireTap& wire, const ReplicatedMap* store);
+
   // Returns    the server as the invariants see it.
   //   Requires   node != nullptr.
   [[nodiscard]] View view() const;
 
-  // Returns    a hash of its state machine and its sessions.
+  // Returns    a hash of its store and its sessions.
   //   Requires   node != nullptr.
   [[nodiscard]] std::uint64_t content() const;
 
@@ -68,7 +77,7 @@ class SimulatedServer {
   const Node* node = nullptr;             // while there is one
   WireTap* tap = nullptr;                 // the same
   LocalClientPort* port = nullptr;        // the same
-  const ReplicatedMap* map = nullptr;     // the same
+  const ReplicatedMap* map = nullptr;     // the same, if it runs the store
   Identity identity;                      // of its last life
   LogIndex committed = 0;                 // in this life, when last checked
   LogIndex applied = 0;                   // the same
@@ -83,6 +92,7 @@ class SimulatedServer {
   class Life;
 
   Task<> serve();
+  Task<> serve_store(Addresses started_with);
   static Task<> restore(std::string source, NewServer server);
   [[nodiscard]] Duration draw_timeout(Random& random, const Timing& timing);
 

@@ -76,6 +76,7 @@ std::string explain_fault(std::string_view statement,
     return words[1] == "on" ? "Servers of another cluster send messages to this one."
                             : "The servers of the other cluster are gone.";
   }
+  if (words[0] == "outside") return "The script: " + std::string(statement);
   if (words[0] == "clones") return "The images that have exited are started again.";
   std::vector<std::string> names;
   for (const std::string_view server : split(words[1], ',')) names.push_back(name(server));

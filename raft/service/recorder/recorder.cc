@@ -65,6 +65,8 @@ ClientPicture picture_of(ServerId server, const raft::sim::ClientRequest& reques
   if (const auto* read = std::get_if<raft::sim::AskedRead>(&request))
     return {.text = for_page("get " + read->key), .server = server};
   const auto* const asked = std::get_if<raft::sim::AskedCommand>(&request);
+  if (asked != nullptr && asked->is_random)
+    return {.text = "a random command", .server = server, .writes = true};
   return {.text = asked == nullptr ? "" : for_page(text_of(asked->command)),
           .server = server,
           .writes = true};
@@ -96,13 +98,19 @@ void Recorder::follow(const raft::sim::ScenarioRun& run, raft::sim::Workload* cl
   notes_.follow(run);
   clients_ = clients;
   if (clients == nullptr) return;
-  clients->on_write = [this](std::span<const std::byte> command,
-                             const std::optional<std::string>& answer, Duration elapsed) {
-    records_.add(now(), ClientPicture{.text = for_page(describe_command(command)),
+  const auto add = [this](const std::string& command, const std::optional<std::string>& answer,
+                          Duration elapsed) {
+    records_.add(now(), ClientPicture{.text = for_page(command),
                                       .writes = true,
                                       .answer = for_page(answer.value_or("no answer")),
                                       .elapsed = elapsed,
                                       .has_failed = !answer});
+  };
+  if (auto* const service = dynamic_cast<raft::sim::HostedService*>(clients))
+    service->on_command = add;
+  clients->on_write = [this, add](std::span<const std::byte> command,
+                                  const std::optional<std::string>& answer, Duration elapsed) {
+    add(describe_command(command), answer, elapsed);
   };
 }
 
@@ -196,6 +204,10 @@ void Recorder::add_data(ServerPicture& picture, const ServerPicture& before) {
   picture.commands = texts_.of(log);
   picture.holds = before.holds;
   if (picture.applied == before.applied && !before.holds.empty() && before.holds != "...") return;
+  if (const raft::sim::HostedService* const service = cluster().service()) {
+    picture.holds = service->describe_server(picture.id);
+    return;
+  }
   const raft::ReplicatedMap& map = cluster().map(picture.id);
   const std::string own = clients_ == nullptr ? "" : clients_->describe_state(map);
   picture.holds = own.empty() ? for_page(text_of(map)) : own;

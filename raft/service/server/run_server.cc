@@ -1,4 +1,5 @@
-// Puts one server together, and runs it.
+#include <coracle/raft/service/server/run_server.h>
+
 #include <chrono>
 #include <functional>
 #include <map>
@@ -80,7 +81,8 @@ Task<> set_when_canceled(Event& stopping) {
 
 // Runs the node, the two ports for HTTP, and the tasks of the service.
 Task<> serve_all(const raft::ServerSetup& setup, raft::ServiceServer& server,
-                 ServerObserver& observer, std::size_t connections_max, Event& stopping) {
+                 ServerObserver& observer, const ServerHooks& hooks, std::size_t connections_max,
+                 Event& stopping) {
   std::optional<net::TcpListener> http;
   std::optional<StatusPages> pages;
   net::ServeOptions options{.drain = std::chrono::seconds(1),
@@ -109,19 +111,53 @@ Task<> serve_all(const raft::ServerSetup& setup, raft::ServiceServer& server,
     }
     // It does not wait for a leader: the other servers may be started only after this one.
     net::notify_service_manager("READY=1");
-    co_await server.node().run();
+    Task<> running = hooks.run_node ? hooks.run_node(server.node()) : server.node().run();
+    co_await std::move(running);
   });
 }
 
-Task<> run_server(const Definition& service, raft::ServerSetup setup) {
-  for (const auto& change : service.configure) change(setup.options);
+raft::EventSink to_both(raft::EventSink one, const raft::EventSink& other) {
+  if (!other) return one;
+  return [one = std::move(one), &other](const raft::Event& event) {
+    one(event);
+    other(event);
+  };
+}
+
+std::shared_ptr<raft::ServiceServer> server_around(const Definition& service,
+                                                   const raft::ServerSetup& setup, raft::Node& node,
+                                                   raft::StateMachine& machine,
+                                                   net::RpcServer& rpc) {
+  auto server = service.make_server != nullptr
+                    ? service.make_server(service, node, machine, rpc)
+                    : std::make_shared<raft::ServiceServer>(service, node, machine, rpc);
+  add_access_control(service, setup, *server);
+  add_rpc_methods(service, *server);
+  add_http_routes(service, setup.key_lifetime.value_or(service.key_lifetime), *server);
+  server->api().on_response(net::errors_as_json);
+  return server;
+}
+
+Task<> serve_configured(const Definition& service, raft::ServerSetup setup) {
+  setup.options = configured(service, setup.options);
+  const ServerHooks none;
+  co_await run_server(service, setup, none);
+}
+
+}  // namespace
+
+raft::Options configured(const Definition& service, raft::Options options) {
+  for (const auto& change : service.configure) change(options);
+  return options;
+}
+
+Task<> run_server(const Definition& service, raft::ServerSetup setup, ServerHooks hooks) {
   if (const std::string fault = validate(setup.options); !fault.empty())
     throw raft::MustNotRun(setup.data, fault);
-  const net::HostPort own = setup.members.at(setup.id);
   raft::Addresses members;
   for (const auto& [id, address] : setup.members) members[id] = address.to_string();
 
-  if (!setup.listen) setup.listen = co_await address_of(own);
+  if (!setup.listen) setup.listen = co_await address_of(setup.members.at(setup.id));
   check_is_safe(setup, *setup.listen);
   if (setup.http) check_is_safe(setup, *setup.http);
   if (setup.api) check_is_safe(setup, *setup.api);
@@ -140,20 +176,20 @@ Task<> run_server(const Definition& service, raft::ServerSetup setup) {
   raft::Storage& disk = setup.breakable ? static_cast<raft::Storage&>(stalling_storage) : storage;
   raft::StateMachine& machine =
       setup.breakable ? static_cast<raft::StateMachine&>(stalling_machine) : *own_machine;
-  raft::Node node(disk, members, transport, machine, setup.options, observer.sink(),
-                  observer.timeouts());
+  const auto tap = hooks.wrap_transport ? hooks.wrap_transport(transport) : nullptr;
+  const auto wrapped = hooks.wrap_machine ? hooks.wrap_machine(machine) : nullptr;
+  raft::Node node(disk, members, tap ? *tap : transport, wrapped ? *wrapped : machine,
+                  setup.options, to_both(observer.sink(), hooks.events),
+                  hooks.timeouts ? hooks.timeouts : observer.timeouts());
   check_keeps_release(node, setup.options);
-  raft::ServiceServer server(service, node, *own_machine, rpc.server());
-  add_access_control(service, setup, server);
-  add_rpc_methods(service, server);
-  add_http_routes(service, setup.key_lifetime.value_or(service.key_lifetime), server);
-  server.api().on_response(net::errors_as_json);
+  const auto server = server_around(service, setup, node, *own_machine, rpc.server());
   std::optional<DataWindow> window;
   if (setup.breakable) window.emplace(service, stalling_storage, stalling_machine);
   observer.serve(rpc.server(), node, transport, window ? &*window : nullptr);
   rpc.server().handle_reserved({.name = "tasks", .has_bare_name = true}, tasks_as_text);
+  if (hooks.assembled) hooks.assembled(*server);
   Event stopping;
-  Task<> serving = serve_all(setup, server, observer, wire.connections_max, stopping);
+  Task<> serving = serve_all(setup, *server, observer, hooks, wire.connections_max, stopping);
   if (!setup.api) co_return co_await std::move(serving);
   co_await task_group([&](TaskGroup& group) -> Task<> {
     group.spawn("await_stop", set_when_canceled, std::ref(stopping));
@@ -161,9 +197,8 @@ Task<> run_server(const Definition& service, raft::ServerSetup setup) {
   });
 }
 
-}  // namespace
 }  // namespace coracle::service_detail
 
 coracle::Task<> coracle::raft::Program::serve(const ServerSetup& setup) const {
-  return service_detail::run_server(definition(), setup);
+  return service_detail::serve_configured(definition(), setup);
 }

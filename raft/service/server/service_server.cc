@@ -54,8 +54,8 @@ Task<SharedBytes> ServiceServer::begin(const service_detail::Method& method, con
 
 Task<SharedBytes> ServiceServer::begin_in_term(const service_detail::Method& method,
                                                const void* request, Leadership leadership) {
-  CORACLE_CHECK(method.kind == service_detail::Method::Kind::command,
-                "a query must be called without a leadership");
+  if (method.kind != service_detail::Method::Kind::command)
+    throw std::logic_error(method.name + " is a query: call it without a leadership");
   return leadership.propose(command_for(method, request));
 }
 

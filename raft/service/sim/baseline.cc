@@ -6,7 +6,9 @@
 #include <map>
 
 #include <coracle/raft/client_codec.h>
+#include <coracle/raft/service/sim/crash_report.h>
 #include <coracle/raft/service/sim/report.h>
+#include <coracle/raft/service/sim/simulated_program.h>
 #include <coracle/raft/service/struct_machine.h>
 
 namespace coracle::service_detail {
@@ -139,6 +141,7 @@ Task<> check_run(const Definition& service, const Baseline& baseline,
       co_await restored.restore(*command.done.state);
       if (service.state != nullptr) command.done.state = co_await restored.save(command.behaviour);
     }
+    keep_for_crash(service, log, command, Progress::begun);
     const Done done = co_await replica.apply_one(command);
     const std::string difference =
         contrast(service, command, command.done, done,
@@ -176,7 +179,8 @@ std::string make_baseline(const Definition& service, RunLogs runs) {
   return std::string(raft::pack(baseline).text());
 }
 
-std::string check_baseline(const Definition& service, std::string_view content, Author author) {
+std::string check_baseline(const Definition& service, std::string_view content, Author author,
+                           std::uint64_t seed) {
   const std::optional<Baseline> baseline =
       raft::unpack<Baseline>(std::as_bytes(std::span(content)));
   if (!baseline || baseline->format != kBaselineFormat)
@@ -184,7 +188,7 @@ std::string check_baseline(const Definition& service, std::string_view content, 
   if (baseline->service != service.name)
     return "this is a baseline of " + quote(baseline->service) +
            ", and the name of a service must not change";
-  return mistake_found_by([&]() -> Task<> {
+  std::string mistake = mistake_found_by([&]() -> Task<> {
     const Replica own = co_await Replica::open(service);
     if (own.machine().newest_behaviour() < baseline->version)
       throw Mistake("the baseline has a newer version than this program");
@@ -193,9 +197,15 @@ std::string check_baseline(const Definition& service, std::string_view content, 
       throw Mistake("the baseline has no commands");
     check_commands(service, *baseline);
     check_layout(service, *baseline);
-    for (const std::vector<Logged>& log : baseline->runs)
-      co_await check_run(service, *baseline, log, author);
   });
+  for (std::size_t run = 0; run < baseline->runs.size() && mistake.empty(); ++run) {
+    const std::string prefix = author == Author::release ? "" : seed_prefix(seed + run);
+    const CrashReport report(prefix);
+    mistake = mistake_found_by(
+        [&] { return check_run(service, *baseline, baseline->runs[run], author); });
+    if (!mistake.empty()) mistake.insert(0, prefix);
+  }
+  return mistake;
 }
 
 std::set<std::string> commands_without_success(const Definition& service,
@@ -208,11 +218,20 @@ std::set<std::string> commands_without_success(const Definition& service,
   for (const std::vector<Logged>& log : baseline.runs) {
     for (const Logged& command : log) {
       if (names.contains(command.method) &&
-          !text_of_result(service, command, command.done.result).starts_with("refused"))
+          !is_refusal(text_of_result(service, command, command.done.result)))
         names.erase(command.method);
     }
   }
   return names;
+}
+
+bool mostly_lacks_states(std::string_view content) {
+  std::ptrdiff_t balance = 0;
+  for (const std::vector<Logged>& log :
+       unpacked<Baseline>(std::as_bytes(std::span(content))).runs) {
+    for (const Logged& command : log) balance += command.done.state ? 1 : -1;
+  }
+  return balance < 0;
 }
 
 }  // namespace coracle::service_detail

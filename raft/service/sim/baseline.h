@@ -20,12 +20,16 @@ using RunLogs = std::vector<std::vector<Logged>>;
 // Who has made a baseline.
 enum class Author : std::uint8_t { release, same_program };
 
-// Returns    the first difference; an empty text if there is none.
+// `seed` is that of the first run, if this program is the author.
+//   Returns    the first difference; an empty text if there is none.
 [[nodiscard]] std::string check_baseline(const Definition& service, std::string_view content,
-                                         Author author = Author::release);
+                                         Author author = Author::release, std::uint64_t seed = 0);
 
 // Returns    the names of the commands that a baseline lacks, or only has as refusals.
 [[nodiscard]] std::set<std::string> commands_without_success(const Definition& service,
                                                              std::string_view content);
+
+// Returns    whether image() has given nothing after most commands.
+[[nodiscard]] bool mostly_lacks_states(std::string_view content);
 
 }  // namespace coracle::service_detail

@@ -10,8 +10,8 @@ namespace coracle::service_detail {
 
 // Return     the exit code of --save-baseline, for the scripts of its seeds; and of --baseline.
 //   Require    no current loop.
-[[nodiscard]] int save_baseline(const Definition& service, const std::vector<std::string>& scripts,
-                                const std::string& path);
+[[nodiscard]] int save_baseline(const Definition& service, std::uint64_t first_seed,
+                                const std::vector<std::string>& scripts, const std::string& path);
 [[nodiscard]] int compare_with_baseline(const Definition& service, const std::string& path);
 
 // Both are empty if all is well.
@@ -22,9 +22,10 @@ struct Comparison {
 
 // All simulated servers share one process, and with it addresses, global variables and the seeds of
 // hash functions. So another process runs `arguments`, and this one repeats its commands a second
-// later. Also warns of commands that have never succeeded there.
+// later. Also warns of requests that have never succeeded there.
 //   Requires   no current loop.
 [[nodiscard]] Comparison compare_with_another_process(const Definition& service,
+                                                      std::uint64_t first_seed,
                                                       std::vector<std::string> arguments);
 
 }  // namespace coracle::service_detail

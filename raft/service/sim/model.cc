@@ -4,8 +4,7 @@
 
 #include <algorithm>
 
-#include <coracle/raft/log/log_clock.h>
-#include <coracle/raft/machine/timers.h>
+#include <coracle/raft/service/sim/crash_report.h>
 #include <coracle/raft/service/sim/report.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/sleep.h>
@@ -20,10 +19,11 @@ constexpr Duration kLater = std::chrono::hours(24 * 400) + std::chrono::millisec
 // restored from the model's snapshot.
 class Model {
  public:
-  Model(const Definition& service, const Run& run) : service_(service), run_(run) {
+  Model(const Definition& service, const Run& run)
+      : service_(service), run_(run), effects_(service) {
     for (const Operation& each : run.operations) {
       if (each.method->kind == Method::Kind::query && each.reply)
-        reads_.emplace(each.positions.front(), &each);
+        reads_.emplace(each.positions.empty() ? each.seen_before : each.positions.front(), &each);
     }
   }
 
@@ -57,6 +57,7 @@ class Model {
     if (has_image) before = co_await model_->image();
     Done done = co_await model_->apply_one(command);
     done_.push_back(std::move(done));
+    effects_.applied(command.as_command(done_.back().effects));
     if (has_image) {
       const SavedState& expected = *done_[done_.size() - 2].state;
       const std::optional<SavedState> late =
@@ -90,7 +91,7 @@ class Model {
   // The twin is still in the state before the command, which invariants need. If it differs from
   // the model, that is the cause of whatever they say.
   Task<> compare_twin(const Logged& command) {
-    const std::string broken = broken_invariant();
+    const std::string broken = broken_invariant(command);
     const Done other = co_await twin_->apply_one(command);
     if (!done_.back().agrees_with(other)) {
       co_await blame_snapshot(
@@ -110,10 +111,11 @@ class Model {
                     done_.back(), "before, and after");
   }
 
-  [[nodiscard]] std::string broken_invariant() const {
+  [[nodiscard]] std::string broken_invariant(const Logged& command) const {
     for (const Invariant& each : service_.invariants) {
+      const CrashReport::Activity activity("the invariant " + quote(each.rule), command.at.index);
       try {
-        if (!each.holds(twin_->machine(), model_->machine())) return quote(each.rule);
+        if (!each.holds(twin_->machine(), model_->machine(), effects_)) return quote(each.rule);
       } catch (const std::exception& thrown) {
         return quote(each.rule) + ", which has thrown " + quote(thrown.what()) + ",";
       }
@@ -133,6 +135,8 @@ class Model {
       details +=
           "\n  Nor on how commands are batched, or on what the state was before restore(). Equal "
           "states must have equal snapshots.";
+    if (service_.simulates_on_start)
+      details += "\n  Routes and tasks must change the state only by commands.";
     fail("apply() is not deterministic: replicas differ after " + name_of(command), details);
   }
 
@@ -154,15 +158,21 @@ class Model {
          contrast(service_, command, done_.back(), restored, "saved, and restored"));
   }
 
+  // A query without a position may have read any state while its client waited.
   Task<> check_reads() {
-    const auto reads = reads_.equal_range(done_.size());
-    for (auto each = reads.first; each != reads.second; ++each) {
-      const Operation& read = *each->second;
+    while (!reads_.empty() && reads_.begin()->first == done_.size()) {
+      const Operation& read = *reads_.begin()->second;
+      reads_.erase(reads_.begin());
       const std::string own = co_await model_->answer(*read.method, read.request);
       const std::string restored = co_await twin_->answer(*read.method, read.request);
-      if (own == restored && own == read.reply) continue;
+      const bool is_right = is_same_reply(own, *read.reply);
+      if (own == restored && is_right) continue;
+      if (own == restored && read.positions.empty() && done_.size() < read.seen_after) {
+        reads_.emplace(done_.size() + 1, &read);
+        continue;
+      }
       const std::string query =
-          "the query " + text_of(*read.method, read.request) +
+          "the query " + name_of(*read.method, read.request) +
           (done_.empty() ? "" : " after " + name_of(run_.log[done_.size() - 1]));
       const std::string again = co_await model_->answer(*read.method, read.request);
       if (own != restored && own == again)
@@ -171,8 +181,7 @@ class Model {
             contrast("the reply (without a restore, and with one)", own, restored) +
                 "\n  Or it iterates over an unordered container.");
       fail(query + " is not deterministic",
-           contrast("the reply", own, own == read.reply ? again : *read.reply)
-               .append(kAdviceOnDeterminism));
+           contrast("the reply", own, is_right ? again : *read.reply).append(kAdviceOnDeterminism));
     }
   }
 
@@ -207,6 +216,7 @@ class Model {
 
   const Definition& service_;
   const Run& run_;
+  raft::TimersAndEvents effects_;
   std::multimap<std::size_t, const Operation*> reads_;  // by position
   std::optional<Replica> model_;
   std::optional<Replica> twin_;
@@ -219,22 +229,45 @@ class Model {
 std::string misplacement(const Definition& service, const Run& run, const Operation& operation) {
   const std::size_t times = operation.positions.size();
   if (times > 1) return fmt::format("was applied {} times", times);
-  if (times == 0) return operation.reply ? "was acknowledged, and is lost" : "";
+  if (times == 0 && (!operation.reply || operation.method->kind == Method::Kind::query)) return "";
+  if (times == 0)
+    return operation.key.empty()
+               ? "was acknowledged, and is lost"
+               : "was acknowledged, but no command in the log has its idempotency key";
   if (operation.has_failed) return "has failed, and was applied nevertheless";
   const std::size_t position = operation.positions.front();
   if (operation.method->kind == Method::Kind::query)
     return position < operation.seen_before ? "has read a stale state" : "";
-  if (position <= operation.seen_before)
-    return "was applied before an operation that had ended earlier";
-  const Logged& command = run.log[position - 1];
-  const std::string reply = text_of_result(service, command, command.done.result);
-  return operation.reply.value_or(reply) == reply
+  if (position <= operation.seen_before) return "was applied before it was sent";
+  const std::string reply = reply_at(service, run, position, *operation.method);
+  return is_same_reply(operation.reply.value_or(reply), reply)
              ? ""
              : "got another reply than it has in the log" +
                    contrast("the reply", reply, *operation.reply);
 }
 
+// Returns    the command of the first timer that is due before `end`.
+std::optional<Logged> next_timer(const Definition& service, Logged next,
+                                 const raft::TimersAndEvents& effects, Duration end) {
+  const auto first = std::ranges::min_element(effects.timers(), {},
+                                              [](const auto& each) { return each.second.due; });
+  if (first == effects.timers().end() || first->second.due >= end) return std::nullopt;
+  const Duration wait = std::max(first->second.due - next.steady_time, Duration());
+  ++next.at.index;
+  ++next.fencing_token;
+  next.log_time += wait.count();
+  next.steady_time += wait;
+  next.data = first->second.command;
+  name_timer(service, first->first, next);
+  return next;
+}
+
 }  // namespace
+
+std::string reply_at(const Definition& service, const Run& run, std::size_t position,
+                     const Method& method) {
+  return text_of_result(service, {.method = method.name}, run.log[position - 1].done.result);
+}
 
 Task<> judge(const Definition& service, const Run& run) {
   Model model(service, run);
@@ -242,43 +275,32 @@ Task<> judge(const Definition& service, const Run& run) {
   for (const Operation& operation : run.operations) {
     const std::string wrong = misplacement(service, run, operation);
     if (!wrong.empty())
-      throw Mistake("not linearizable: " + text_of(*operation.method, operation.request) + " " +
+      throw Mistake("not linearizable: " + name_of(*operation.method, operation.request) + " " +
                     wrong);
   }
 }
 
-Task<> fire_remaining_timers(const Definition& service, std::vector<Logged>& log) {
+Task<> play_on(const Definition& service, std::vector<Logged>& log,
+               std::optional<Logged>& unfinished) {
   constexpr int kFiredMax = 50;  // some are periodic
-  raft::ReplicatedTimers timers;
-  const auto set_timers_of = [&timers](const Logged& command) {
-    for (const auto& [key, after, data] : command.done.effects.timers) {
-      after ? timers.set(key, raft::time_after(command.steady_time.count(), *after), data.text())
-            : timers.cancel(key);
-    }
-  };
-  for (const Logged& command : log) {
-    if (command.timer) timers.cancel(*command.timer);
-    set_timers_of(command);
-  }
-  if (timers.size() == 0) co_return;
+  raft::TimersAndEvents effects(service);
+  for (Logged& command : log) effects.applied(command.as_command(command.done.effects));
+  if (effects.timers().empty() && !unfinished) co_return;
   Replica replica = co_await Replica::open(service);
-  co_await replica.apply(log);
-  const Duration end = log.back().steady_time + std::chrono::years(20);
-  for (int fired = 0;
-       fired < kFiredMax && timers.size() > 0 && Duration(*timers.first_deadline()) < end;
-       ++fired) {
-    Logged next = log.back();
-    const Duration wait =
-        std::max(Duration(*timers.first_deadline()) - next.steady_time, Duration());
-    ++next.at.index;
-    ++next.fencing_token;
-    next.log_time += wait.count();
-    next.steady_time += wait;
-    const auto due = timers.take_due(next.steady_time.count());
-    next.data = raft::SharedBytes(due->command);
-    name_timer(service, due->key, next);
-    next.done = co_await replica.apply_one(next);
-    set_timers_of(log.emplace_back(std::move(next)));
+  co_await replica.replay(log);
+  const Duration end = effects.steady_time() + std::chrono::years(20);
+  for (int fired = 0; fired < kFiredMax; ++fired) {
+    if (!unfinished) unfinished = next_timer(service, log.back(), effects, end);
+    if (!unfinished) break;
+    keep_for_crash(service, log, *unfinished, Progress::begun);
+    try {
+      unfinished->done = co_await replica.apply_one(*unfinished);
+    } catch (const Mistake& mistake) {
+      throw Mistake(mistake.what() + latest_of(service, log));
+    }
+    Logged& done = log.emplace_back(*std::exchange(unfinished, std::nullopt));
+    effects.applied(done.as_command(done.done.effects));
+    keep_for_crash(service, log, done, Progress::done);
   }
 }
 

@@ -16,9 +16,11 @@ namespace coracle::service_detail {
 struct Operation {
   const Method* method = nullptr;
   raft::SharedBytes request{};
-  std::size_t seen_before = 0;  // the highest position that any client had seen when it began
-  std::vector<std::size_t>
-      positions{};                     // of the state that it has read, or of each that it has made
+  std::string key{};            // its idempotency key, as the log has it
+  std::size_t seen_before = 0;  // the highest position of any server when it began,
+  std::size_t seen_after = 0;   // and when it ended
+  // Of the state that it has read, if the server has said so; or of each state that it has made.
+  std::vector<std::size_t> positions{};
   std::optional<std::string> reply{};  // as text; nothing without an answer
   bool has_failed = false;             // the client was told that it never takes effect
 };
@@ -29,9 +31,15 @@ struct Run {
   std::map<std::size_t, Done> dissent;  // by the place in `log`: what another server has done
 };
 
-// Appends the commands of the timers that are still set, as if the cluster stayed idle.
+// Returns    the reply, as text, that the command at this position has for a client of `method`.
+[[nodiscard]] std::string reply_at(const Definition& service, const Run& run, std::size_t position,
+                                   const Method& method);
+
+// Appends the command that no server has finished, and those of the timers that are still set, as
+// if the cluster stayed idle. A command stays in `unfinished` if it fails.
 //   Throws     Mistake.
-[[nodiscard]] Task<> fire_remaining_timers(const Definition& service, std::vector<Logged>& log);
+[[nodiscard]] Task<> play_on(const Definition& service, std::vector<Logged>& log,
+                             std::optional<Logged>& unfinished);
 
 //   Throws     Mistake, for the first command that shows one.
 //   Borrows    both until it returns.

@@ -4,9 +4,11 @@
 
 #include <coracle/raft/client_codec.h>
 #include <coracle/raft/durable_state_machine.h>
+#include <coracle/raft/service/sim/crash_report.h>
 #include <coracle/raft/service/sim/report.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/sim/simulation.h>
+#include <coracle/runtime/timeout.h>
 
 namespace coracle::service_detail {
 namespace {
@@ -42,7 +44,49 @@ bool Done::agrees_with(const Done& other) const {
          (!state || !other.state || state == other.state);
 }
 
+raft::Command Logged::as_command(raft::CommandEffects& effects) const {
+  return {.index = at.index,
+          .log_time = log_time,
+          .data = data,
+          .behaviour = behaviour,
+          .term = at.term,
+          .steady_time = steady_time,
+          .fencing_token = fencing_token,
+          .timer = timer,
+          .effects = &effects};
+}
+
+Task<std::vector<raft::SharedBytes>> apply_named(raft::StateMachine& machine,
+                                                 std::span<const raft::Command> commands,
+                                                 std::string name) {
+  if (commands.size() > 1) name += " or one after it";
+  const CrashReport::Activity activity("apply() of " + name, commands.back().index);
+  std::vector<raft::SharedBytes> results;
+  try {
+    results = co_await machine.apply(commands);
+  } catch (const Canceled&) {
+    throw;
+  } catch (...) {
+    throw Mistake(name + " has thrown " + quote(describe_exception(std::current_exception())));
+  }
+  if (results.size() != commands.size())
+    throw Mistake("apply() must return one result for each command, also for " + name);
+  co_return results;
+}
+
+Task<std::unique_ptr<raft::StateImage>> image_or_none(raft::StateMachine& machine,
+                                                      std::string& failure) {
+  const CrashReport::Activity activity("image()", CrashReport::kAllCommands);
+  try {
+    co_return co_await machine.image();
+  } catch (const std::exception& thrown) {
+    failure = quote(thrown.what());
+    co_return nullptr;  // it may have none for now
+  }
+}
+
 Task<Replica> Replica::open(const Definition& service) {
+  const CrashReport::Activity activity("making the state machine", 0);
   try {
     Replica replica(service);
     if (auto* const durable = replica.machine_->as_durable()) co_await durable->load_progress();
@@ -54,68 +98,58 @@ Task<Replica> Replica::open(const Definition& service) {
 
 Task<> Replica::commit(raft::LogIndex index) {
   const raft::ApplyProgress progress{.index = index};
-  if (auto* const durable = machine_->as_durable()) co_await durable->commit(progress);
+  try {
+    if (auto* const durable = machine_->as_durable()) co_await durable->commit(progress);
+  } catch (const std::exception& thrown) {
+    blame("commit()", thrown);
+  }
 }
 
-Task<std::vector<Done>> Replica::apply(std::span<const Logged> commands) {
-  std::vector<Done> done(commands.size());
-  std::vector<raft::Command> batch;
-  for (const Logged& each : commands) {
-    batch.push_back({.index = each.at.index,
-                     .log_time = each.log_time,
-                     .data = each.data,
-                     .behaviour = each.behaviour,
-                     .term = each.at.term,
-                     .steady_time = each.steady_time,
-                     .fencing_token = each.fencing_token,
-                     .timer = each.timer,
-                     .effects = &done[batch.size()].effects});
-  }
-  std::vector<raft::SharedBytes> results;
+Task<Done> Replica::apply_unsaved(const Logged& command) {
+  constexpr Duration kPatience = std::chrono::minutes(5);
+  Done done;
+  const raft::Command whole = command.as_command(done.effects);
+  const std::string name = name_of(command);
   try {
-    results = co_await machine_->apply(batch);
-    co_await commit(batch.back().index);
-  } catch (const std::exception& thrown) {
-    blame(name_of(commands.front()) + (commands.size() > 1 ? " or one after it" : ""), thrown);
+    const auto results =
+        co_await with_timeout(kPatience, apply_named(*machine_, std::span(&whole, 1), name));
+    done.result = results.front();
+  } catch (const TimedOut&) {
+    throw Mistake("apply() of " + name + " still waits after five minutes");
   }
-  if (results.size() != done.size())
-    throw Mistake("apply() must return one result for each command");
-  for (std::size_t at = 0; at < done.size(); ++at) done[at].result = results[at];
-  done.back().state = co_await save(batch.back().behaviour);
+  co_await commit(command.at.index);
   co_return done;
 }
 
+Task<> Replica::replay(std::span<const Logged> commands) {
+  for (const Logged& each : commands) co_await apply_unsaved(each);
+}
+
 Task<Done> Replica::apply_one(const Logged& command) {
-  std::vector<Done> done = co_await apply(std::span(&command, 1));
-  co_return std::move(done.front());
+  Done done = co_await apply_unsaved(command);
+  done.state = co_await save(command.behaviour);
+  co_return done;
 }
 
 Task<std::string> Replica::answer(const Method& method, raft::SharedBytes request) {
+  const std::string name = "the query " + name_of(method, request);
+  const CrashReport::Activity activity(name, CrashReport::kAllCommands);
   const Object asked = object_in(request, method.request);
   try {
     const raft::SharedBytes reply = co_await service_->answer(method, *machine_, asked.get());
     co_return text_of(reply, method.reply);
   } catch (const raft::Refused& refused) {
     if (refused.code() != kThrew) co_return text_of(refused);
-    throw Mistake("the query " + text_of(method, request) + " has thrown " +
-                  quote(refused.message()));
+    throw Mistake(name + " has thrown " + quote(refused.message()));
   } catch (const Error& thrown) {
-    blame("the query " + text_of(method, request), thrown);
-  }
-}
-
-Task<std::unique_ptr<raft::StateImage>> Replica::image() {
-  try {
-    co_return co_await machine_->image();
-  } catch (const std::exception& thrown) {
-    image_failure_ = quote(thrown.what());
-    co_return nullptr;  // it may have none for now
+    blame(name, thrown);
   }
 }
 
 Task<std::optional<SavedState>> Replica::write(std::unique_ptr<raft::StateImage> image,
                                                std::uint64_t behaviour) {
   if (image == nullptr) co_return std::nullopt;
+  const CrashReport::Activity activity("StateImage::write()", CrashReport::kAllCommands);
   SnapshotInMemory memory;
   raft::SnapshotWriter out(memory, behaviour);
   try {
@@ -136,6 +170,7 @@ Task<std::optional<SavedState>> Replica::save(std::uint64_t behaviour) {
 }
 
 Task<> Replica::restore(const SavedState& state) {
+  const CrashReport::Activity activity("restore()", CrashReport::kAllCommands);
   SnapshotInMemory memory;
   raft::SnapshotWriter out(memory);
   for (const auto& record : state.records) co_await out.write_encoded(record);
@@ -155,8 +190,12 @@ std::string mistake_found_by(const std::function<Task<>()>& check) {
   sim::Host& host = world.add_host("model");
   host.options().log_sink = [](std::string_view /*line*/) {};
   host.start([&check] { return check(); });
-  if (!world.run_until([&] { return !host.running(); }, std::chrono::hours(24 * 365 * 50)))
-    return "the state machine hangs";
+  try {
+    if (!world.run_until([&] { return !host.running(); }, std::chrono::hours(24 * 365 * 50)))
+      return "the state machine hangs";
+  } catch (const sim::Livelock&) {
+    return CrashReport::latest_activity() + " hangs: it keeps yielding, and no time passes";
+  }
   return host.failure() == nullptr ? "" : describe_exception(host.failure());
 }
 

@@ -49,23 +49,37 @@ struct Logged {
   std::string method{};  // empty for the timer of a StateMachine
   std::string text{};    // for people
   Done done{};           // on the server that has applied it first
+
+  //   Borrows    this object and `effects`.
+  [[nodiscard]] raft::Command as_command(raft::CommandEffects& effects) const;
 };
 CORACLE_FIELDS(Logged, at, log_time, steady_time, behaviour, fencing_token, timer, data, method,
                text, done)
 
-// Its functions throw Mistake if the state machine throws.
+// Calls apply(). `name` is that of the first command.
+//   Throws     Mistake if it throws, or lacks results.
+[[nodiscard]] Task<std::vector<raft::SharedBytes>> apply_named(
+    raft::StateMachine& machine, std::span<const raft::Command> commands, std::string name);
+// Calls image().
+//   Returns    nullptr also if it throws; then `failure` says what.
+[[nodiscard]] Task<std::unique_ptr<raft::StateImage>> image_or_none(raft::StateMachine& machine,
+                                                                    std::string& failure);
+
+// Its functions throw Mistake if the state machine throws, or never answers.
 class Replica {
  public:
   //   Borrows    `service` for its lifetime.
   [[nodiscard]] static Task<Replica> open(const Definition& service);
 
-  [[nodiscard]] Task<std::vector<Done>> apply(std::span<const Logged> commands);
+  [[nodiscard]] Task<> replay(std::span<const Logged> commands);
   [[nodiscard]] Task<Done> apply_one(const Logged& command);
   // Returns    the reply to a query, or its refusal, as text.
   [[nodiscard]] Task<std::string> answer(const Method& method, raft::SharedBytes request);
 
   // Return     nothing if the state machine has no images.
-  [[nodiscard]] Task<std::unique_ptr<raft::StateImage>> image();
+  [[nodiscard]] Task<std::unique_ptr<raft::StateImage>> image() {
+    return image_or_none(*machine_, image_failure_);
+  }
   [[nodiscard]] static Task<std::optional<SavedState>> write(
       std::unique_ptr<raft::StateImage> image, std::uint64_t behaviour);
   [[nodiscard]] Task<std::optional<SavedState>> save(std::uint64_t behaviour);
@@ -78,6 +92,7 @@ class Replica {
  private:
   explicit Replica(const Definition& service)
       : service_(&service), machine_(service.make_machine("")) {}
+  Task<Done> apply_unsaved(const Logged& command);
   Task<> commit(raft::LogIndex index);
 
   const Definition* service_;

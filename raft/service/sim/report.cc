@@ -6,6 +6,7 @@
 
 #include <coracle/net/json.h>
 #include <coracle/raft/client_codec.h>
+#include <coracle/raft/service/sim/crash_report.h>
 #include <coracle/raft/service/struct_machine.h>
 #include <coracle/runtime/duration_text.h>
 #include <coracle/runtime/quote.h>
@@ -31,10 +32,34 @@ std::string text_of_state(const Definition& service, const SavedState& state) {
   return service.state == nullptr ? text : text_of(std::as_bytes(std::span(text)), *service.state);
 }
 
+std::string line_of(const Definition& service, const Logged& command, Progress progress) {
+  std::string line = "\n    " + name_of(command);
+  if (progress == Progress::begun) return line;
+  return line + " -> " + shortened(text_of_result(service, command, command.done.result));
+}
+
+struct HistoryLine {
+  raft::LogIndex entry = 0;
+  std::chrono::milliseconds steady_ms{};
+  std::string command;
+  std::string reply;
+  std::string effects;
+};
+CORACLE_FIELDS(HistoryLine, entry, steady_ms, command, reply, effects)
+
 }  // namespace
 
 std::string text_of(const raft::Refused& refused) {
   return fmt::format("refused ({}) {}", refused.status(), refused.what());
+}
+
+bool is_refusal(std::string_view reply) { return reply.starts_with("refused ("); }
+
+bool is_same_reply(std::string_view one, std::string_view other) {
+  const auto code_in = [](std::string_view refusal) {
+    return refusal.substr(0, refusal.find(": ")).substr(refusal.find(')'));
+  };
+  return is_refusal(one) && is_refusal(other) ? code_in(one) == code_in(other) : one == other;
 }
 
 std::string text_of_result(const Definition& service, const Logged& command,
@@ -65,6 +90,10 @@ std::string name_of(const Logged& command) {
   return fmt::format("entry {} ({})", command.at.index, shortened(command.text));
 }
 
+std::string name_of(const Method& method, const raft::SharedBytes& request) {
+  return shortened(text_of(method, request));
+}
+
 std::string contrast(std::string_view what, std::string_view one, std::string_view other) {
   if (one == other) return {};
   const auto same = static_cast<std::size_t>(std::ranges::mismatch(one, other).in1 - one.begin());
@@ -87,13 +116,30 @@ std::string contrast(const Definition& service, const Logged& command, const Don
 }
 
 std::string latest_of(const Definition& service, std::span<const Logged> log) {
-  constexpr std::size_t kCommandsShown = 12;
-  std::string text = "\n  the latest commands (`simulate --history FILE` writes all):";
-  for (const Logged& command : log.last(std::min(log.size(), kCommandsShown))) {
-    text += fmt::format("\n    {} -> {}", name_of(command),
-                        shortened(text_of_result(service, command, command.done.result)));
-  }
+  std::string text(log.empty() ? "" : kLatestCommands);
+  for (const Logged& command : log.last(std::min(log.size(), kCommandsShown)))
+    text += line_of(service, command, Progress::done);
   return text;
+}
+
+std::string history_line(const Definition& service, std::span<const Logged> log,
+                         const Logged& command, Progress progress) {
+  const Duration since_first =
+      command.steady_time - (log.empty() ? command : log.front()).steady_time;
+  HistoryLine line{command.at.index, std::chrono::floor<std::chrono::milliseconds>(since_first),
+                   command.text, "none: apply() has not returned", "none"};
+  if (progress == Progress::done) {
+    line.reply = text_of_result(service, command, command.done.result);
+    line.effects = text_of(service, command.done.effects);
+  }
+  return net::print_json(line) + "\n";
+}
+
+void keep_for_crash(const Definition& service, std::span<const Logged> log, const Logged& command,
+                    Progress progress) {
+  CrashReport::set_command(
+      command.at.index, line_of(service, command, progress),
+      CrashReport::writes_history() ? history_line(service, log, command, progress) : "");
 }
 
 void name_timer(const Definition& service, std::string_view key, Logged& entry) {

@@ -13,6 +13,7 @@
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/commands/whole_file.h>
 #include <coracle/raft/service/recorder/recorder.h>
+#include <coracle/raft/service/sim/crash_report.h>
 #include <coracle/raft/service/sim/scenario_pages.h>
 #include <coracle/raft/service/sim/simulated_program.h>
 #include <coracle/raft/sim/script/condition.h>
@@ -72,6 +73,8 @@ void explain_line(const raft::sim::Scenario& scenario, std::string_view line) {
 bool play_scenario(const ScenarioFlags& flags, const std::string& path, const std::string& text) {
   const raft::sim::Scenario scenario(path == kStandard ? "script" : path, text);
   raft::sim::Narrator narrator([](std::string_view sentence) { fmt::print("{}\n", sentence); });
+  std::optional<CrashReport> report;
+  if (!flags.service->make_workload && scenario.uses_service()) report.emplace("", flags.history);
   Recorder recorder(print_record);
   const std::unique_ptr<raft::sim::Workload> clients = workload_of(*flags.service);
   raft::sim::ClusterObserver* audience = nullptr;
@@ -97,6 +100,7 @@ bool play_scenario(const ScenarioFlags& flags, const std::string& path, const st
     outcome = {.passed = false,
                .failure = scenario.name() +
                           ": expected a correct service\n  found: " + clients->verdict()};
+  if (report) report->stop_ticks();
   narrator.settle();
   if (flags.records) recorder.end(outcome.failure);
   if (stage.begun()) stage.cluster().world().trace().observe({});

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include <coracle/raft/service/program_name.h>
+#include <coracle/raft/service/sim/crash_report.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/event.h>
 #include <coracle/runtime/process.h>
@@ -120,15 +121,17 @@ Task<PlayedScript> play_script(std::string script, std::vector<std::string> argu
 // A check that fails reports it on standard error.
 std::string failure_of(const PlayedScript& played) {
   if (played.status.success()) return {};
+  const std::string advice = named(
+      "  To debug it, save the script with --print, and run `coracle scenario FILE` in a "
+      "debugger.\n");
+  if (const std::string report = crash_report_in(played.errors); !report.empty())
+    return report + advice;
   const std::size_t result = played.output.rfind("FAILED script\n");
   // A service may print there, too.
   const bool has_reported = result != std::string::npos && played.status.signal == 0;
   if (!has_reported && !played.errors.empty()) return played.errors;
   if (played.status.signal != 0)
-    return "the process died of signal " + std::to_string(played.status.signal) +
-           named(
-               "\n  To debug it, save the script with --print, and run `coracle scenario FILE` in "
-               "a debugger.\n");
+    return "the process died of signal " + std::to_string(played.status.signal) + "\n" + advice;
   if (result == std::string::npos) return "the process died";
   const std::string why = played.output.substr(played.output.find('\n', result) + 1);
   return why.empty() ? "the process died" : why;

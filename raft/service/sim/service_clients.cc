@@ -1,140 +1,198 @@
-// The clients of a service in the simulator.
+#include <coracle/raft/service/sim/service_clients.h>
+
 #include <algorithm>
 
 #include <coracle/raft/client_service.h>
+#include <coracle/raft/service/sim/crash_report.h>
 #include <coracle/raft/service/sim/report.h>
-#include <coracle/raft/service/sim/service_load.h>
+#include <coracle/raft/service_client.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task_group.h>
 
 namespace coracle::service_detail {
-namespace {
 
 using namespace std::chrono_literals;
-using QueryAnswer = std::pair<std::size_t, std::string>;
 
-}  // namespace
-
-Task<> ServiceLoad::run(raft::sim::Clients clients, Servers servers) {
+Task<> ServiceClients::run(raft::sim::Clients clients) {
   if (!service_.draw) throw Mistake("the service has no random_request()");
-  if (verdict_) throw Mistake("the clients of a service cannot run after `expect linearizable`");
+  if (!history_.is_open())
+    throw Mistake("the clients of a service cannot run after `expect linearizable` or `restore`");
   stopped_ = false;
-  const Replica initial = co_await Replica::open(service_);
-  initial_ = &initial.machine();
-  std::vector<net::HostPort> addresses;
-  for (const auto& [id, address] : servers) addresses.push_back(address);
   const auto pause = std::chrono::duration_cast<Duration>(1s * static_cast<double>(clients.count) /
                                                           clients.operations_per_second);
   co_await task_group([&](TaskGroup& group) -> Task<> {
-    for (std::size_t number = 0; number < clients.count; ++number) {
-      group.spawn("client", &ServiceLoad::run_client, this, number, addresses, pause);
-      std::ranges::rotate(addresses, addresses.begin() + 1);
-    }
-    co_return;
+    for (std::size_t number = 0; number < clients.count; ++number)
+      group.spawn("client", &ServiceClients::run_client, this, number, pause);
+    for (const SimulationPlan::RouteRequests& routes : plan_.routes)
+      group.spawn("routes", &ServiceClients::use_routes, this, std::cref(routes), pause);
+    if (service_.event == nullptr) co_return;
+    group.spawn("events", &ServiceClients::follow_events, this, false);
+    group.spawn("events", &ServiceClients::follow_events, this, true);
   });
 }
 
-// Of four clients, one runs several operations at once, one has idempotency keys instead of a
-// session, one often gives up, and one lets its sessions expire.
-Task<> ServiceLoad::run_client(std::size_t number, std::vector<net::HostPort> servers,
-                               Duration pause) {
+// Of four clients, one runs several operations at once, one uses HTTP, one often gives up, and one
+// lets its sessions expire.
+Task<> ServiceClients::run_client(std::size_t number, Duration pause) {
   const std::size_t manner = number % 4;
   raft::ClientOptions options;
   options.attempt_timeout = number % 2 == 0 ? 300ms : 100ms;
+  options.limits.message_bytes_max = http_options().body_bytes_max;
   if (manner == 2) options.timeout = 150ms;
   if (manner == 3) options.session_idle_max = 300ms;
+  std::vector<net::HostPort> servers = plan_.servers;
+  std::ranges::rotate(servers, servers.begin() + static_cast<int>(number % servers.size()));
   raft::Client client(servers, options);
+  net::HttpClient http(http_options());
   const int at_once = manner == 0 ? 8 : 1;
   co_await task_group([&](TaskGroup& group) -> Task<> {
     for (int each = 0; each < at_once; ++each) {
-      group.spawn("operations", &ServiceLoad::operate_until_stopped, this, std::ref(client),
-                  manner == 1, pause * at_once);
+      group.spawn("operations", &ServiceClients::operate_until_stopped, this, std::ref(client),
+                  manner == 1 ? &http : nullptr, pause * at_once);
     }
     co_return;
   });
 }
 
-// A request is drawn before the pause, so that the state has often changed when it arrives.
-Task<> ServiceLoad::operate_until_stopped(raft::Client& client, bool uses_keys, Duration pause) {
-  while (!stopped_ && mistake_.empty()) {
+// A request is drawn before the pause, so that the state has often changed when it arrives. Some
+// commands with keys come again much later, when the servers may have restored snapshots.
+Task<> ServiceClients::operate_until_stopped(raft::Client& client, net::HttpClient* http,
+                                             Duration pause) {
+  while (!stopped_) {
     std::optional<Operation> drawn;
-    if (rng().chance(0.5)) drawn = draw();
-    const TimePoint next = deadline_after(now(), rng().between(pause / 2, pause + pause / 2));
-    while (!stopped_ && now() < next) co_await sleep_until(std::min(next, now() + 1s));
-    if (stopped_) break;
-    if (!drawn) drawn = draw();
-    if (!drawn) continue;
-    drawn->seen_before = seen_;
-    run_.operations.push_back(*std::move(drawn));
-    co_await operate(client, uses_keys, run_.operations.size() - 1);
+    if (rng().chance(0.5)) drawn = co_await draw();
+    co_await rest(pause);
+    if (!drawn) drawn = co_await draw();
+    if (stopped_ || !drawn) continue;
+    co_await operate(client, http, *drawn);
+    if (http != nullptr && !stopped_ && !keyed_.empty() && rng().chance(0.2))
+      co_await operate(client, http, keyed_[rng().below(keyed_.size())]);
   }
 }
 
-std::optional<Operation> ServiceLoad::draw() try {
-  const raft::StateMachine* const machine = any_machine();
-  const raft::ServiceRequest request =
-      service_.draw(machine != nullptr ? *machine : *initial_, rng());
-  const Method* const method = service_.find(*request.type);
-  if (method != nullptr && method->kind != Method::Kind::timer)
-    return Operation{.method = method, .request = request.packed};
-  note("random_request() has made a " + std::string(request.type->shape().title) +
-       ", which is not a command or query of the service");
-  return std::nullopt;
-} catch (const std::exception& thrown) {
-  note("random_request() has thrown " + quote(thrown.what()));
-  return std::nullopt;
+Task<> ServiceClients::rest(Duration mean) const {
+  const TimePoint end = deadline_after(now(), rng().between(mean / 2, mean + mean / 2));
+  while (!stopped_ && now() < end) co_await sleep_until(std::min(end, now() + 1s));
 }
 
-Task<> ServiceLoad::operate(raft::Client& client, bool uses_keys, std::size_t operation) {
-  const TimePoint began = now();
+// ---- Drawing requests ----
+
+Task<> ServiceClients::with_state(std::string name,
+                                  const std::function<void(const raft::StateMachine&)>& use) {
+  std::vector<const raft::StateMachine*> idle;
+  for (const auto& [server, machine] : machines_) {
+    if (machine->idle() != nullptr) idle.push_back(machine->idle());
+  }
+  std::optional<Replica> empty;
+  if (idle.empty()) empty.emplace(co_await Replica::open(service_));
+  const CrashReport::Activity activity(name, CrashReport::kAllCommands);
   try {
-    std::string reply = co_await reply_to(client, uses_keys, operation);
-    if (!mistake_.empty()) co_return;
-    Operation& ended = run_.operations[operation];
-    ended.reply = std::move(reply);
-    if (!ended.positions.empty()) seen_ = std::max(seen_, ended.positions.front());
-  } catch (const raft::Refused& refused) {  // before it was sent
-    if (refused.code() == kThrew) note("encoding a command has thrown " + quote(refused.message()));
+    use(empty ? empty->machine() : *idle[rng().below(idle.size())]);
+  } catch (const std::exception& thrown) {
+    history_.note(name + " has thrown " + quote(thrown.what()));
+  }
+}
+
+Task<std::optional<Operation>> ServiceClients::draw() {
+  std::optional<Operation> drawn;
+  const std::function use = [&](const raft::StateMachine& machine) {
+    const raft::ServiceRequest request = service_.draw(machine, rng());
+    const Method* const method = service_.find(*request.type);
+    if (method == nullptr || method->kind == Method::Kind::timer) {
+      return history_.note("random_request() has made a " +
+                           std::string(request.type->shape().title) +
+                           ", which is not a command or query of the service");
+    }
+    const Object read = object_in(request.packed, method->request);  // as a server will have it
+    drawn = {.method = method, .request = Value(method->request, read.get()).packed()};
+    if (service_.state != nullptr && method->kind == Method::Kind::command)
+      history_.encoded(*method, drawn->request, command_for(*method, read.get()));
+  };
+  co_await with_state("random_request()", use);
+  co_return drawn;
+}
+
+Task<std::optional<raft::SharedBytes>> ServiceClients::random_command(bool in_session) {
+  constexpr int kDraws = 20;
+  for (int each = 0; each < kDraws && service_.draw; ++each) {
+    const std::optional<Operation> drawn = co_await draw();
+    if (!drawn || drawn->method->kind != Method::Kind::command) continue;
+    if (!plan_.subject.empty() && service_.allows &&
+        !service_.allows(plan_.subject, drawn->method->name))
+      continue;
+    try {
+      const Object request = object_in(drawn->request, drawn->method->request);
+      raft::SharedBytes command = command_for(*drawn->method, request.get());
+      if (in_session) history_.begin(*drawn);
+      co_return command;
+    } catch (const raft::Refused& refusal) {
+      static_cast<void>(refused(*drawn, refusal));
+    }
+  }
+  co_return std::nullopt;
+}
+
+// ---- Sending them ----
+
+Task<> ServiceClients::operate(raft::Client& client, net::HttpClient* http, Operation operation) {
+  const bool writes = operation.method->kind == Method::Kind::command;
+  const std::optional<std::string> json = http == nullptr ? std::nullopt : json_of(operation);
+  if (json && writes && operation.key.empty()) {
+    operation.key = plan_.subject + "\nsimulated-" + std::to_string(keyed_.size());
+    keyed_.push_back(operation);
+  }
+  const std::string name = name_of(*operation.method, operation.request);
+  const CrashReport::Activity activity(name);
+  const TimePoint began = now();
+  const std::size_t number = history_.begin(operation);
+  auto calling = json ? call_by_http(*http, operation, *json) : call_by_rpc(client, number);
+  const std::optional<Answer> answer = co_await std::move(calling);
+  if (answer) history_.answered(number, answer->reply, answer->read);
+  if (on_command_ && writes)
+    on_command_(name, answer ? std::optional(answer->reply) : std::nullopt, now() - began);
+}
+
+Task<std::optional<ServiceClients::Answer>> ServiceClients::call_by_rpc(raft::Client& client,
+                                                                        std::size_t number) {
+  const Operation operation = history_.operation(number);
+  const Method& method = *operation.method;
+  raft::WatchPosition position;
+  raft::WatchPosition* const read = method.kind == Method::Kind::query ? &position : nullptr;
+  try {
+    const raft::SharedBytes reply = co_await call_packed(client, method, operation.request, read);
+    Answer answer{.reply = text_of(reply, method.reply)};
+    if (read != nullptr) answer.read = position.index;
+    co_return answer;
+  } catch (const raft::Refused& refusal) {
+    co_return refused(operation, refusal);
   } catch (const raft::OutcomeUnknown&) {  // NOLINT(bugprone-empty-catch): it stays open
   } catch (const TimedOut&) {
-    run_.operations[operation].has_failed = !uses_keys;
-  } catch (const net::RpcError& refusal) {
-    if (refusal.fault().code != raft::kDiskFull)
-      note("the simulator's servers have the default limits: " + refusal.fault().text);
-    run_.operations[operation].has_failed = true;
+    history_.failed(number);
+  } catch (const net::RpcError& error) {
+    const net::RpcFault& fault = error.fault();
+    if (fault.code == raft::kDiskFull || fault.code == kForbidden) history_.failed(number);
+    // Any other code is from the service's own middleware.
+    if (fault.code == raft::kBadCommand || fault.code == net::kTooLarge)
+      note_limit(method, fault.text, fault.code == raft::kBadCommand);
   }
-  const Operation& ended = run_.operations[operation];
-  if (on_write && ended.method->kind == Method::Kind::command)
-    on_write(marked(operation, {}), ended.reply, now() - began);
+  co_return std::nullopt;
 }
 
-Task<std::string> ServiceLoad::reply_to(raft::Client& client, bool uses_keys,
-                                        std::size_t operation) {
-  const Method& method = *run_.operations[operation].method;
-  if (method.kind == Method::Kind::query) {
-    const QueryAnswer answer = co_await client.read<QueryAnswer>("query", operation);
-    run_.operations[operation].positions.push_back(answer.first);
-    co_return answer.second;
-  }
-  const Object request = object_in(run_.operations[operation].request, method.request);
-  const raft::SharedBytes command = marked(operation, command_for(method, request.get()));
-  raft::SharedBytes result;
-  if (uses_keys) {  // read() repeats a call whatever has become of it, as a client of HTTP would
-    result =
-        co_await client.read<raft::SharedBytes>("propose_once", command, std::to_string(operation));
-  } else {
-    result = co_await client.write<raft::SharedBytes>("propose", command);
-  }
-  co_return text_of_result(service_, {.method = method.name}, result);
+void ServiceClients::note_limit(const Method& method, std::string_view error,
+                                bool is_command_too_large) {
+  history_.note(fmt::format("{} has failed: {}; see {}", method.name, quote(error),
+                            is_command_too_large ? "command_bytes_max, in configure()"
+                                                 : "raise_message_limit(), in on_start()"));
 }
 
-Task<> ServiceLoad::finish(Servers servers) {
-  for (const auto& [id, address] : servers) {
-    raft::Client client({address});
-    const QueryAnswer answer = co_await client.read<QueryAnswer>("query");
-    if (answer.first < seen_)
-      note("server " + std::to_string(id) + " lacks commands that were acknowledged");
+ServiceClients::Answer ServiceClients::refused(const Operation& operation,
+                                               const raft::Refused& refusal) {
+  if (refusal.code() == kThrew) {
+    history_.note((operation.method->kind == Method::Kind::query ? "the query " : "the command ") +
+                  name_of(*operation.method, operation.request) + " has thrown " +
+                  quote(refusal.message()));
   }
+  return {.reply = text_of(refusal)};
 }
 
 }  // namespace coracle::service_detail

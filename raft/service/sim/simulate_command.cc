@@ -20,6 +20,7 @@
 #include <coracle/raft/service/program_name.h>
 #include <coracle/raft/service/recorder/recording.h>
 #include <coracle/raft/service/sim/baseline_files.h>
+#include <coracle/raft/service/sim/crash_report.h>
 #include <coracle/raft/service/sim/script_process.h>
 #include <coracle/raft/service/sim/simulated_program.h>
 #include <coracle/raft/sim/random_script.h>
@@ -111,11 +112,11 @@ struct SimulateFlags {
   }
 
   [[nodiscard]] RandomScript drawn(std::uint64_t from_seed) const {
-    return RandomScript({.seed = from_seed,
-                         .servers = nodes.value_or(raft::sim::servers_of_seed(from_seed)),
-                         .time = time,
-                         .kinds = *raft::sim::parse_fault_kinds(faults),
-                         .operations_per_second = operations});
+    return script_for(*service, {.seed = from_seed,
+                                 .servers = nodes.value_or(raft::sim::servers_of_seed(from_seed)),
+                                 .time = time,
+                                 .kinds = *raft::sim::parse_fault_kinds(faults),
+                                 .operations_per_second = operations});
   }
 
   // Returns    the command that runs one seed again.
@@ -144,7 +145,7 @@ Outcome outcome_of(const PlayedScript& played) {
   const std::size_t end = std::min(failure.size(), failure.find('\n'));
   return {.failure = failure.substr(0, end),
           .details = failure.substr(std::min(failure.size(), end + 1)),
-          .is_mistake = failure != failure_of(played)};
+          .is_mistake = failure != failure_of(played) || !crash_report_in(played.errors).empty()};
 }
 
 Task<Outcome> play(const SimulateFlags& flags, std::uint64_t seed, std::string script) {
@@ -296,10 +297,12 @@ Task<> run_seeds(const SimulateFlags& flags, Tally& tally, std::uint64_t& next) 
   while (next - flags.seed < flags.seeds) {
     const std::uint64_t seed = next++;
     Outcome outcome = co_await play(plain, seed, flags.drawn(seed).text());
+    const bool hangs = outcome.failure.ends_with(kHangs);  // each further run would take as long
+    if (hangs) next = flags.seed + flags.seeds;
     const bool has_page = !outcome.failure.empty() && !flags.html.empty();
     if (has_page && flags.seeds > 1) {
       outcome.page = co_await write_page(flags, seed);
-      if (outcome.is_mistake && tally.take_turn_to_shrink()) {
+      if (outcome.is_mistake && !hangs && tally.take_turn_to_shrink()) {
         plain.seed = seed;
         const std::string script = co_await shrunk_script(plain, outcome.failure);
         outcome.script = outcome.page.substr(0, outcome.page.rfind('.')) + ".txt";
@@ -348,14 +351,16 @@ std::optional<int> check_service(const SimulateFlags& flags) {
     std::vector<std::string> scripts;
     while (scripts.size() < flags.seeds)
       scripts.push_back(flags.drawn(flags.seed + scripts.size()).text());
-    return save_baseline(service, scripts, flags.new_baseline);
+    return save_baseline(service, flags.seed, scripts, flags.new_baseline);
   }
   if (flags.prints || flags.shrinks) return std::nullopt;
+  if (!service.on_start.empty() && !service.simulates_on_start)
+    fmt::print(stderr, "{}: on_start() is left out: see simulate_on_start()\n", program_name());
   const std::string command = fmt::format("{} --seeds {}", flags.command_for(flags.seed),
                                           std::min<std::uint64_t>(flags.seeds, 3));
   std::istringstream words(command.substr(program_name().size()));
-  const auto [difference, failure] =
-      compare_with_another_process(service, {std::istream_iterator<std::string>(words), {}});
+  const auto [difference, failure] = compare_with_another_process(
+      service, flags.seed, {std::istream_iterator<std::string>(words), {}});
   // A clock that has ticked during that run may not tick during these.
   if (!failure.empty()) return run_command(run_all(flags, command + "   # " + failure));
   if (difference.empty()) return std::nullopt;

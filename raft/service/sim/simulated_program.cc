@@ -1,25 +1,50 @@
 #include <coracle/raft/service/sim/simulated_program.h>
 
 #include <coracle/raft/service/commands/commands.h>
-#include <coracle/raft/service/sim/service_load.h>
-#include <coracle/raft/sim/random_script.h>
+#include <coracle/raft/service/server/run_server.h>
+#include <coracle/raft/service/sim/crash_report.h>
+#include <coracle/raft/service/sim/simulated_service.h>
 #include <coracle/raft/sim/script/scenario.h>
 
 namespace coracle::service_detail {
 
 std::unique_ptr<raft::sim::Workload> workload_of(const Definition& service) {
-  return service.make_workload ? service.make_workload() : std::make_unique<ServiceLoad>(service);
+  return service.make_workload ? service.make_workload()
+                               : std::make_unique<SimulatedService>(service);
 }
 
 std::string why_not_simulated(const Definition& service) {
-  if (service.make_workload || service.draw) return {};
-  return "the simulator needs random commands: call random_request() of the service";
+  if (service.make_workload) return {};
+  if (!service.draw)
+    return "the simulator needs random commands: call random_request() of the service";
+  const std::string fault = validate(configured(service, {}));
+  return fault.empty() ? "" : "after configure(), with the defaults of all flags, " + fault;
 }
 
-std::string play_here(std::string_view script, raft::sim::Workload& workload) {
+raft::sim::RandomScript script_for(const Definition& service, raft::sim::RandomSetup setup) {
+  using raft::sim::FaultKind;
+  if (service.make_workload) return raft::sim::RandomScript(setup);
+  setup.is_service = true;
+  setup.has_outside = !service.on_simulation.empty();
+  const raft::Options options = configured(service, {});
+  if (!options.pre_vote || !options.check_quorum || !options.sticky_leader)
+    setup.kinds.erase(FaultKind::cut);
+  if (!options.passes_on) setup.kinds.erase(FaultKind::restore);
+  return raft::sim::RandomScript(setup);
+}
+
+std::string seed_prefix(std::uint64_t seed) { return "seed " + std::to_string(seed) + ": "; }
+
+std::string play_here(std::uint64_t seed, std::string_view script, raft::sim::Workload& workload) {
+  const bool is_service = dynamic_cast<SimulatedService*>(&workload) != nullptr;
+  std::optional<CrashReport> report;
+  if (is_service) report.emplace(seed_prefix(seed));
   raft::sim::ScenarioRun stage(nullptr, &workload);
   stage.when_begun([](raft::sim::RaftCluster& cluster) { cluster.world().trace().keep_last(1); });
-  return mistake_or_all(raft::sim::Scenario("script", script).run(stage).failure);
+  std::string failure = raft::sim::Scenario("script", script).run(stage).failure;
+  if (is_service && !workload.verdict().empty())
+    failure = workload.verdict().substr(kMistakeMark.size());
+  return failure.empty() ? "" : seed_prefix(seed) + failure;
 }
 
 std::string mistake_or_all(const std::string& failure) {
@@ -45,14 +70,15 @@ std::string Program::simulate(const SimulationOptions& options) const {
   if (!kinds) return "the faults must be all, none, or some of " + sim::all_fault_names();
   if (std::string why = why_not_simulated(definition()); !why.empty()) return why;
   for (std::uint64_t seed = options.seed; seed - options.seed < options.seeds; ++seed) {
-    const sim::RandomScript script({.seed = seed,
-                                    .servers = sim::servers_of_seed(seed),
-                                    .time = options.time,
-                                    .kinds = *kinds,
-                                    .operations_per_second = options.operations});
-    const std::string failure =
-        service_detail::play_here(script.text(), *workload_of(definition()));
-    if (!failure.empty()) return "seed " + std::to_string(seed) + ": " + failure;
+    const sim::RandomScript script =
+        script_for(definition(), {.seed = seed,
+                                  .servers = sim::servers_of_seed(seed),
+                                  .time = options.time,
+                                  .kinds = *kinds,
+                                  .operations_per_second = options.operations});
+    std::string failure =
+        service_detail::play_here(seed, script.text(), *workload_of(definition()));
+    if (!failure.empty()) return failure;
   }
   return {};
 }

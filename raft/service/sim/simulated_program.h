@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include <coracle/raft/service/definition.h>
+#include <coracle/raft/sim/random_script.h>
 #include <coracle/raft/sim/workload.h>
 
 namespace coracle::service_detail {
@@ -15,9 +16,17 @@ namespace coracle::service_detail {
 // Returns    why the service cannot be simulated; an empty text if it can.
 [[nodiscard]] std::string why_not_simulated(const Definition& service);
 
-// Plays a script in this process.
-//   Returns    why it has failed; an empty text if it has passed.
-[[nodiscard]] std::string play_here(std::string_view script, raft::sim::Workload& workload);
+// Returns    the script of a seed, without the faults that the service's options cannot survive.
+[[nodiscard]] raft::sim::RandomScript script_for(const Definition& service,
+                                                 raft::sim::RandomSetup setup);
+
+// Returns    `seed 7: `.
+[[nodiscard]] std::string seed_prefix(std::uint64_t seed);
+
+// Plays the script of a seed in this process.
+//   Returns    the seed, and why it has failed; an empty text if it has passed.
+[[nodiscard]] std::string play_here(std::uint64_t seed, std::string_view script,
+                                    raft::sim::Workload& workload);
 
 // Returns    only the service's mistake, if that is why a script has failed; else the whole
 // failure.

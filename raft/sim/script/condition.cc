@@ -20,7 +20,8 @@ constexpr std::string_view kUsage =
     "up A,B | down A,B\n"
     "answer NAME is=done|not_leader|disk_full|unknown|expired|refused|open [value=] [found=] "
     "[leader=]\n"
-    "map on A,B: KEY=VALUE ...   what they have applied; KEY=none if there is no such key\n"
+    "map on A,B: KEY=VALUE ...   what they have applied; KEY=none if there is no such key. Skipped "
+    "for a service\n"
     "logs equal [on A,B]         the same entries, and the same commit index\n"
     "watched [events=N] [expiries=N]   the watch has reached the last event\n"
     "clients done                no client is waiting for an answer\n"
@@ -127,8 +128,10 @@ Condition on_servers(Words& words) {
               [servers, asked](const ScenarioRun& run) {
                 const RaftCluster& cluster = run.cluster();
                 return std::ranges::all_of(servers, [&](ServerId id) {
-                  return cluster.is_up(id) &&
-                         std::ranges::all_of(asked, [&](const Comparison& wanted) {
+                  return cluster.is_up(id) && std::ranges::all_of(asked, [&](Comparison wanted) {
+                           if (wanted.name == "behaviour")
+                             wanted.value =
+                                 std::to_string(cluster.behaviour_for(std::stoull(wanted.value)));
                            return compares(value_of(cluster, id, wanted.name), wanted);
                          });
                 });
@@ -233,7 +236,7 @@ Condition applied_equal(Words& words) {
                   last = std::max(last, cluster.state(id).log().last().index);
                 }
                 return std::ranges::all_of(servers, [&](ServerId id) {
-                  return cluster.state(id).applied_index() == last;
+                  return cluster.state(id).applied_index() >= run.goal_for(last);
                 });
               },
           .found =

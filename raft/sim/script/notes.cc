@@ -74,7 +74,7 @@ std::string text_of(const ClientRequest& request) {
   if (const auto* read = std::get_if<AskedRead>(&request)) return "read " + read->key;
   if (std::holds_alternative<AskedTransfer>(request)) return "hand over to another server";
   const AskedCommand& asked = std::get<AskedCommand>(request);
-  std::string text = text_of(asked.command);
+  std::string text = asked.is_random ? "a random command" : text_of(asked.command);
   if (!asked.session) return text;
   return text + " (command " + std::to_string(asked.session->sequence) + " of session " +
          std::to_string(asked.session->session) + ")";
@@ -90,6 +90,7 @@ std::string text_of_result(const ClientRequest& request, const ClientAnswer& ans
   if (std::holds_alternative<AskedTransfer>(request)) {
     return "server " + std::to_string(answer.leader) + " leads now";
   }
+  if (std::get<AskedCommand>(request).is_random) return "done";
   const MapCommand& command = std::get<AskedCommand>(request).command;
   const std::string was = command.key + " was " + answer.result.found.value_or("absent");
   return answer.result.done ? "done; " + was + " before" : "not done, because " + was;

@@ -22,6 +22,7 @@ const Statement* find(std::string_view word) {
 
 Action parse_statement(Words& words, Cast& cast) {
   const std::string_view word = words.next("a statement");
+  if (word == "clients") cast.uses_service = true;
   if (word == "cluster") {
     if (!cast.all().empty()) words.fail("a scenario must have only one cluster");
     Action begin = parse_cluster(words, cast);
@@ -44,6 +45,7 @@ void wait_for(ScenarioRun& run, Duration time) {
   const Duration now = run.cluster().now() - TimePoint();
   demand(now <= time, "it is already " + print_duration(now));
   run.cluster().run_for(time - now);
+  run.begin_line();
 }
 
 // Reads `[at 12s] [try] STATEMENT`.
@@ -86,6 +88,7 @@ Scenario::Scenario(std::string name, std::string_view text) : name_(std::move(na
       throw ScriptError(error.line(), at(error.line()) + error.what() + hint_for(line.text));
     }
   }
+  uses_service_ = cast.uses_service;
   if (steps_.empty()) throw ScriptError(1, at(1) + "a scenario must begin with `cluster N`");
 }
 
@@ -98,9 +101,11 @@ Scenario::Outcome Scenario::run(ScenarioRun& run, const BeforeLine& before_line)
     return step.text.find("message ") != std::string::npos;
   };
   run.keep_messages(std::ranges::any_of(steps_, looks_at_messages));
+  if (uses_service()) run.use_service();
   for (const Step& step : steps_) {
     if (before_line) before_line(step.line, step.text);
     try {
+      run.begin_line();
       step.act(run);
     } catch (const Unmet& unmet) {
       return {.passed = false, .failure = at(step.line) + unmet.what()};

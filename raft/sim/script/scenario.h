@@ -47,6 +47,9 @@ class Scenario {
   //   Returns    the outcome. The cluster stays in `run`, for its trace.
   [[nodiscard]] Outcome run(ScenarioRun& run, const BeforeLine& before_line = {}) const;
 
+  // Returns    whether it is for a program's own server: it says `service`, or has clients.
+  [[nodiscard]] bool uses_service() const { return uses_service_; }
+
  private:
   struct Step {
     std::size_t line;
@@ -59,6 +62,7 @@ class Scenario {
   std::string name_;
   std::string claim_;
   std::vector<Step> steps_;
+  bool uses_service_ = false;
 };
 
 }  // namespace coracle::raft::sim

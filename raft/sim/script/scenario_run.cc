@@ -7,7 +7,9 @@
 namespace coracle::raft::sim {
 
 void ScenarioRun::begin(ClusterSetup setup) {
-  setup.workload = workload_;
+  auto* const service = dynamic_cast<HostedService*>(workload_);
+  if (service == nullptr) setup.workload = workload_;
+  if (uses_service_) setup.service = service;
   cluster_ = std::make_unique<RaftCluster>(setup);
   cluster_->observe(this);
   if (when_begun_) when_begun_(*cluster_);
@@ -38,7 +40,9 @@ void ScenarioRun::stop_clients() {
 }
 
 void ScenarioRun::finish_clients(const std::vector<ServerId>& through) {
-  clients_host().start([this, through] { return workload_->finish(cluster_->addresses(through)); });
+  coracle::sim::Host& host = clients_host();
+  if (HostedService* const service = cluster_->service()) service->settle(through);
+  host.start([this, through] { return workload_->finish(cluster_->addresses(through)); });
 }
 
 void ScenarioRun::cut_clients(const std::vector<ServerId>& servers, bool cut) {
@@ -104,6 +108,21 @@ void ScenarioRun::set_strangers(bool on) {
 }
 
 // ---- What happened ----
+
+void ScenarioRun::begin_line() {
+  last_before_line_ = 0;
+  if (!begun()) return;
+  for (const ServerId id : cluster_->ids()) {
+    if (cluster_->is_up(id))
+      last_before_line_ = std::max(last_before_line_, cluster_->state(id).log().last().index);
+  }
+}
+
+LogIndex ScenarioRun::goal_for(LogIndex index) const {
+  return cluster_->service() == nullptr || last_before_line_ == 0
+             ? index
+             : std::min(index, last_before_line_);
+}
 
 void ScenarioRun::mark() {
   marked_at_ = cluster_->now();

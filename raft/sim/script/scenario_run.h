@@ -47,6 +47,8 @@ class ScenarioRun final : private ClusterObserver {
   // Makes the cluster. The function passed to when_begun() is called with it before anything
   // happens.
   void begin(ClusterSetup setup);
+  // Before begin(): if the workload is a HostedService, the servers run it instead of the store.
+  void use_service() { uses_service_ = true; }
   void when_begun(std::function<void(RaftCluster& cluster)> begun) {
     when_begun_ = std::move(begun);
   }
@@ -94,6 +96,11 @@ class ScenarioRun final : private ClusterObserver {
   void restart_clones() { clones_.restart(); }
   [[nodiscard]] std::string clones_state() const { return clones_.state(); }
 
+  // A service may never stop writing, so it only has to catch up with the time when a line began.
+  //   Returns    `index` for the store; else no more than the last entry of any log at that time.
+  [[nodiscard]] LogIndex goal_for(LogIndex index) const;
+  void begin_line();
+
   // Conditions on events and messages consider only what happens after this.
   void mark();
   [[nodiscard]] TimePoint marked_at() const { return marked_at_; }
@@ -127,6 +134,8 @@ class ScenarioRun final : private ClusterObserver {
   std::optional<Strangers> strangers_;
   Clones clones_;
   Watcher watcher_;
+  LogIndex last_before_line_ = 0;
+  bool uses_service_ = false;
   bool keeps_messages_ = true;
   std::vector<MessageRecord> messages_;
   TimePoint marked_at_{};

@@ -52,6 +52,8 @@ class Cast {
   // Returns    "A, B, C".
   [[nodiscard]] std::string names() const;
 
+  bool uses_service = false;  // see Scenario
+
  private:
   std::map<std::string, ServerId, std::less<>> ids_;
 };

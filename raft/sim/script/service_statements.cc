@@ -1,4 +1,4 @@
-// The statements for watches and databases.
+// The statements for watches, databases and the world around a service.
 #include <array>
 #include <optional>
 #include <string>
@@ -35,7 +35,29 @@ Action parse_database(Words& words) {
   };
 }
 
-constexpr std::array<Statement, 2> kServiceStatements = {{
+Action parse_outside(Words& words) {
+  if (words.take("crash")) return [](ScenarioRun& run) { run.cluster().outside().crash(); };
+  if (words.take("start")) return [](ScenarioRun& run) { run.cluster().outside().restart(); };
+  const std::string what(words.next("crash, start, cut, slow or mend"));
+  if (what != "cut" && what != "slow" && what != "mend")
+    words.fail("write crash, start, cut, slow or mend");
+  const std::vector<ServerId> servers = words.servers();
+  const Duration latency = what == "slow" ? words.duration() : Duration();
+  return [what, servers, latency](ScenarioRun& run) {
+    RaftCluster& cluster = run.cluster();
+    for (const ServerId id : servers) {
+      if (what == "cut") cluster.outside().cut(cluster.host(id));
+      if (what == "slow") cluster.outside().slow_down(cluster.host(id), latency);
+      if (what == "mend") cluster.outside().mend(cluster.host(id));
+    }
+  };
+}
+
+constexpr std::array<Statement, 3> kServiceStatements = {{
+    {"outside",
+     "outside crash|start   (the hosts that a service has added) | outside cut|mend A,B | outside "
+     "slow A,B 200ms   (their links to these servers)",
+     parse_outside},
     {"watch",
      "watch [A,B]   (a client watches all keys through these servers, from where it stopped) | "
      "watch stop",
@@ -62,7 +84,7 @@ Condition watched_condition(Words& words) {
   const auto holds = [events, expiries](const ScenarioRun& run) {
     const Watcher& watcher = run.watcher();
     return watcher.position != WatchPosition() &&
-           watcher.position.index >= run.cluster().last_event() &&
+           watcher.position.index >= run.goal_for(run.cluster().last_event()) &&
            events.value_or(watcher.events) == watcher.events &&
            expiries.value_or(watcher.expiries) == watcher.expiries;
   };

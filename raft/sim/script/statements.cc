@@ -193,7 +193,8 @@ Action parse_run(Words& words) {
   if (!words.take("within")) words.fail("missing: within DURATION");
   const Duration limit = words.duration();
   return [condition, limit](ScenarioRun& run) {
-    const bool held = run.cluster().run_until([&] { return condition.holds(run); }, limit);
+    const bool held = run.cluster().run_until([&] { return condition.holds(run); },
+                                              run.cluster().stretched(limit));
     if (!held) throw Unmet(condition.text, condition.found(run));
   };
 }
@@ -254,6 +255,7 @@ constexpr std::string_view kClusterUsage =
     "[members=A,B] (the others wait to be added) [learners=C] [pre_vote=off] [check_quorum=off] "
     "[quick] [adaptive=off] (all timeouts are random) [apply_timeout=1s] "
     "[sticky_leader=off] [release=1] (of the data, and of the binaries at first) "
+    "[service] (the program's own server runs instead of the store; `clients` implies it) "
     "[snapshot_bytes=4096] [batch_bytes=500]   (of log entries between two snapshots, and of a "
     "message with entries or a piece of a snapshot)";
 
@@ -277,6 +279,10 @@ Action parse_cluster(Words& words, Cast& cast) {
   std::string learners;
   std::string members;
   while (!words.done()) {
+    if (words.take("service")) {
+      cast.uses_service = true;
+      continue;
+    }
     if (words.take("new")) {
       setup.is_new = true;
       continue;

@@ -1,16 +1,17 @@
 // The simulator names the mistakes of a service, and finds none in a correct one.
 #include <gtest/gtest.h>
 
-#include <regex>
 #include <unordered_set>
 
 #include <coracle/raft/client_codec.h>
 #include <coracle/raft/service.h>
 #include <coracle/raft/service/sim/baseline.h>
-#include <coracle/raft/service/sim/service_load.h>
 #include <coracle/raft/service/sim/simulated_program.h>
+#include <coracle/raft/service/sim/simulated_service.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/wall_time.h>
+
+#include "verdicts.h"
 
 namespace coracle::raft {
 namespace {
@@ -35,7 +36,11 @@ enum class Bug {
   broken_images,
   throws_next_day,
   late_refusal,
-  refused_timer
+  refused_timer,
+  no_timer,
+  aborts,
+  waits,
+  yields
 };
 Bug planted = Bug::none;
 
@@ -73,6 +78,8 @@ struct Leases {
     if (planted == Bug::late_refusal) ++stamp;
     if (holders.contains(acquire.lease) && planted != Bug::shared_lease) throw Refused("held");
     holders[acquire.lease] = acquire.worker;
+    if (planted == Bug::no_timer && acquire.worker == 2) return 0;
+    if (planted == Bug::aborts && holders.size() == 3) std::abort();
     if (planted == Bug::throws_next_day) step.set_timer("day", 24h, Lapse{99});
     const bool is_shorter =
         planted == Bug::shorter_lease || (planted == Bug::shorter_in_2 && step.behaviour >= 2);
@@ -121,6 +128,17 @@ Service<Leases> leases_with(Bug bug) {
       return !before.holders.contains(held.first) || before.holders.at(held.first) == held.second;
     });
   });
+  leases.invariant("every lease has a timer", [](const Leases& state, const TimersAndEvents& set) {
+    return std::ranges::all_of(state.holders,
+                               [&](const auto& held) {
+                                 const std::string key = std::to_string(held.first);
+                                 return set.has_timer(key) &&
+                                        set.timer<Lapse>(key).value().lease == held.first &&
+                                        !set.timer<Acquire>(key) &&
+                                        set.timers().at(key).due <= set.steady_time() + 2s;
+                               }) &&
+           set.timers().size() == state.holders.size() + set.timers().count("day");
+  });
   return leases;
 }
 
@@ -137,6 +155,8 @@ struct Toggles final : StateMachine {
     for (const Command& command : commands) {
       const std::uint64_t number = unpack<Lapse>(command).value().lease;
       if (planted == Bug::throws && on.size() > 2) throw std::runtime_error("full");
+      while (planted == Bug::waits && number == 3) co_await sleep_for(1s);
+      while (planted == Bug::yields && number == 3) co_await yield();
       if (on.erase(number) == 0) on.insert(number);
     }
     co_return std::vector<SharedBytes>(commands.size());
@@ -169,16 +189,6 @@ Service<Toggles> toggles_with(Bug bug) {
     return Lapse{random.below(5)};
   });
   return toggles;
-}
-
-testing::AssertionResult says(const std::string& text, const char* pattern) {
-  if (std::regex_search(text.substr(0, text.find('\n')), std::regex(pattern)))
-    return testing::AssertionSuccess();
-  return testing::AssertionFailure() << text;
-}
-
-testing::AssertionResult finds(const Program& service, const char* pattern) {
-  return says(service.simulate({.seeds = 100, .time = 10s}), pattern);
 }
 
 TEST(SimulatedService, PassesIfItIsCorrect) {
@@ -215,6 +225,20 @@ TEST(SimulatedService, MustKeepItsInvariants) {
                     "\"a lease has one holder\" is broken by entry .*acquire"));
 }
 
+TEST(SimulatedService, MustSetTheTimersThatAnInvariantDemands) {
+  EXPECT_TRUE(finds(leases_with(Bug::no_timer), "has a timer\" is broken by entry .*\"worker\":2"));
+}
+
+TEST(SimulatedService, MustReturnFromApply) {
+  EXPECT_TRUE(finds(toggles_with(Bug::waits), "^seed 1: apply.. of entry .*:3.. still waits"));
+  EXPECT_TRUE(finds(toggles_with(Bug::yields), "^seed 1: apply.. of entry .*:3.. hangs"));
+}
+
+TEST(SimulatedServiceDeathTest, NamesTheSeedAndTheCommand) {
+  EXPECT_DEATH(static_cast<void>(leases_with(Bug::aborts).simulate({.seed = 2})),
+               "seed 2: apply.. of entry [0-9]+ .acquire .* has aborted\n  the latest commands");
+}
+
 TEST(SimulatedService, MustNotThrow) {
   EXPECT_TRUE(finds(leases_with(Bug::throws_next_day), "has thrown \"next day\""));
   EXPECT_TRUE(finds(leases_with(Bug::throws), "acquire.* has thrown \"map::at\""));
@@ -231,8 +255,8 @@ TEST(SimulatedService, NeedsRandomRequests) {
 }
 
 std::vector<service_detail::Logged> log_of(const Program& service) {
-  service_detail::ServiceLoad load(service.definition());
-  EXPECT_EQ(play_here("cluster 3\nclients 2 rate=20\nrun 5s\n", load), "");
+  service_detail::SimulatedService load(service.definition());
+  EXPECT_EQ(play_here(1, "cluster 3\nclients 2 rate=20\nrun 5s\n", load), "");
   return load.log();
 }
 
@@ -265,6 +289,14 @@ TEST(SimulatedService, MustNotChangeWithoutANewVersion) {
   EXPECT_TRUE(says(
       check_baseline(released.definition(), make_baseline(wider.definition(), {log_of(wider)})),
       "`acquire.request.is_forced`, so it must keep"));
+}
+
+TEST(SimulatedService, HasNoStatesToCompareWithoutImages) {
+  for (const Bug bug : {Bug::none, Bug::no_images}) {
+    const Service<Toggles> toggles = toggles_with(bug);
+    const std::string baseline = make_baseline(toggles.definition(), {log_of(toggles)});
+    EXPECT_EQ(service_detail::mostly_lacks_states(baseline), bug == Bug::no_images);
+  }
 }
 
 enum class Few : std::uint8_t { one };
@@ -320,7 +352,7 @@ TEST(SimulatedService, MustBeLinearizable) {
   EXPECT_TRUE(says(verdict("acquire", {.reply = "1"}), "is lost"));
   EXPECT_TRUE(says(verdict("acquire", {.positions = {1}, .has_failed = true}), "nevertheless"));
   EXPECT_TRUE(says(verdict("acquire", {.positions = {1}, .reply = "0"}), "another reply"));
-  EXPECT_TRUE(says(verdict("acquire", {.seen_before = 1, .positions = {1}}), "ended earlier"));
+  EXPECT_TRUE(says(verdict("acquire", {.seen_before = 1, .positions = {1}}), "before it was sent"));
   EXPECT_TRUE(
       says(verdict("holders", {.seen_before = 2, .positions = {1}, .reply = "1"}), "stale"));
 }

@@ -1,0 +1,32 @@
+// Puts one server together, and runs it: for `serve`, `demo` and `simulate`.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include <coracle/raft/service/definition.h>
+#include <coracle/raft/service_server.h>
+
+namespace coracle::service_detail {
+
+// Where the simulator looks into a server. In production, all are empty.
+struct ServerHooks {
+  // Return     what the node gets instead, which borrows the argument.
+  std::function<std::unique_ptr<raft::Transport>(raft::Transport&)> wrap_transport;
+  std::function<std::unique_ptr<raft::StateMachine>(raft::StateMachine&)> wrap_machine;
+
+  raft::EventSink events;
+  raft::TimeoutSource timeouts;
+  std::function<void(raft::ServiceServer&)> assembled;  // before Program::on_start()
+  std::function<Task<>(raft::Node&)> run_node;          // awaits Node::run()
+};
+
+// Returns    the options after Program::configure().
+[[nodiscard]] raft::Options configured(const Definition& service, raft::Options options);
+
+// As Program::serve(), for options that are configured.
+//   Borrows    `service` until it returns.
+[[nodiscard]] Task<> run_server(const Definition& service, raft::ServerSetup setup,
+                                ServerHooks hooks);
+
+}  // namespace coracle::service_detail

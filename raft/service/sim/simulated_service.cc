@@ -1,0 +1,271 @@
+#include <coracle/raft/service/sim/simulated_service.h>
+
+#include <algorithm>
+#include <utility>
+
+#include <coracle/raft/disk_options.h>
+#include <coracle/raft/rpc_transport.h>
+#include <coracle/raft/service/server/run_server.h>
+#include <coracle/raft/service/sim/crash_report.h>
+#include <coracle/raft/service/sim/report.h>
+#include <coracle/raft/sim/simulated_server.h>
+#include <coracle/runtime/duration_text.h>
+
+namespace coracle::service_detail {
+namespace {
+
+using namespace std::chrono_literals;
+using net::sim::Network;
+
+constexpr std::uint16_t kApiPort = 7080;
+
+// Real TLS would make runs differ, so the simulated network says who a peer is.
+class NoEncryption final : public net::Encryption {
+ public:
+  Task<net::Stream> accept(net::Stream plain) const override { co_return std::move(plain); }
+  Task<net::Stream> connect(net::Stream plain, std::string /*server*/) const override {
+    co_return std::move(plain);
+  }
+  [[nodiscard]] WallTime expires() const override { return WallTime::max(); }
+};
+
+const NoEncryption kNoEncryption;
+
+}  // namespace
+
+SimulatedService::SimulatedService(const Definition& service) : service_(service) {
+  service_.make_machine = [&service](const std::string& /*directory*/) {
+    return service.make_machine("");
+  };
+  service_.configure_log.emplace_back(
+      [](raft::DiskLogOptions& log) { log.segment_bytes = raft::sim::kSegmentBytes; });
+  if (!service.simulates_on_start) service_.on_start.clear();
+  for (Method& method : service_.methods) {
+    if (!method.encode) continue;
+    method.encode = [this, &method, encode = method.encode](const void* request) {
+      raft::SharedBytes command = encode(request);
+      history_.encoded(method, Value(method.request, request).packed(), command);
+      return command;
+    };
+  }
+}
+
+SimulatedService::Kind SimulatedService::begin(raft::sim::RaftCluster& cluster) {
+  cluster_ = &cluster;
+  plan_.random = Random(~cluster.world().seed());  // other numbers than the script's
+  for (const auto& [id, address] : cluster.addresses(cluster.ids())) {
+    plan_.servers.push_back(address);
+    plan_.apis.emplace_back(Network::address_of(cluster.host(id), kApiPort));
+    watch_log(cluster.host(id), true);
+  }
+  for (const auto& prepare : service_.on_simulation) prepare(plan_);
+  add_hosts();
+  if (!service_.on_start.empty() || !plan_.hosts.empty() || !plan_.subject.empty())
+    history_.expect_own_code();
+  Kind kind;
+  const std::string failure = mistake_found_by([&]() -> Task<> {
+    const Replica replica = co_await Replica::open(service_);
+    kind = {replica.machine().state_machine_name(), replica.machine().newest_behaviour()};
+  });
+  if (!failure.empty()) throw Mistake(failure);
+  return kind;
+}
+
+// ---- Servers ----
+
+// A script's small snapshots and batches are faults, so they stay. Its timeouts are like flags,
+// which configure() may change; but that may count on their defaults.
+raft::Options SimulatedService::options_for(const raft::Options& given) const {
+  const raft::Options usual;
+  raft::Options options = configured(service_, given);
+  if (!validate(options).empty()) {
+    options = given;
+    options.timing = usual.timing;
+    options = configured(service_, options);
+  }
+  if (given.snapshot_log_bytes < usual.snapshot_log_bytes)
+    options.snapshot_log_bytes = given.snapshot_log_bytes;
+  if (given.replication.batch_bytes < usual.replication.batch_bytes)
+    options.replication.batch_bytes = given.replication.batch_bytes;
+  options.joins = given.joins;
+  options.newest_release = given.newest_release;
+  options.keep_release = given.keep_release;
+  return options;
+}
+
+// Faults end a server, too: before it is assembled, or through its node.
+Task<> SimulatedService::run_server(raft::sim::SimulatedServer& server, raft::Options options) {
+  const raft::ServerSetup setup{.id = server.id,
+                                .members = server.members,
+                                .listen = server.address(),
+                                .api = server.address().with_port(kApiPort),
+                                .data = server.directory,
+                                .options = options,
+                                .encryption = plan_.subject.empty() ? nullptr : &kNoEncryption,
+                                .insecure = true};
+  raft::sim::WireTap* wire = nullptr;
+  bool is_to_blame = false;
+  ServerHooks hooks;
+  hooks.wrap_transport = [&](raft::Transport& transport) {
+    auto tap = server.wire_tap_on(transport);
+    wire = tap.get();
+    return tap;
+  };
+  hooks.wrap_machine = [&](raft::StateMachine& own) {
+    return std::make_unique<raft::sim::SimulatedMachine>(
+        server, std::make_unique<RecordedMachine>(own, history_, machines_, server.id));
+  };
+  hooks.events = server.events();
+  hooks.timeouts = server.timeout_source();
+  hooks.assembled = [&](raft::ServiceServer& whole) {
+    whole.api().on_response(ServiceClients::seal);
+    is_to_blame = true;
+  };
+  hooks.run_node = [&](raft::Node& node) -> Task<> {
+    try {
+      co_await server.run(node, *wire, nullptr);
+    } catch (const std::exception&) {
+      is_to_blame = false;
+      throw;
+    }
+  };
+  try {
+    co_await service_detail::run_server(service_, setup, hooks);
+  } catch (const Canceled&) {
+    throw;
+  } catch (...) {
+    if (is_to_blame) {
+      history_.note("on_start() or a task of it has ended server " + server.host.name() +
+                    ": it has thrown " + quote(describe_exception(std::current_exception())));
+    }
+    throw;
+  }
+}
+
+// Servers survive the exceptions of their handlers, whatever the protocol, and only log them.
+void SimulatedService::watch_log(coracle::sim::Host& host, bool is_server) {
+  host.options().log_sink = [this, &host, is_server](std::string_view line) {
+    if (!is_server && !history_.is_open()) return;
+    for (const std::string_view event :
+         {" http_failed ", " rpc_method_threw ", " handler_threw "}) {
+      const std::size_t found = line.find(event);
+      if (found == line.npos) continue;
+      std::string_view facts = line.substr(found + event.size());
+      if (facts.starts_with("peer=")) facts.remove_prefix(facts.find(' ') + 1);
+      history_.note(fmt::format("a {} of {} {} has thrown an unexpected exception: {}",
+                                event == " http_failed " ? "route" : "handler",
+                                is_server ? "server" : "the host", host.name(),
+                                facts.substr(0, facts.rfind(" count="))));
+    }
+  };
+}
+
+void SimulatedService::after_pass(const raft::sim::SimulatedServer* server) {
+  if (history_.has_mistake()) throw Mistake("the service has made a mistake");
+  if (server != nullptr && server->node != nullptr) history_.look_at(server->node->state().log());
+  CrashReport::made_progress();
+}
+
+// ---- The world outside ----
+
+void SimulatedService::add_hosts() {
+  for (const auto& [name, main] : plan_.hosts) {
+    coracle::sim::Host& host = cluster_->world().add_host("outside-" + name);
+    cluster_->network().set_addresses(name, {Network::address_of(host, 0)});
+    cluster_->outside().add(host);
+    watch_log(host, false);
+    host.start(&SimulatedService::run_host, this, name, std::cref(main));
+  }
+  if (plan_.subject.empty()) return;
+  cluster_->network().set_certificates([this](const net::Address& peer) -> net::sim::Certificate {
+    for (const auto& host : cluster_->world().hosts()) {
+      const bool is_client = host->name() == "clients" || host->name().starts_with("outside-");
+      if (is_client && Network::address_of(*host, peer.port()) == peer)
+        return {.subject = plan_.subject};
+    }
+    return {.subject = "CN=member", .name = std::string(raft::RpcTransportOptions().member_name)};
+  });
+}
+
+// After the verdict, a restore may lose what the host has seen.
+Task<> SimulatedService::run_host(std::string name, const std::function<Task<>()>& main) {
+  try {
+    co_await main();
+  } catch (const std::exception& thrown) {
+    if (history_.is_open())
+      history_.note("the host " + name + " has thrown " + quote(thrown.what()));
+  }
+}
+
+// ---- The end ----
+
+raft::LogIndex SimulatedService::last_command() const {
+  return log().empty() ? 0 : log().back().at.index;
+}
+
+const raft::StateMachine* SimulatedService::machine_at(raft::LogIndex index) const {
+  for (const auto& [id, machine] : machines_) {
+    if (machine->idle() != nullptr && cluster_->is_up(id) &&
+        cluster_->state(id).applied_index() >= index)
+      return machine->idle();
+  }
+  return nullptr;
+}
+
+void SimulatedService::settle(const std::vector<raft::ServerId>& servers) {
+  if (!history_.is_open()) return;
+  const raft::LogIndex last = last_command();
+  for (const raft::ServerId id : servers) {
+    const auto has_all = [&] {
+      return cluster_->is_up(id) && cluster_->state(id).applied_index() >= last;
+    };
+    if (!cluster_->run_until(has_all, cluster_->stretched(15s)))
+      throw std::runtime_error(
+          fmt::format("server {} has not applied entry {}", cluster_->name(id), last));
+  }
+  for (const SimulationPlan::FinalCheck& check : plan_.checks) check_at_end(check);
+}
+
+void SimulatedService::check_at_end(const SimulationPlan::FinalCheck& check) {
+  const std::string name = "the check " + quote(check.rule);
+  const TimePoint end = deadline_after(cluster_->now(), check.within);
+  for (;; cluster_->run_for(100ms)) {
+    const raft::StateMachine* machine = nullptr;
+    const auto can_read = [&] { return (machine = machine_at(last_command())) != nullptr; };
+    if (!cluster_->run_until(can_read, cluster_->stretched(15s)))
+      throw std::runtime_error("no server has applied all commands");
+    const CrashReport::Activity activity(name, CrashReport::kAllCommands);
+    try {
+      if (check.holds(*machine)) return;
+    } catch (const std::exception& thrown) {
+      return history_.note(name + " has thrown " + quote(thrown.what()));
+    }
+    if (cluster_->now() < end) continue;
+    return history_.note(
+        name + " still fails " + print_duration(check.within) +
+        " after the clients have stopped\n  the state: " + summary_of(service_, *machine));
+  }
+}
+
+Task<> SimulatedService::finish(Servers servers) {
+  std::vector<net::HostPort> apis;
+  for (const auto& [id, address] : servers) apis.push_back(plan_.apis[id - 1]);
+  return clients_.finish(std::move(apis));
+}
+
+std::string SimulatedService::verdict() const {
+  const std::string mistake = cluster_ == nullptr ? "" : history_.verdict();
+  return mistake.empty() ? "" : std::string(kMistakeMark) + mistake;
+}
+
+std::string SimulatedService::describe_command(std::span<const std::byte> command) const {
+  return cluster_ == nullptr ? "" : history_.describe(command);
+}
+
+std::string SimulatedService::describe_server(raft::ServerId server) const {
+  const raft::StateMachine* const machine = machines_.at(server)->idle();
+  const std::string text = machine == nullptr ? "" : summary_of(service_, *machine);
+  return text.empty() ? "..." : text;
+}
+
+}  // namespace coracle::service_detail
