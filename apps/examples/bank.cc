@@ -4,6 +4,7 @@
 #include <string>
 
 #include <coracle/raft/service_server.h>
+#include <coracle/raft/service_simulation.h>
 #include <coracle/runtime/flags.h>
 
 using namespace coracle;
@@ -78,6 +79,13 @@ int main(int argc, char** argv) {
     const std::string account = std::to_string(random.below(5));
     if (random.chance(0.5)) return Balance{account};
     return Deposit{account, 100};
+  });
+  bank.simulate_on_start();
+  bank.on_simulation([](raft::ServiceSimulation<Bank>& simulation) {
+    simulation.call_as("CN=admin");
+    simulation.random_http_request([](const Bank&, Random& random) {
+      return net::HttpClientRequest("GET", "/statement/" + std::to_string(random.below(6)));
+    });
   });
   return bank.main(argc, argv);
 }

@@ -13,7 +13,7 @@ if(CORACLE_GIT_URL)
   FetchContent_Declare(Coracle GIT_REPOSITORY ${CORACLE_GIT_URL} GIT_TAG ${CORACLE_GIT_TAG})
   FetchContent_MakeAvailable(Coracle)
 else()
-  find_package(Coracle 0.3 REQUIRED COMPONENTS service)
+  find_package(Coracle 0.4 REQUIRED COMPONENTS service)
 endif()
 
 add_executable(counter counter.cc)
@@ -21,3 +21,4 @@ target_link_libraries(counter PRIVATE Coracle::service)
 
 enable_testing()
 add_test(NAME simulate COMMAND counter simulate --seeds 10 --time 20s)
+add_test(NAME baseline COMMAND counter simulate --baseline ${PROJECT_SOURCE_DIR}/v1.baseline)

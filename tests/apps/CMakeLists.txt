@@ -62,7 +62,7 @@ coracle_app(careless_service SOURCES careless_service.cc USES service)
 add_test(NAME apps:services COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/services_test.py
   $<TARGET_FILE_DIR:coracle>)
 set_tests_properties(apps:services PROPERTIES TIMEOUT 900)
-coracle_test_part(long:examples PROGRAMS bank careless_service coracle jobs TESTS apps:services)
+coracle_test_part(long:examples PROGRAMS bank careless_service coracle jobs outbox TESTS apps:services)
 
 # A sanitizer keeps freed memory, and an emulator adds its own.
 if(NOT CORACLE_SANITIZE AND NOT CMAKE_CROSSCOMPILING)

@@ -1,4 +1,6 @@
 // A service with the mistake that the variable MISTAKE names, for services_test.py.
+#undef NDEBUG
+#include <cassert>
 #include <cstdlib>
 #include <ctime>
 #include <iostream>
@@ -20,11 +22,28 @@ struct Pick {
 };
 CORACLE_FIELDS(Pick, from)
 
+volatile bool goes_on = true;
+
+std::uint64_t descend(const volatile std::uint64_t& depth) {
+  const volatile std::uint64_t deeper = depth + 1;
+  return goes_on ? descend(deeper) + deeper : 0;
+}
+
+void fail_fatally() {
+  assert(kMistake != "assertion");
+  if (kMistake == "recursion") descend(ticks);
+  if (kMistake == "exit") std::exit(0);
+  if (kMistake == "rare abort" && is_other_process) std::abort();
+  if (kMistake == "rare end" && is_other_process) std::_Exit(4);
+  while (kMistake == "loop" && goes_on) continue;
+}
+
 struct Picker {
   std::uint64_t picks = 0;
 
   std::uint64_t apply(Pick pick, raft::Step& /*step*/) {
     std::cerr << "some output for debugging\n";
+    if (picks == 2 || kMistake.starts_with("rare")) fail_fatally();
     if (kMistake == "refusal") throw raft::Refused("never");
     if (kMistake.starts_with("rare")) return is_other_process ? ++ticks : 0;
     if (kMistake == "seconds") return static_cast<std::uint64_t>(std::time(nullptr));
@@ -42,6 +61,7 @@ int main(int argc, char** argv) {
   if (is_other_process && kMistake == "rare exit") return 3;
   raft::Service<Picker> picker("picker");
   picker.command<Pick>("pick");
+  if (kMistake == "assertion") picker.run_on_thread();
   picker.random_request([](const Picker&, Random& random) { return Pick{random.below(10'000)}; });
   picker.invariant("few picks", [](const Picker& state) { return state.picks < 3; });
   return picker.main(argc, argv);

@@ -1,9 +1,10 @@
-"""Services with real processes: the examples jobs and bank, and the store's HTTP API.
+"""Services with real processes: the examples jobs, bank and outbox, and the store's HTTP API.
 
 usage: services_test.py FOLDER_OF_THE_PROGRAMS [TEST...]
 """
 import concurrent.futures
 import http.client
+import http.server
 import json
 import pathlib
 import re
@@ -258,6 +259,10 @@ class Bank(WithService):
         for host, status in (("other.example", 403), ("Bank.Example:443", 200), ("[::1]:1", 200)):
             self.assertEqual(self.open("/openapi.json", headers={"Host": host}).status, status)
 
+    def test_simulate(self):
+        self.assertEqual(self.command("simulate", "--seeds", 4, "--time", "20s"),
+                         "4 passed, 0 failed\n")
+
     def test_many_clients_on_every_server(self):
         self.begin()
         with concurrent.futures.ThreadPoolExecutor(32) as pool:
@@ -266,6 +271,33 @@ class Bank(WithService):
                 range(600)))
         self.assertEqual(answers[::2], answers[1::2])
         self.assertCountEqual(answers[::2], range(1, 301))
+
+
+class Outbox(WithService):
+    name = "outbox"
+
+    def test_retries_until_the_webhook_accepts(self):
+        received = []
+
+        class Webhook(http.server.BaseHTTPRequestHandler):
+            def do_POST(self):
+                record = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+                received.append((record["text"], self.headers["Fencing-Token"].isdigit()))
+                self.send_response_only(500 if len(received) == 1 else 204)
+                self.end_headers()
+
+        webhook = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), Webhook))
+        threading.Thread(target=webhook.serve_forever).start()
+        self.addCleanup(webhook.shutdown)
+        self.begin(1, ["--webhook", f"http://127.0.0.1:{webhook.server_port}/"])
+        for text in "ab":
+            self.ask("/add", {"text": text})
+        self.until(lambda: self.ask("/backlog") == (200, 0))
+        self.assertEqual(received[:2] + received[-1:], [("a", True), ("a", True), ("b", True)])
+
+    def test_simulate(self):
+        self.assertEqual(self.command("simulate", "--seeds", 4, "--time", "20s"),
+                         "4 passed, 0 failed\n")
 
 
 class Careless(WithService):
@@ -281,15 +313,34 @@ class Careless(WithService):
 
     def test_reports_what_fails_only_in_the_other_process(self):
         self.assertRegex(self.simulate("rare tick"),
-                         r"(?s)one of two runs: .*entry \d+ \(pick.*\n1 passed, 1 failed")
+                         r"(?s)one of two runs: seed 1: .*entry \d+ \(pick.*\n1 passed, 1 failed")
         self.assertIn("has ended with status 3", self.simulate("rare exit"))
+        self.assertRegex(self.simulate("rare abort"), r"two runs: seed 1: apply.* has aborted")
+        self.assertIn("status 4 while recording seed 1", self.simulate("rare end"))
+        self.assertIn("# seed 1: apply() is not deterministic", self.simulate("order"))
+
+    def test_names_the_command_that_ends_the_process(self):
+        history = self.folder / "history"
+        for mistake, ending in (("assertion", "has aborted: .*Assertion .kMistake"),
+                                ("recursion", r"has crashed \(SIGSEGV"),
+                                ("exit", "has called exit"), ("loop", "hangs")):
+            self.enterContext(unittest.mock.patch.dict("os.environ", MISTAKE=mistake))
+            said = self.command("simulate", "--seed", 3, "--history", history, status=1)
+            *before, last = map(json.loads, history.read_text("utf-8").splitlines())
+            history.unlink()
+            self.assertEqual([each["reply"] for each in before], ["1", "2"])
+            self.assertRegex(
+                said, rf"--seed 3 .*# apply\(\) of entry {last['entry']} \(pick .*\) {ending}")
+            self.assertIn(before[0]["command"] + ") -> 1", said)
 
     def test_the_other_process_understands_all_flags(self):
         said = self.simulate("refusal", "--faults", "", "--seed", 2**64 - 2, status=0)
         self.assertIn("2 passed, 0 failed", said)
 
     def test_warns_of_a_command_that_never_succeeds(self):
-        self.assertIn("`pick` has never succeeded", self.simulate("refusal", status=0))
+        said = self.simulate("refusal", status=0)
+        self.assertIn("`pick` has never succeeded", said)
+        self.assertRegex(said, "over HTTP has never succeeded.*status 409")
 
     def test_writes_a_replay_and_a_shrunk_script(self):
         said = self.simulate("invariant", "--html", self.folder)

@@ -35,7 +35,7 @@ CORACLE_FIELDS(Shelves, counts)
 
 class Stock : public shop::StockBase {
  public:
-  explicit Stock(raft::ServiceServer& server) : server_(server) {}
+  explicit Stock(raft::ServerOf<Shelves>& server) : server_(server) {}
 
   Task<shop::Level> Change(net::GrpcContext& call, const shop::ChangeRequest& request) override {
     const Move move{request.item(), request.by()};
@@ -43,28 +43,29 @@ class Stock : public shop::StockBase {
     if (!request.request_id().empty())
       key.emplace(call.request().peer_subject() + "\n" + request.request_id());
     shop::Level level;
-    level.set_count(co_await server_.call<std::int64_t>(move, key));
+    level.set_count(co_await server_.call(move, key));
     co_return level;
   }
 
   Task<shop::Level> Count(net::GrpcContext&, const shop::CountRequest& request) override {
     const Look look{request.item()};
     shop::Level level;
-    level.set_count(co_await server_.call<std::int64_t>(look));
+    level.set_count(co_await server_.call(look));
     co_return level;
   }
 
  private:
-  raft::ServiceServer& server_;
+  raft::ServerOf<Shelves>& server_;
 };
 
 int main(int argc, char** argv) {
   raft::Service<Shelves> stock("grpc_stock");
   stock.command<Move>("move");
   stock.query<Look>("look");
-  stock.on_start([](raft::ServiceServer& server) {
+  stock.on_start([](raft::ServerOf<Shelves>& server) {
     net::GrpcServer::add_to(server.api()).add(std::make_unique<Stock>(server));
   });
+  stock.simulate_on_start();
   stock.random_request(
       [](const Shelves&, Random& random) { return Move{"tea", random.chance(0.5) ? 2 : -3}; });
   return stock.main(argc, argv);

@@ -91,5 +91,10 @@ int main(int argc, char** argv) {
     }
     return true;
   });
+  jobs.invariant("every lease has a timer", [](const Queue& now, const raft::TimersAndEvents& set) {
+    for (const auto& [id, job] : now.jobs)
+      if (job.state == "leased" && !set.has_timer(id)) return false;
+    return true;
+  });
   return jobs.main(argc, argv);
 }
