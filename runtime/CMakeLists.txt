@@ -47,6 +47,7 @@ coracle_library(runtime
     uv/descriptor_limit.cc
     uv/failed_writes.cc
     uv/forks.cc
+    uv/last_words.cc
     uv/output_pipe.cc
     uv/perform_file.cc
     uv/process_tree.cc

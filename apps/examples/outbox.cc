@@ -51,7 +51,7 @@ Task<Record> oldest_record(raft::ServerOf<Outbox>& server) {
 
 Task<> deliver(raft::ServerOf<Outbox>& server, std::string url, raft::Leadership leadership) {
   net::HttpClient client({.timeout = 2s});
-  for (Duration pause{};; co_await sleep_for(pause)) {
+  for (Duration pause = 0s;; co_await sleep_for(pause)) {
     pause = std::clamp<Duration>(2 * pause, 50ms, 5s);
     try {
       const Record record = co_await oldest_record(server);
@@ -65,7 +65,7 @@ Task<> deliver(raft::ServerOf<Outbox>& server, std::string url, raft::Leadership
       }
       const Delivered delivered{record.id};
       co_await server.call(delivered, leadership);  // only now: a crash before this repeats it
-      pause = {};
+      pause = 0s;
     } catch (const Error& error) {
       log_warn("event=delivery_failed error={}", quote(error.what()));
     }

@@ -51,8 +51,8 @@ std::vector<RandomScript::Fault> RandomScript::draw_outside(Random& random) cons
   const auto span = [&](Duration longest) { return random.between(1ms, longest) / 1ms * 1ms; };
   std::vector<Fault> faults;
   for (Duration at = span(5s); at < time_; at += span(10s)) {
-    const std::string servers =
-        random.chance(0.5) ? "all" : std::to_string(1 + random.below(servers_));
+    std::string servers = "all";
+    if (!random.chance(0.5)) servers = std::to_string(1 + random.below(servers_));
     const std::array<std::array<std::string, 2>, 3> kinds = {
         {{"crash", "start"},
          {"cut " + servers, "mend " + servers},

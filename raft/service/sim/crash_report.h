@@ -1,17 +1,14 @@
 // Explains a simulation that does not return: it crashes, fails an assertion, exits or hangs.
 #pragma once
 
-#include <atomic>
-#include <csignal>
-#include <ctime>
 #include <list>
 #include <map>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include <coracle/raft/types.h>
+#include <coracle/runtime/core/last_words.h>
 
 namespace coracle {
 class Fiber;
@@ -22,9 +19,8 @@ class SimProcess;
 
 namespace coracle::service_detail {
 
-// While it lives, a fatal signal first writes to standard error what this thread was doing, and the
-// commands before that. Then the earlier handler gets the signal, so that sanitizers and core dumps
-// work. Ten seconds without progress abort the process in the same way, except in a debugger.
+// While it lives, the LastWords of this thread say on standard error what the thread was doing, and
+// list the commands before that.
 // All texts are prepared beforehand, because a crashed process cannot allocate memory.
 //
 // The static functions and Activity concern this thread's report, and do nothing without a report.
@@ -38,7 +34,7 @@ class CrashReport {
   ~CrashReport();
 
   // From now on, nothing counts as a hang.
-  void stop_ticks();
+  void stop_ticks() { last_words_.stop_ticks(); }
 
   // What the current task does while this object lives: `apply() of entry 7 (...)`.
   class Activity {
@@ -68,23 +64,15 @@ class CrashReport {
   static void set_command(raft::LogIndex index, std::string line, std::string history_line);
 
  private:
-  static void on_fatal_signal(int number, siginfo_t* info, void* context);
-  static void on_tick(int number);
-  static void on_exit();
   [[nodiscard]] const Activity* culprit() const;
-  void write(std::string_view ending);
+  void write(std::string_view ending) const;
 
   const std::string prefix_;
   const std::string history_path_;
   std::list<const Activity*> activities_;  // the newest first
   std::map<raft::LogIndex, std::pair<std::string, std::string>> commands_;
-  std::vector<std::byte> stack_;  // for the handlers, in case the thread's own has overflowed
-  stack_t earlier_stack_{};
-  std::optional<timer_t> ticks_;
-  std::atomic<int> idle_ticks_ = 0;
+  LastWords last_words_{[this](std::string_view ending) { write(ending); }};
 };
-
-inline constexpr std::string_view kHangs = "hangs: it has not returned for 10 s";
 
 // Returns    the report in the standard error of a process, with the failed assertion in its first
 //            line; an empty text if there is none.

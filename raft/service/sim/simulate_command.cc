@@ -297,7 +297,8 @@ Task<> run_seeds(const SimulateFlags& flags, Tally& tally, std::uint64_t& next) 
   while (next - flags.seed < flags.seeds) {
     const std::uint64_t seed = next++;
     Outcome outcome = co_await play(plain, seed, flags.drawn(seed).text());
-    const bool hangs = outcome.failure.ends_with(kHangs);  // each further run would take as long
+    const bool hangs =
+        outcome.failure.ends_with(LastWords::kHangs);  // each further run would take as long
     if (hangs) next = flags.seed + flags.seeds;
     const bool has_page = !outcome.failure.empty() && !flags.html.empty();
     if (has_page && flags.seeds > 1) {
