@@ -145,6 +145,20 @@ Task<> reference_to_a_local_of_a_fiber_in_between() {
   });
 }
 
+struct Littered {
+  [[maybe_unused]] static constexpr bool kBorrowsNothing = true;
+  const void* as_if_padding = nullptr;
+};
+
+Task<> pointer_beside_an_argument_that_borrows_nothing() {
+  co_await task_group([](TaskGroup& group) -> Task<> {
+    int local = 0;
+    group.spawn(
+        "careless", [](Littered, int* value) { return use_pointer(value); }, Littered(), &local);
+    co_await yield();
+  });
+}
+
 TEST(ScanDeathTest, CatchesReferencesToLocalsBelowTheGroup) {
   if (!kDebugChecks) GTEST_SKIP() << "only debug builds scan";
   const std::map<std::string, Task<> (*)()> scenarios = {
@@ -152,6 +166,7 @@ TEST(ScanDeathTest, CatchesReferencesToLocalsBelowTheGroup) {
       {"pointer", pointer_to_a_local_of_the_body},
       {"[&]", closure_that_captures_a_local_of_the_body},
       {"string_view", view_of_a_local_of_the_body},
+      {"beside another", pointer_beside_an_argument_that_borrows_nothing},
       {"span", span_of_a_local_of_the_body},
       {"below the body", reference_to_a_local_of_a_task_that_the_body_awaits},
       {"child's local", reference_to_a_local_of_the_child_that_spawns},
@@ -169,10 +184,6 @@ TEST(ScanDeathTest, CatchesReferencesToLocalsBelowTheGroup) {
 struct Padded {
   char small = 1;
   int* pointer = nullptr;
-};
-struct Littered {
-  [[maybe_unused]] static constexpr bool kBorrowsNothing = true;
-  const void* as_if_padding = nullptr;
 };
 Task<> use_littered(Littered /*value*/) { co_return; }
 Task<> use_padded(Padded /*value*/, char /*more*/) { co_return; }
