@@ -18,11 +18,13 @@ struct Answered {
   raft::WatchPosition position{};
   net::HeldBytes::Part room{};
 };
+enum class Asker : bool { client, service };  // only the request of a client is distrusted
 // Carries out a query once `memory`, if there is any, has room for the reply.
 //   Throws     Refused; as Node::read_state().
 [[nodiscard]] Task<Answered> answer_within(net::HeldBytes::Share* memory, const Definition& service,
                                            raft::ServiceServer& server, const Method& method,
-                                           std::span<const std::byte> request);
+                                           std::span<const std::byte> request,
+                                           Asker asker = Asker::client);
 
 // Turns the exceptions of all routes into responses.
 void add_http_errors(net::HttpServer& api);

@@ -8,7 +8,7 @@ namespace coracle::service_detail {
 // bytes.
 Task<Answered> answer_within(net::HeldBytes::Share* memory, const Definition& service,
                              raft::ServiceServer& server, const Method& method,
-                             std::span<const std::byte> request) {
+                             std::span<const std::byte> request, Asker asker) {
   raft::MachineCall* const call = &raft::MachineCall::of(server.node());
   Answered answered;
   for (bool has_waited = false;; has_waited = true) {
@@ -16,7 +16,8 @@ Task<Answered> answer_within(net::HeldBytes::Share* memory, const Definition& se
     if (method.begin_query) turn = co_await server.turn_for_long_read();
     BegunAnswer begun;
     answered.position = co_await server.node().read_state([&]() -> Task<> {
-      const Object asked = checked_request(request, method);
+      const Object asked = asker == Asker::client ? checked_request(request, method)
+                                                  : object_in(request, method.request);
       begun = co_await service.begin_answer(method, server.machine(), asked.get(), call);
     });
     answered.reply = co_await service.finish_answer(method, begun, call);

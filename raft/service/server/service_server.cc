@@ -2,6 +2,7 @@
 
 #include <coracle/raft/metrics.h>
 #include <coracle/raft/service/definition.h>
+#include <coracle/raft/service/server/interfaces.h>
 #include <coracle/raft/service/struct_machine.h>
 #include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/run/limit_reports.h>
@@ -80,15 +81,9 @@ Task<Semaphore::Permit> ServiceServer::turn_for_long_read() {
 }
 
 Task<SharedBytes> ServiceServer::read(const service_detail::Method& method, SharedBytes request) {
-  std::optional<Semaphore::Permit> turn;
-  if (method.begin_query) turn = co_await turn_for_long_read();
-  const service_detail::Object asked = object_in(request, method.request);
-  MachineCall* const call = &MachineCall::of(node_);
-  service_detail::BegunAnswer begun;
-  co_await node_.read_state([&]() -> Task<> {
-    begun = co_await service_.begin_answer(method, machine_, asked.get(), call);
-  });
-  co_return co_await service_.finish_answer(method, begun, call);
+  const service_detail::Answered answered = co_await answer_within(
+      nullptr, service_, *this, method, request, service_detail::Asker::service);
+  co_return answered.reply;
 }
 
 }  // namespace coracle::raft
