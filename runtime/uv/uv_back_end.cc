@@ -52,6 +52,15 @@ void return_freed_memory() {
 #endif
 }
 
+// glibc merges its "fast bins" all at once, in some later malloc(). After another thread has freed
+// a large state, that stops the loop for tens of milliseconds. Without them, free() does the
+// merging.
+void avoid_fast_bins() {
+#if defined(__GLIBC__)
+  ::mallopt(M_MXFAST, 0);
+#endif
+}
+
 void perform_file_request(Request& request) {
   auto& file_request = static_cast<FileRequest&>(request);
   do {
@@ -84,6 +93,7 @@ UvBackEnd::UvBackEnd()
   make_blocking(STDERR_FILENO);
   raise_descriptor_limit();
   return_freed_memory();
+  avoid_fast_bins();
   throw_on_error(uv_loop_init(&uv_loop_), "create a loop");
   open_wake_up();
   open_timer();
