@@ -30,8 +30,13 @@ class [[nodiscard]] BlockingOperation final : public Leaf, private BlockingReque
 
   static bool try_complete() { return false; }
   void start() {
-    fiber()->loop().back_end().perform_blocking(*this);
-    fiber()->loop().statistics().blocking_calls.add();
+    try {
+      fiber()->loop().back_end().perform_blocking(*this);
+      fiber()->loop().statistics().blocking_calls.add();
+    } catch (const Error&) {
+      failure_ = std::current_exception();
+      complete();
+    }
   }
   Result take() {
     if (failure_) std::rethrow_exception(std::move(failure_));
@@ -85,7 +90,7 @@ class [[nodiscard]] BlockingOperation final : public Leaf, private BlockingReque
 // Files and the library's own work have other threads, so slow calls never delay them. In a
 // simulation, it runs on the only thread, so there a call that blocks stops the whole world.
 //   Returns    what the function returned.
-//   Throws     what the function threw.
+//   Throws     what the function threw; Error if the system allows no thread for it.
 //   Canceled   throws if the call had not started, which then never does. If it had started, waits
 //              for it and returns its result.
 //   Borrows    what `function` refers to until it returns, even when it is canceled.

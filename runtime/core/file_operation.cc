@@ -2,6 +2,7 @@
 
 #include <coracle/runtime/core/back_end.h>
 #include <coracle/runtime/core/loop.h>
+#include <coracle/runtime/error.h>
 
 namespace coracle {
 
@@ -43,8 +44,13 @@ bool FileOperation::try_complete() {
 void FileOperation::start() {
   BackEnd& back_end = fiber()->loop().back_end();
   if (back_end.file_observer()) back_end.file_observer()(call);
-  back_end.perform_file(*this);
-  fiber()->loop().statistics().file_operations.add();
+  try {
+    back_end.perform_file(*this);
+    fiber()->loop().statistics().file_operations.add();
+  } catch (const Error& no_thread) {
+    result = FileResult::failed(no_thread.code().value());
+    complete();
+  }
 }
 
 void FileOperation::ended(bool ran) {

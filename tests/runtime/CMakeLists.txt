@@ -50,6 +50,7 @@ coracle_test(runtime_tests
     run/stall_test.cc
     run/standard_input_test.cc
     run/standard_output_test.cc
+    run/thread_limit_test.cc
     run/time_slice_test.cc
     semaphore_test.cc
     sim/blocking_test.cc

@@ -1,12 +1,20 @@
 // Runs a part of a test in a process that a task has forked.
 #pragma once
 
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <coracle/runtime/task.h>
 
 namespace coracle {
+
+// For the rest of this process. The limit would not hold for root.
+inline void forbid_new_threads() {
+  const rlimit none{};
+  if (getuid() == 0 && setuid(65534) != 0) _exit(3);
+  setrlimit(RLIMIT_NPROC, &none);
+}
 
 // Runs `in_child` in a new process, and returns its result. This loop stands still meanwhile.
 template <class Check>
