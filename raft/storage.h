@@ -134,6 +134,8 @@ class Storage {
   //   Canceled   throws.
   //   Requires   no other call of this function in progress.
   [[nodiscard]] virtual Task<> reserve() { co_return; }
+  // Returns    false if the call of reserve() after the latest write may be left out.
+  [[nodiscard]] virtual bool needs_reserve() const { return true; }
 };
 
 }  // namespace coracle::raft

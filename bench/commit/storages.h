@@ -45,6 +45,7 @@ class CountingStorage final : public raft::Storage {
   }
   [[nodiscard]] raft::Space space() const override { return inner_.space(); }
   [[nodiscard]] Task<> reserve() override { return inner_.reserve(); }
+  [[nodiscard]] bool needs_reserve() const override { return inner_.needs_reserve(); }
 
   [[nodiscard]] const Stored& stored() const { return stored_; }
 

@@ -332,20 +332,27 @@ Space DiskLog::space_in_segments() const {
   return percent_left >= kPercentForAccepted ? Space::low : Space::exhausted;
 }
 
+bool DiskLog::needs_reserve() const {
+  return space_in_segments() != Space::enough || has_old_segment() || can_summarize();
+}
+
 Task<> DiskLog::reserve() {
-  for (bool goes_on = true; goes_on;) {
+  for (;;) {
     co_await reserve_segment();
-    goes_on = co_await delete_old_segment();
-    if (!goes_on && summary_) goes_on = co_await summarize_segment();
+    if (has_old_segment()) {
+      co_await delete_old_segment();
+    } else if (can_summarize()) {
+      co_await summary_->extend(headers_.front().number);
+    } else {
+      co_return;
+    }
   }
 }
 
 // Until the next segment has a record, a start would append to this one again.
-Task<bool> DiskLog::summarize_segment() {
-  const std::uint64_t next = std::max(summary_->last() + 1, headers_.front().number);
-  if (next >= current_ || end_ == kSegmentHeaderBytes) co_return false;
-  co_await summary_->extend(headers_.front().number);
-  co_return true;
+bool DiskLog::can_summarize() const {
+  return summary_ && std::max(summary_->last() + 1, headers_.front().number) < current_ &&
+         end_ > kSegmentHeaderBytes;
 }
 
 Task<> DiskLog::reserve_segment() {
@@ -433,21 +440,23 @@ void DiskLog::note(const Change& change, std::size_t offset, std::size_t bytes) 
                   bytes);
 }
 
-// The others still have the last record of where the log begins, or entries after that place. A
-// crash may undo a deletion that is not synced; so each is synced before the next, or there could
-// be a gap.
-Task<bool> DiskLog::delete_old_segment() {
+// The others still have the last record of where the log begins, or entries after that place.
+bool DiskLog::has_old_segment() const {
   std::uint64_t first = std::min(beginning_segment_, current_);
   if (begin_index_ < entries_.last_index()) {
     first = std::min<std::uint64_t>(first, entries_.first_segment());
   }
   if (summary_) first = std::min(first, summary_->last() + 1);
-  if (headers_.front().number >= first) co_return false;
+  return headers_.front().number < first;
+}
+
+// A crash may undo a deletion that is not synced; so each is synced before the next, or there could
+// be a gap.
+Task<> DiskLog::delete_old_segment() {
   files_.forget(headers_.front().number);
   co_await remove_file(files_.path_of(headers_.front().number));
   co_await sync_directory(files_.directory());
   headers_.pop_front();
-  co_return true;
 }
 
 // ---- Reading ----

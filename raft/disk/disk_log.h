@@ -85,6 +85,7 @@ class DiskLog {
   // segments that the log no longer needs.
   [[nodiscard]] Space space() const;
   [[nodiscard]] Task<> reserve();
+  [[nodiscard]] bool needs_reserve() const;
 
   // Reads entries back. Several reads may be in progress at a time, and an append, too.
   //   Returns    the entries from `first` to `last`, or only the first few of them: at least one,
@@ -104,12 +105,13 @@ class DiskLog {
                                  bool cleans_up);
   //   Returns    false if the summary does not fit the segments; then nothing has been changed.
   [[nodiscard]] Task<bool> recover(bool cleans_up);
-  [[nodiscard]] Task<bool> summarize_segment();
+  [[nodiscard]] bool can_summarize() const;
   [[nodiscard]] Task<> recover_current(const LogScan& found, std::span<std::byte> current);
   [[nodiscard]] Task<std::shared_ptr<File>> make_segment(std::uint64_t number, std::size_t size);
   [[nodiscard]] Task<> reserve_segment();
   [[nodiscard]] Space space_in_segments() const;
-  [[nodiscard]] Task<bool> delete_old_segment();
+  [[nodiscard]] bool has_old_segment() const;
+  [[nodiscard]] Task<> delete_old_segment();
   [[nodiscard]] Task<> make_room(std::size_t bytes);
   [[nodiscard]] Task<> begin_segment(std::size_t bytes);
   void append_to(std::uint64_t segment, std::size_t end);

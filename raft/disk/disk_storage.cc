@@ -171,6 +171,10 @@ Task<> DiskStorage::reserve() {
     co_await watch_disk_use();
 }
 
+bool DiskStorage::needs_reserve() const {
+  return log_.needs_reserve() || appended_bytes_ >= kDiskUseBytes;
+}
+
 Task<> DiskStorage::watch_disk_use() {
   looked_ = now();
   appended_bytes_ = 0;

@@ -67,7 +67,7 @@ class NodeCore {
   bool ended = false;     // Node::run() is over
   bool stops = false;     // it only answers the requests in progress
 
-  Condition changed;         // `state` changed
+  Condition changed;         // `state` changed: with each message, so only for rare waits
   Condition unsaved;         // there are changes that are not durable yet
   Condition became_durable;  // a change became durable
   Condition committed;       // there are committed entries to apply, or a snapshot to take

@@ -94,7 +94,7 @@ void Node::Server::end() {
 
 // Waits until the dismissal is stored, so that the next start ends here, too.
 Task<> Node::Server::await_dismissal() {
-  while (state_.dismissal().empty()) co_await core_.changed.wait();
+  while (state_.dismissal().empty()) co_await dismissed_.wait();
   co_await core_.durable(state_.last_change());
   throw MustNotRun(core_.storage.name(), state_.dismissal());
 }
@@ -139,7 +139,8 @@ Task<bool> Node::Server::await_change_or_timeout() {
   Pauses& pauses = state_.liveness().pauses();
   const TimePoint next_report = pauses.report_running(now());
   const TimePoint due = deadline_of_role();
-  const bool changed = co_await core_.changed.wait_until(std::min(due, next_report));
+  role_wakes_at_ = std::min(due, next_report);
+  const bool changed = co_await role_concerned_.wait_until(role_wakes_at_);
   if (changed || next_report < due) co_return false;
 
   // After a stall, the tasks that handle what has arrived may have to give way to this one.
@@ -163,6 +164,11 @@ void Node::Server::measure_answer(const RequestHeader& request, MessageKind kind
 }
 
 void Node::Server::state_changed() {
+  batch_advanced();
+  role_concerned_.notify_all();
+}
+
+void Node::Server::batch_advanced() {
   if (role_ != nullptr && !state_.still(role_epoch_)) role_->cancel();
   leader_tasks_.update();
   if (core_.stops) watches_.wake_all();
@@ -172,10 +178,13 @@ void Node::Server::state_changed() {
   if (state_.read_round_began()) core_.read_round.notify_all();
   if (state_.lacks_entries_for_followers()) snapshot_sender_.is_needed();
   if (state_.needs_checkpoint()) checkpoint_needed_.notify_one();
-  core_.to_send.notify_all();
+  if (!state_.dismissal().empty()) dismissed_.notify_one();
+  wake_senders();
   core_.read_confirmed.notify_all();
   core_.room.notify_all();
   core_.changed.notify_all();
+  const bool counts_votes = state_.role() == Role::candidate || state_.asks_for_pre_votes();
+  if (counts_votes || deadline_of_role() < role_wakes_at_) role_concerned_.notify_all();
   core_.statistics.follow(state_);
 }
 
@@ -183,8 +192,12 @@ void Node::Server::state_changed() {
 
 // Changes that accumulate during one write go into the next.
 Task<> Node::Server::write_changes() {
+  Condition never;
   for (;;) {
     while (!state_.has_changes()) co_await core_.unsaved.wait();
+    // The followers' way is longer, so the leader sends first. A deadline that has passed expires
+    // after the ready tasks, and those that they wake.
+    if (!served_.empty()) co_await never.wait_until(TimePoint());
     const std::vector<Change> changes = state_.take_changes();
     const TimePoint began = now();
     co_await core_.storage.write(changes);
@@ -194,12 +207,12 @@ Task<> Node::Server::write_changes() {
     core_.watchdog.wrote();
     state_.durable_up_to(changes.back().number, ended);
     core_.became_durable.notify_all();
-    has_written_.set();
-    state_changed();
+    if (state_.space() != Space::enough || core_.storage.needs_reserve()) has_written_.set();
+    batch_advanced();
   }
 }
 
-// Reserves space after each write, once a minute, and more often while space is short. It does so
+// Reserves space after writes, once a minute, and more often while space is short. It does so
 // beside the writes: to make or delete a large file takes long, and a leader that stores nothing
 // meanwhile could be deposed.
 Task<> Node::Server::keep_space() {
@@ -253,7 +266,9 @@ Task<std::optional<AnyReply>> Node::Server::handle(const ReadIndex& request) {
 template <class Request>
 Task<std::optional<AnyReply>> Node::Server::handle(const Request& request) {
   Reply<typename Request::Reply> reply = state_.handle(request, now());
-  state_changed();
+  bool is_batch = false;
+  if constexpr (requires { request.entries; }) is_batch = !request.entries.empty();
+  is_batch ? batch_advanced() : state_changed();
   if (!reply) co_return std::nullopt;
   co_await core_.durable(reply->durable_first);
   if constexpr (requires { reply->message.wall_time; }) {

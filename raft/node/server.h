@@ -85,9 +85,12 @@ class Node::Server final : private MessageHandler {
   Task<> ask_once(Outgoing<Request> request, std::shared_ptr<Question> question);
   void measure_answer(const RequestHeader& request, MessageKind kind, TimePoint sent);
 
-  // The one place that wakes tasks when State may have changed: it ends the role if its epoch is
-  // over, and tells everyone who waits for a change.
+  // To be called when State may have changed: ends the role if its epoch is over, and wakes the
+  // tasks that have work, and that of the role.
   void state_changed();
+  // The same after a batch was received, stored or answered. That seldom concerns the role.
+  void batch_advanced();
+  void wake_senders();
 
   // ---- The node's own tasks ----
   Task<> take_part();
@@ -141,8 +144,13 @@ class Node::Server final : private MessageHandler {
   TaskGroup* role_ = nullptr;   // the scope of the running role
   Epoch role_epoch_{};          // the epoch for which it runs
   coracle::Event canceled_;     // the node was told to stop
+  TimePoint role_wakes_at_{};   // by itself
+  Condition role_concerned_;
+  Condition peer_removed_;
+  Condition commit_unsent_;
+  Condition dismissed_;
   Condition checkpoint_needed_;
-  coracle::Event has_written_;  // since keep_space() last began to reserve space
+  coracle::Event has_written_;  // enough to reserve space again
 };
 
 }  // namespace coracle::raft

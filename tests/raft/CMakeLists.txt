@@ -80,6 +80,7 @@ coracle_test(raft_sqlite_test PART long:system SOURCES map/sqlite_test.cc USES r
 coracle_test(raft_sim_tests
   SOURCES
     sim/cluster_test.cc
+    sim/commit_path_test.cc
     sim/determinism_test.cc
     sim/history_test.cc sim/large_packets_test.cc
     sim/linearizability_property_test.cc

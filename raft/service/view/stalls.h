@@ -66,6 +66,7 @@ class StallingStorage final : public raft::Storage {
   [[nodiscard]] raft::Space space() const override { return inner_.space(); }
   [[nodiscard]] std::uint64_t used_percent() const override { return inner_.used_percent(); }
   [[nodiscard]] Task<> reserve() override { return inner_.reserve(); }
+  [[nodiscard]] bool needs_reserve() const override { return inner_.needs_reserve(); }
 
  private:
   raft::Storage& inner_;
