@@ -48,6 +48,7 @@ coracle_library(runtime
     uv/descriptor_limit.cc
     uv/failed_writes.cc
     uv/forks.cc
+    uv/hang_up.cc
     uv/last_words.cc
     uv/output_pipe.cc
     uv/overseer.cc

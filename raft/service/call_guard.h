@@ -13,6 +13,8 @@ class CallGuard {
   //   Borrows    `call` for its lifetime.
   CallGuard(raft::ServerId server, const raft::MachineCall& call) : server_(server), call_(call) {}
 
+  [[nodiscard]] LastWords& last_words() { return last_words_; }
+
  private:
   // For how many looks, or seconds, a number has been the same.
   struct Unchanged {

@@ -1,10 +1,12 @@
 // Lets a thread say something before it ends the process: by a crash, an abort, exit() or a hang.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <initializer_list>
 #include <memory>
 #include <string_view>
+#include <vector>
 
 namespace coracle {
 
@@ -31,6 +33,10 @@ class LastWords {
   void made_progress();
   // From now on, nothing counts as a hang.
   void stop_ticks();
+  // Once a signal is certain to end the process, its TCP connections, and its listeners on these
+  // ports, are shut down, except for the listeners that it shares with another process. So peers do
+  // not wait for the core dump. For Of::process.
+  void hang_up_at_death(std::vector<std::uint16_t> ports, const std::vector<int>& shared);
 
   // ---- For `speak`; they ignore errors ----
   // Returns    the descriptor of an empty file.

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <spdlog/fmt/fmt.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -19,6 +20,7 @@
 #include <utility>
 
 #include <coracle/runtime/check.h>
+#include <coracle/runtime/uv/hang_up.h>
 #include <coracle/runtime/uv/signal_stack.h>
 
 namespace coracle {
@@ -84,9 +86,21 @@ struct LastWords::Watch {
   // A fault happens again when this returns, with its own address for the earlier handler.
   static void on_fatal_signal(int number, siginfo_t* info, void* /*context*/) {
     const auto& fatal = *std::ranges::find(handled_signals, number, &HandledSignal::number);
-    sigaction(number, &fatal.earlier, nullptr);
+    struct sigaction latest{};
+    sigaction(number, &fatal.earlier, &latest);
     speak_once(fatal.ending);
-    if (info->si_code <= 0 || number == SIGTRAP) raise(number);
+    const bool happens_again = info->si_code > 0 && number != SIGTRAP;
+    // Another handler may recover, and a container's first process ignores what is only raised.
+    const bool is_certain = latest.sa_sigaction == on_fatal_signal &&
+                            fatal.earlier.sa_handler == SIG_DFL && (happens_again || getpid() != 1);
+    if (is_certain && hangs_up != nullptr) {
+      // Even if the fault is gone by then.
+      syscall(SYS_rt_tgsigqueueinfo, getpid(), gettid(), number, info);
+      is_dying = true;
+      const Watch* const watch = hangs_up;
+      if (watch != nullptr && watch->process == getpid()) watch->hang_up->carry_out();
+    }
+    if (!happens_again) raise(number);
   }
 
   static void on_tick(int /*number*/) {
@@ -104,9 +118,12 @@ struct LastWords::Watch {
 
   static inline thread_local Watch* of_thread = nullptr;
   static inline std::atomic<Watch*> of_process = nullptr;
+  static inline std::atomic<Watch*> hangs_up = nullptr;
+  static inline std::atomic<bool> is_dying = false;
 
   std::function<void(std::string_view)> speak;
   const pid_t process = getpid();
+  std::unique_ptr<uv::HangUp> hang_up;
   const SignalStack stack;
   std::optional<timer_t> ticks;
   std::atomic<int> idle_ticks = 0;
@@ -138,6 +155,9 @@ LastWords::LastWords(std::function<void(std::string_view)> speak, Of whom)
 LastWords::~LastWords() {
   Watch::of_thread = nullptr;
   if (Watch::of_process == watch_.get()) Watch::of_process = nullptr;
+  // A hang-up on another thread makes the server fail, and its exit would hide the crash.
+  if (Watch::hangs_up == watch_.get()) Watch::hangs_up = nullptr;
+  while (Watch::is_dying) pause();
   stop_ticks();
   const std::scoped_lock lock(handlers_mutex);
   if (--watched_threads > 0) return;
@@ -146,6 +166,11 @@ LastWords::~LastWords() {
 
 void LastWords::stop_ticks() {
   if (watch_->ticks) timer_delete(*std::exchange(watch_->ticks, std::nullopt));
+}
+
+void LastWords::hang_up_at_death(std::vector<std::uint16_t> ports, const std::vector<int>& shared) {
+  watch_->hang_up = std::make_unique<uv::HangUp>(std::move(ports), shared);
+  Watch::hangs_up = watch_.get();
 }
 
 void LastWords::made_progress() { watch_->idle_ticks.store(0, std::memory_order_relaxed); }

@@ -3,6 +3,7 @@
 
 #include <csignal>
 #include <cstdlib>
+#include <thread>
 
 #include <coracle/raft/service.h>
 #include <coracle/runtime/flags.h>
@@ -20,6 +21,7 @@ int descend(const volatile int& depth) {
 
 void misbehave(const std::string& item) {
   if (item == "abort") std::abort();
+  if (item == "aside") std::thread([] { std::abort(); }).detach();
   if (const int top = 0; item == "recursion") descend(top);
   if (item == "exit") std::exit(5);
   if (item == "memory") throw std::bad_alloc();

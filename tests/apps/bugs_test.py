@@ -3,12 +3,14 @@
 usage: bugs_test.py CORACLE JOBS JOBS_2 BUGGY_SHOP SQLITE_DOCUMENTS [TEST...]
 """
 import contextlib
+import ctypes
 import json
 import os
 import pathlib
 import re
 import resource
 import signal
+import socket
 import sqlite3
 import subprocess
 import sys
@@ -100,6 +102,61 @@ class Crashes(WithServers):
         process.send_signal(signal.SIGABRT)
         self.assertEqual(process.wait(PATIENCE), -signal.SIGABRT)
         self.assertNotIn("state_machine_crashed", self.log())
+
+    def keep_open(self, process):
+        """Its descriptors stay open after its death, as they do while its core is dumped."""
+        pidfd_getfd = 438
+        handle = os.pidfd_open(process.pid)
+        copies = [ctypes.CDLL(None).syscall(pidfd_getfd, handle, int(number), 0)
+                  for number in os.listdir(f"/proc/{process.pid}/fd")]
+        for descriptor in {handle, *copies} - {-1}:
+            self.addCleanup(os.close, descriptor)
+        if max(copies) < 0:
+            self.skipTest("no right to take a child's descriptors")
+
+    def test_are_noticed_by_followers_before_the_process_has_ended(self):
+        leader = self.begin("", "", "").leader()
+        self.keep_open(self.cluster.processes[leader])
+        self.cluster.processes[leader].send_signal(signal.SIGABRT)
+        self.assertEqual(self.cluster.processes[leader].wait(PATIENCE), -signal.SIGABRT)
+        self.logged(rf"peer={leader} \S+ event=unreachable reason=\"connection to")
+        self.assertNotIn("no longer answers", self.log())
+        for ports in (self.cluster.ports, self.cluster.api):
+            with self.assertRaises(ConnectionRefusedError):
+                socket.create_connection(("127.0.0.1", ports[leader]))
+
+    def restart_with(self, *prefix, **options):
+        self.cluster.processes[1] = subprocess.Popen(
+            [*prefix, self.program, *self.cluster.arguments(1)], stderr=subprocess.DEVNULL,
+            **options)
+        self.cluster.await_answer(1, *self.cluster.read_call)
+        return self.cluster.processes[1]
+
+    def test_leave_a_port_of_the_service_manager_open(self):
+        self.begin("").kill(1)
+        with socket.create_server(("127.0.0.1", self.cluster.pages[1])) as port:
+            process = self.restart_with("sh", "-c", 'LISTEN_PID=$$ LISTEN_FDS=1 exec "$@" 3<&0',
+                                        "sh", stdin=port)
+            process.send_signal(signal.SIGABRT)
+            self.assertEqual(process.wait(PATIENCE), -signal.SIGABRT)
+            self.assertTrue(port.getsockopt(socket.SOL_SOCKET, socket.SO_ACCEPTCONN))
+
+    def test_of_a_slow_thread_are_not_hidden_by_an_exit(self):
+        slowly = ["strace", "-D", "-f", "-o", os.devnull, "-e", "trace=shutdown",
+                  "-e", "inject=shutdown:delay_exit=200000"]
+        if subprocess.run([*slowly, "true"]).returncode != 0:
+            self.skipTest("no right to trace")
+        self.begin("").kill(1)
+        process = self.restart_with(*slowly)
+        self.provoke("/total", "aside")
+        self.assertEqual(process.wait(PATIENCE), -signal.SIGABRT)
+
+    def test_shut_nothing_down_if_a_handler_of_the_service_may_recover(self):
+        process = self.begin("own").processes[1]
+        self.keep_open(process)
+        process.send_signal(signal.SIGABRT)
+        self.assertEqual(process.wait(PATIENCE), 6)
+        socket.create_connection(("127.0.0.1", self.cluster.ports[1])).close()
 
     def test_of_all_servers_are_cured_as_the_manual_says(self):
         self.begin("", "", "")

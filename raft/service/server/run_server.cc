@@ -159,6 +159,16 @@ Task<> serve_all(const raft::ServerSetup& setup, raft::ServiceServer& server,
   });
 }
 
+void hang_up_at_death(LastWords& last_words, const raft::ServerSetup& setup) {
+  std::vector<std::uint16_t> ports;
+  for (const std::optional<net::Address>& address : {setup.listen, setup.api, setup.http}) {
+    if (address) ports.push_back(address->port());
+  }
+  std::vector<int> shared;
+  for (const net::PassedSocket& socket : net::passed_sockets()) shared.push_back(socket.descriptor);
+  last_words.hang_up_at_death(std::move(ports), shared);
+}
+
 raft::EventSink to_both(raft::EventSink one, const raft::EventSink& other) {
   if (!other) return one;
   return [one = std::move(one), &other](const raft::Event& event) {
@@ -226,7 +236,10 @@ Task<> run_server(const Definition& service, raft::ServerSetup setup, ServerHook
                   hooks.timeouts ? hooks.timeouts : observer.timeouts());
   check_keeps_release(node, setup.options);
   std::optional<CallGuard> guard;
-  if (hooks.owns_process) guard.emplace(setup.id, raft::MachineCall::of(node));
+  if (hooks.owns_process) {
+    guard.emplace(setup.id, raft::MachineCall::of(node));
+    hang_up_at_death(guard->last_words(), setup);
+  }
   const auto server = server_around(service, setup, node, *own_machine, rpc.server());
   std::optional<DataWindow> window;
   if (setup.breakable) window.emplace(service, stalling_storage, stalling_machine);
