@@ -32,6 +32,9 @@ set(CORACLE_DEPENDENCY_spdlog spdlog::spdlog)
 set(CORACLE_DEPENDENCY_threads Threads::Threads)
 set(CORACLE_DEPENDENCY_msgpack $<BUILD_INTERFACE:coracle_dependency_msgpack>)
 
+# Optional, and only its header: runtime/uv/write_ring.cc loads the library at run time.
+pkg_check_modules(coracle_liburing QUIET liburing>=2.3)
+
 # Each of the following is used by only one of our libraries: tls, http, metrics or flags. If it is
 # missing, that library is left out. Coracle::service and the programs need all of them.
 find_package(OpenSSL 3.0 QUIET)

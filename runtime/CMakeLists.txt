@@ -28,6 +28,7 @@ coracle_library(runtime
     files/directory_lock.cc
     files/draft.cc
     files/file.cc
+    files/log_writer.cc
     files/pipe_reader.cc
     files/pipe_writer.cc
     files/process.cc
@@ -65,6 +66,7 @@ coracle_library(runtime
     uv/uv_descriptor.cc
     uv/uv_pipe_end.cc
     uv/worker_threads.cc
+    uv/write_ring.cc
   HEADERS
     backoff.h
     canceled.h
@@ -150,6 +152,10 @@ coracle_library(runtime
   USES uv spdlog threads)
 set_source_files_properties(basics/version.cc PROPERTIES
   COMPILE_DEFINITIONS CORACLE_VERSION="${PROJECT_VERSION}")
+if(coracle_liburing_FOUND)
+  set_source_files_properties(uv/write_ring.cc PROPERTIES COMPILE_DEFINITIONS CORACLE_HAS_LIBURING
+    COMPILE_OPTIONS "-idirafter;${coracle_liburing_INCLUDEDIR}")
+endif()
 
 # The command-line parser of all programs. Only flags.cc includes CLI11, which is slow to compile.
 if(DEFINED CORACLE_DEPENDENCY_cli11)

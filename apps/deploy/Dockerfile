@@ -8,7 +8,7 @@ RUN cd /coracle && cmake/build release coracle && \
 FROM debian:bookworm-slim
 COPY --from=build /libraries /usr/share/coracle/libraries
 RUN apt-get update && \
-    apt-get install -y --no-install-recommends $(cat /usr/share/coracle/libraries) && \
+    apt-get install -y --no-install-recommends liburing2 $(cat /usr/share/coracle/libraries) && \
     rm -rf /var/lib/apt/lists/*
 COPY --from=build /coracle/build/release/apps/coracle /coracle/apps/deploy/kubernetes/start-server \
     /coracle/apps/deploy/kubernetes/await-others /usr/local/bin/

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
+#include <functional>
 #include <limits>
 #include <optional>
 #include <utility>
@@ -13,6 +14,7 @@
 #include <coracle/raft/must_not_run.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/files/log_writer.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/sleep.h>
 
@@ -24,6 +26,9 @@ namespace {
 constexpr std::size_t kBufferBytesKept = std::size_t{1} << 20;
 
 constexpr std::size_t kFirstSegmentBytes = std::size_t{64} << 10;
+
+// Zeros save each batch a write of metadata, but double the bytes. Larger batches lose by that.
+constexpr std::size_t kBatchBytesForZeros = std::size_t{64} << 10;
 
 // The segment that was read last. All of them use the same memory, because the first access to new
 // memory takes longer than to read and check what goes there.
@@ -120,7 +125,12 @@ std::size_t record_bytes_of(const Change& change) {
 }  // namespace
 
 DiskLog::DiskLog(SegmentFiles files, const HardStateRecord& server, DiskLogOptions options)
-    : files_(std::move(files)), server_(server), options_(options) {}
+    : files_(std::move(files)),
+      server_(server),
+      options_(options),
+      writer_(std::make_shared<LogWriter>()) {}
+
+const std::string& DiskLog::obstacle_to_ring() const { return writer_->obstacle(); }
 
 Task<DiskLog> DiskLog::open(std::string_view server_directory, const HardStateRecord& server,
                             DiskLogOptions options) {
@@ -158,6 +168,10 @@ Task<DiskLog> DiskLog::open_path(std::string above, HardStateRecord server, Disk
 
 Task<bool> DiskLog::recover(bool cleans_up) {
   const SegmentNames names = co_await files_.list();
+  // Only the current segment and the reserved one are ever written.
+  const std::size_t written = std::min<std::size_t>(names.segments.size(), 2);
+  for (const std::string& name : std::span(names.segments).last(written))
+    co_await LogWriter::await_writers(files_.directory() + "/" + name);
   const std::uint64_t summarized = summary_ ? summary_->last() : 0;
   LogScan scan(server_);
   LoadedSegment segment(files_);
@@ -192,8 +206,9 @@ Task<bool> DiskLog::recover(bool cleans_up) {
   }
   if (names.segments.empty()) {
     // It has the oldest format, and is made again for the first configuration. So it is small.
-    file_ = co_await make_segment(1, std::min(options_.segment_bytes, kFirstSegmentBytes));
-    append_to(1, kSegmentHeaderBytes);
+    const std::shared_ptr<File> file =
+        co_await make_segment(1, std::min(options_.segment_bytes, kFirstSegmentBytes));
+    co_await append_to(1, file);
   } else {
     co_await recover_current(scan, segment.bytes());
     repairs_.insert(repairs_.end(), cures.begin(), cures.end());
@@ -208,7 +223,6 @@ Task<> DiskLog::recover_current(const LogScan& found, std::span<std::byte> curre
   headers_.assign(found.headers().begin(), found.headers().end());
   for (const SegmentHeader& header : headers_) format_ = std::max(format_, header.format);
   beginning_segment_ = found.beginning_segment();
-  append_to(found.current(), found.tail().end);
   terms_ = found.terms();
   entries_ = found.entries();
   begin_index_ = terms_.beginning().index;
@@ -218,7 +232,8 @@ Task<> DiskLog::recover_current(const LogScan& found, std::span<std::byte> curre
   found_committed_ = found.committed();
   change_ = found.change();
   repairs_ = found.repairs();
-  file_ = co_await files_.update(current_);
+  const std::shared_ptr<File> file = co_await files_.update(found.current());
+  co_await append_to(found.current(), file, current.first(found.tail().end));
   std::fill(current.begin() + static_cast<std::ptrdiff_t>(end_), current.end(), std::byte{0});
   co_await file_->write_durably_at(current.first(found.tail().used_end), 0);
   co_await sync_directory(files_.directory());  // file names may not be durable yet either
@@ -236,14 +251,14 @@ Task<> DiskLog::append(std::span<const Change> changes, const HardStateRecord& h
     format_ = std::max(format_, format_for(change));
   }
   co_await make_room(bytes);
-  encode(changes, hard_state);
-  co_await file_->write_durably_at(buffer_, end_);
+  encode(changes, hard_state, writer_->prepare(bytes));
+  co_await writer_->append();
   for (const Change& change : changes) {
     const std::size_t size = record_bytes_of(change);
     note(change, end_, size);
     end_ += size;
   }
-  if (buffer_.capacity() > kBufferBytesKept) buffer_ = {};
+  usual_batch_bytes_ = (15 * usual_batch_bytes_ + bytes) / 16;
   failed_ = false;
 }
 
@@ -272,24 +287,33 @@ const SegmentHeader& DiskLog::header_of(std::uint64_t number) const {
 // reserve() may be making the next one at this moment. A segment without records is made again if
 // it is too small, or its format too old.
 Task<> DiskLog::begin_segment(std::size_t bytes) {
+  waits_for_segment_ = true;
   const Mutex::Guard turn = co_await adding_->lock();
+  waits_for_segment_ = false;
   const std::uint64_t next = end_ == kSegmentHeaderBytes && current_ > 0 ? current_ : current_ + 1;
   const bool is_reserved = !headers_.empty() && next <= headers_.back().number;
   const bool fits = is_reserved && kSegmentHeaderBytes + bytes <= header_of(next).size &&
                     format_ <= header_of(next).format;
+  std::shared_ptr<File> file;
   if (fits) {
-    file_ = co_await files_.update(next);
+    file = co_await files_.update(next);
   } else {
-    file_ =
+    file =
         co_await make_segment(next, std::max(options_.segment_bytes, kSegmentHeaderBytes + bytes));
   }
-  append_to(next, kSegmentHeaderBytes);
+  co_await append_to(next, file);
 }
 
-void DiskLog::append_to(std::uint64_t segment, std::size_t end) {
+// Without `content`, the segment has only its header.
+Task<> DiskLog::append_to(std::uint64_t segment, std::shared_ptr<File> file,
+                          std::span<const std::byte> content) {
+  const std::vector<std::byte> header = segment_header_block(header_of(segment));
+  if (content.empty()) content = header;
+  co_await writer_->begin(file, header_of(segment).size, content);
+  file_ = std::move(file);
   current_ = segment;
   seed_ = header_of(segment).seed();
-  end_ = end;
+  end_ = content.size();
 }
 
 // Replaces the segment with this number, if there is one. If it was only reserved, its space is
@@ -355,19 +379,26 @@ bool DiskLog::can_summarize() const {
          end_ > kSegmentHeaderBytes;
 }
 
+// The lock keeps records out of the segment until its last zeros are synced.
 Task<> DiskLog::reserve_segment() {
   const Mutex::Guard turn = co_await adding_->lock();
   if (space_in_segments() == Space::enough) co_return;
   try {
-    co_await make_segment(headers_.back().number + 1, options_.segment_bytes);
+    const std::uint64_t next = headers_.back().number + 1;
+    co_await make_segment(next, options_.segment_bytes);
+    const std::function<bool()> gains = [this] {
+      return !waits_for_segment_ && usual_batch_bytes_ < kBatchBytesForZeros;
+    };
+    co_await LogWriter::write_zeros(files_.path_of(next), kSegmentHeaderBytes,
+                                    options_.segment_bytes, gains);
   } catch (const Error& error) {
     if (!says_disk_is_full(error)) throw;
     reserving_failed_ = true;
   }
 }
 
-void DiskLog::encode(std::span<const Change> changes, const HardStateRecord& hard_state) {
-  buffer_.clear();
+void DiskLog::encode(std::span<const Change> changes, const HardStateRecord& hard_state,
+                     std::span<std::byte> out) {
   ChangeNumber last = std::max(change_, hard_state.change);
   for (const Change& change : changes) {
     CORACLE_CHECK(change.number > last, "changes must be written in order");
@@ -384,7 +415,8 @@ void DiskLog::encode(std::span<const Change> changes, const HardStateRecord& har
     } else {
       take(std::get<Truncation>(change.what), record);
     }
-    append_record(buffer_, record, seed_);
+    write_record(out, record, seed_);
+    out = out.subspan(record_bytes(record.data.size()));
   }
 }
 

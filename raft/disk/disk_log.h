@@ -27,6 +27,10 @@
 #include <coracle/runtime/mutex.h>
 #include <coracle/runtime/task.h>
 
+namespace coracle {
+class LogWriter;  // runtime/files/log_writer.h
+}
+
 namespace coracle::raft {
 
 // Belongs to one loop, and to the process that holds the lock of the server's directory.
@@ -67,6 +71,8 @@ class DiskLog {
   [[nodiscard]] ChangeNumber change() const { return change_; }
   // Returns    the damage that was found and repaired, one sentence each.
   [[nodiscard]] const std::vector<std::string>& repairs() const { return repairs_; }
+  // Returns    why it is not written through io_uring; empty if it is.
+  [[nodiscard]] const std::string& obstacle_to_ring() const;
 
   // Writes a batch with one write and one datasync; sometimes a new segment must be made first.
   // Waits while the disk has no space for the batch.
@@ -114,9 +120,11 @@ class DiskLog {
   [[nodiscard]] Task<> delete_old_segment();
   [[nodiscard]] Task<> make_room(std::size_t bytes);
   [[nodiscard]] Task<> begin_segment(std::size_t bytes);
-  void append_to(std::uint64_t segment, std::size_t end);
+  [[nodiscard]] Task<> append_to(std::uint64_t segment, std::shared_ptr<File> file,
+                                 std::span<const std::byte> content = {});
   [[nodiscard]] const SegmentHeader& header_of(std::uint64_t number) const;
-  void encode(std::span<const Change> changes, const HardStateRecord& hard_state);
+  void encode(std::span<const Change> changes, const HardStateRecord& hard_state,
+              std::span<std::byte> out);
   void take(const AppendedEntry& appended, LogRecord& record);
   void take(const Truncation& truncation, LogRecord& record);
   void take(const Beginning& beginning, LogRecord& record);
@@ -143,9 +151,11 @@ class DiskLog {
   LogIndex found_committed_ = 0;
   ChangeNumber change_ = 0;
   std::vector<std::string> repairs_;
-  std::vector<std::byte> buffer_;       // the encoded batch
+  std::shared_ptr<LogWriter> writer_;
+  std::size_t usual_batch_bytes_ = 0;
   std::vector<std::byte> read_buffer_;  // unless a read is in progress
   bool failed_ = false;
+  bool waits_for_segment_ = false;
   bool reserving_failed_ = false;  // and no segment has been made since
 };
 

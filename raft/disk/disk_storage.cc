@@ -11,6 +11,7 @@
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
 #include <coracle/runtime/log.h>
+#include <coracle/runtime/quote.h>
 
 namespace coracle::raft {
 namespace {
@@ -106,6 +107,11 @@ Task<DiskStorage> DiskStorage::open_path(std::string directory, ServerId self, M
   HardStateFile hard_state =
       co_await HardStateFile::open(directory, self, members.empty() ? 0 : own->directory);
   DiskLog log = co_await DiskLog::open(directory, hard_state.record(), options);
+  if (const std::string& obstacle = log.obstacle_to_ring(); obstacle.empty()) {
+    log_info("node={} event=writes_log through=io_uring", self);
+  } else {
+    log_info("node={} event=writes_log through=threads reason={}", self, quote(obstacle));
+  }
   // The restore may have been killed after it had renamed its draft, and before it synced that.
   if (log.configurations().is_restored()) co_await hard_state.sync_name();
   co_await hard_state.start({.made = true, .change = log.change()});

@@ -49,11 +49,17 @@ bool is_kind(std::uint8_t kind, std::uint8_t entry_kind) {
 
 void append_record(std::vector<std::byte>& out, const LogRecord& record, std::uint64_t seed) {
   CORACLE_CHECK(out.size() % kRecordAlignment == 0, "records must be aligned");
-  CORACLE_CHECK(record.data.size() <= std::numeric_limits<std::uint32_t>::max(),
-                "an entry must be smaller than 4 GiB");
   const std::size_t begin = out.size();
   out.resize(begin + record_bytes(record.data.size()));
-  const std::span<std::byte> bytes = std::span(out).subspan(begin);
+  write_record(std::span(out).subspan(begin), record, seed);
+}
+
+void write_record(std::span<std::byte> out, const LogRecord& record, std::uint64_t seed) {
+  CORACLE_CHECK(record.data.size() <= std::numeric_limits<std::uint32_t>::max(),
+                "an entry must be smaller than 4 GiB");
+  const std::span<std::byte> bytes = out.first(record_bytes(record.data.size()));
+  std::ranges::fill(bytes.last(kRecordAlignment), std::byte{0});
+  put_little_endian(bytes, kZero16, std::uint16_t{0});
   put_little_endian(bytes, kDataBytes, static_cast<std::uint32_t>(record.data.size()));
   put_little_endian(bytes, kKind, static_cast<std::uint8_t>(record.kind));
   put_little_endian(bytes, kEntryKind, static_cast<std::uint8_t>(record.entry_kind));

@@ -66,6 +66,8 @@ struct LogRecord {
 // Appends the record.
 //   Requires   data of less than 4 GiB; out.size() a multiple of 8.
 void append_record(std::vector<std::byte>& out, const LogRecord& record, std::uint64_t seed);
+// The same at the beginning of memory that has room for it.
+void write_record(std::span<std::byte> out, const LogRecord& record, std::uint64_t seed);
 
 // Returns    the size of the record that begins here, according to its header, which may be
 // damaged.

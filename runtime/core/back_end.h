@@ -93,6 +93,8 @@ class BackEnd {
 
   // The same for a file operation: its FileCall says what to do, its FileResult is filled.
   virtual void perform_file(FileRequest& request) = 0;
+  // Returns    why this loop cannot write in FileWay::direct; empty if it can from now on.
+  [[nodiscard]] virtual std::string prepare_direct_writes() { return "this loop has no io_uring"; }
 
   // If `request` has not begun, it never does, and its ended(false) is called soon (not from here).
   // If it has begun, has no effect: ended(true) is called when it is done.

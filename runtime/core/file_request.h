@@ -65,6 +65,16 @@ inline constexpr std::size_t kFileActions = static_cast<std::size_t>(FileAction:
 // Returns    the action as errors name it: "write".
 [[nodiscard]] std::string_view to_string(FileAction action);
 
+// How files/log_writer.h opens and writes. With `by_blocks` and `direct`, open fails with
+// EOPNOTSUPP unless the file system overwrites in place.
+enum class FileWay : std::uint8_t {
+  usual,
+  by_blocks,     // so that the page cache has small pages, which are quick to sync later
+  direct,        // aligned blocks from aligned memory, past the page cache; always synced
+  after_direct,  // open fails with EWOULDBLOCK while a direct descriptor or write exists
+};
+inline constexpr std::size_t kFileBlockBytes = 4096;
+
 // The arguments of one operation. They refer to the caller's memory.
 struct FileCall {
   FileAction action;
@@ -82,6 +92,7 @@ struct FileCall {
   bool allows_pipe = false;    // open
   bool any_change = false;     // modified: also by a rename, or by setting its times
   bool is_absolute = false;    // follow_links: those of the directories, too
+  FileWay way = FileWay::usual;
 };
 
 // The result of one operation.

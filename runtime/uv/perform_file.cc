@@ -6,6 +6,11 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#if defined(__linux__)
+#include <linux/magic.h>
+#include <sys/vfs.h>
+#endif
+
 #include <algorithm>
 #include <array>
 #include <cerrno>
@@ -70,6 +75,33 @@ FileResult open(const std::string& path, OpenMode mode, bool allows_pipe) {
   return judge(descriptor);
 }
 
+// ext4 and XFS also keep the page cache of readers coherent with direct writes. A lock lasts until
+// the kernel lets go of the open file, so until its last write has ended.
+//   Returns    0, or an errno value.
+int set_way([[maybe_unused]] int descriptor, FileWay way) {
+#if defined(__linux__)
+  struct statfs system{};
+  if (::fstatfs(descriptor, &system) == 0 &&
+      (system.f_type == EXT4_SUPER_MAGIC || system.f_type == XFS_SUPER_MAGIC)) {
+    if (way == FileWay::by_blocks) return 0;
+    const bool is_direct = way == FileWay::direct;
+    if (::flock(descriptor, (is_direct ? LOCK_EX : LOCK_SH) | LOCK_NB) != 0) return errno;
+    return is_direct ? judge(::fcntl(descriptor, F_SETFL, O_DIRECT)).error
+                     : judge(::flock(descriptor, LOCK_UN)).error;
+  }
+#endif
+  return way == FileWay::after_direct ? 0 : EOPNOTSUPP;
+}
+
+FileResult open(const FileCall& call) {
+  const FileResult opened = open(*call.path, call.mode, call.allows_pipe);
+  if (opened.error != 0 || call.way == FileWay::usual) return opened;
+  const int error = set_way(static_cast<int>(opened.value), call.way);
+  if (error == 0) return opened;
+  ::close(static_cast<int>(opened.value));
+  return FileResult::failed(error);
+}
+
 // Opens the parts of `path` one by one, so that a link in it is noticed, even if somebody makes it
 // just now.
 FileResult open_below(const std::string& directory, const std::string& path) {
@@ -123,12 +155,14 @@ FileResult read(int descriptor, std::span<std::byte> into, std::uint64_t offset)
   return judge(static_cast<std::int64_t>(done));
 }
 
-FileResult write(int descriptor, std::span<const std::byte> from, std::uint64_t offset) {
+FileResult write(int descriptor, std::span<const std::byte> from, std::uint64_t offset,
+                 FileWay way = FileWay::usual) {
+  const std::size_t step = way == FileWay::by_blocks ? kFileBlockBytes : from.size();
   std::size_t done = 0;
   while (done < from.size()) {
     const ssize_t count = retried([&] {
       if (offset == kNoOffset) return ::write(descriptor, from.data() + done, from.size() - done);
-      return ::pwrite(descriptor, from.data() + done, from.size() - done,
+      return ::pwrite(descriptor, from.data() + done, std::min(step, from.size() - done),
                       static_cast<off_t>(offset + done));
     });
     if (count < 0) return judge(count);
@@ -307,10 +341,10 @@ FileResult lock(const std::string& path) {
 
 FileResult perform_file(const FileCall& call) noexcept {
   switch (call.action) {
-    case FileAction::open: return open(*call.path, call.mode, call.allows_pipe);
+    case FileAction::open: return open(call);
     case FileAction::open_below: return open_below(*call.path, *call.to);
     case FileAction::read: return read(call.descriptor, call.into, call.offset);
-    case FileAction::write: return write(call.descriptor, call.from, call.offset);
+    case FileAction::write: return write(call.descriptor, call.from, call.offset, call.way);
     case FileAction::size: return size(call.descriptor);
     case FileAction::modified: return modified(call.descriptor, call.any_change);
     case FileAction::truncate:

@@ -102,6 +102,7 @@ UvBackEnd::UvBackEnd()
 UvBackEnd::~UvBackEnd() {
   CORACLE_CHECK(descriptors_.empty(), "a Descriptor must be destroyed before its loop ends");
   if (forks() != forks_) renew_after_fork();
+  ring_.reset();
   file_threads_.join();
   for (WorkerThreads& pool : blocking_threads_) pool.join();
   uv_close(reinterpret_cast<uv_handle_t*>(async_), delete_async);
@@ -141,6 +142,7 @@ std::size_t UvBackEnd::renew_after_fork() {
   open_wake_up();
   std::size_t lost = file_threads_.forked();
   for (WorkerThreads& pool : blocking_threads_) lost += pool.forked();
+  if (ring_ != nullptr) lost += std::exchange(ring_, nullptr)->lose_all();
   return lost;
 }
 
@@ -160,6 +162,8 @@ void UvBackEnd::poll(TimePoint earliest, bool may_wait) {
   if (!may_wait && loop_->pass_ended() - polled_ < kBusyInterval) return;
   polled_ = loop_->pass_ended();
   output_pipe_.look(/*is_busy=*/!may_wait, loop_->pass_ended());
+  if (ring_ != nullptr && ring_->retry())
+    earliest = std::min(earliest, now() + std::chrono::milliseconds(1));
   set_timer(earliest);
   const bool has_news = polls_.report_closed();
   uv_run(&uv_loop_, may_wait && !has_news ? UV_RUN_ONCE : UV_RUN_NOWAIT);
@@ -173,17 +177,31 @@ Duration UvBackEnd::coarse_now() { return read_clock(kRoughClock); }
 
 void UvBackEnd::wake() { uv_async_send(async_); }
 
-void UvBackEnd::perform_file(FileRequest& request) { file_threads_.perform(request); }
+void UvBackEnd::perform_file(FileRequest& request) {
+  const bool is_direct =
+      request.call.action == FileAction::write && request.call.way == FileWay::direct;
+  if (is_direct && prepare_direct_writes().empty() && ring_ != nullptr)
+    return ring_->perform(request);
+  file_threads_.perform(request);
+}
+
+std::string UvBackEnd::prepare_direct_writes() {
+  if (ring_ == nullptr && forks() == forks_ && ring_obstacle_.empty())
+    ring_ = WriteRing::open(polls_, file_threads_, ring_obstacle_);
+  return ring_obstacle_;
+}
 
 void UvBackEnd::perform_blocking(BlockingRequest& request) {
   blocking_threads_[static_cast<std::size_t>(request.pool)].perform(request);
 }
 
 void UvBackEnd::cancel(Request& request) {
+  if (request.ticket == ring_.get()) return;
   static_cast<WorkerThreads*>(request.ticket)->cancel(request);
 }
 
 bool UvBackEnd::abandon(Request& request) {
+  if (request.ticket == ring_.get()) return ring_->abandon(request);
   return static_cast<WorkerThreads*>(request.ticket)->abandon(request);
 }
 

@@ -15,6 +15,7 @@
 #include <coracle/runtime/uv/output_pipe.h>
 #include <coracle/runtime/uv/poll.h>
 #include <coracle/runtime/uv/worker_threads.h>
+#include <coracle/runtime/uv/write_ring.h>
 
 namespace coracle::uv {
 
@@ -46,6 +47,7 @@ class UvBackEnd final : public BackEnd {
   [[nodiscard]] std::unique_ptr<SignalWatch> watch_signal(int number, SignalSink& sink) override;
   void perform_blocking(BlockingRequest& request) override;
   void perform_file(FileRequest& request) override;
+  [[nodiscard]] std::string prepare_direct_writes() override;
   void cancel(Request& request) override;
   bool abandon(Request& request) override;
   void close_file(int descriptor) noexcept override;
@@ -77,6 +79,8 @@ class UvBackEnd final : public BackEnd {
   std::array<WorkerThreads, kWorkerPools> blocking_threads_;
   uv_loop_t uv_loop_{};
   Polls polls_{uv_loop_};
+  std::unique_ptr<WriteRing> ring_;  // once it is needed
+  std::string ring_obstacle_;
   uv_async_t* async_ = nullptr;  // deletes itself when it is closed
   unsigned forks_ = forks();     // when this loop was created, or has gone on after one
 #if defined(__linux__)

@@ -74,6 +74,11 @@ string(REPLACE "worker, result, token" "worker, result, token, priority" jobs_2 
 string(REPLACE "return jobs.main" "jobs.version(2); return jobs.main" jobs_2 "${jobs_2}")
 file(CONFIGURE OUTPUT jobs_2.cc CONTENT "@jobs_2@" @ONLY)
 coracle_app(jobs_2 SOURCES ${CMAKE_CURRENT_BINARY_DIR}/jobs_2.cc USES service)
+add_test(NAME apps:stalled_disk COMMAND /usr/bin/python3 -B
+  ${CMAKE_CURRENT_SOURCE_DIR}/stalled_disk_test.py $<TARGET_FILE:coracle>)
+set_tests_properties(apps:stalled_disk PROPERTIES TIMEOUT 900 SKIP_RETURN_CODE 77)
+coracle_test_part(long:examples PROGRAMS coracle TESTS apps:stalled_disk)
+
 coracle_app(buggy_shop SOURCES buggy_shop.cc USES service)
 if(NOT CORACLE_SANITIZE)  # which ends a crashed process in its own way
   add_test(NAME apps:bugs COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/bugs_test.py

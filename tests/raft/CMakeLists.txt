@@ -69,6 +69,8 @@ coracle_test(raft_tests
     transport/rpc_transport_test.cc
     transport/wire_test.cc
   USES raft_metrics raft_sim rapidcheck)
+target_link_options(raft_tests PRIVATE -Wl,--export-dynamic-symbol=io_uring_submit)
+set_source_files_properties(disk/disk_faults.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # macros
 target_compile_definitions(raft_tests PRIVATE
   RAFT_OPERATIONS="${PROJECT_SOURCE_DIR}/docs/reference/limits.md")
 

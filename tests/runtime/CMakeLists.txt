@@ -32,6 +32,7 @@ coracle_test(runtime_tests
     event_test.cc
     files/directory_lock_test.cc
     files/failed_writes_test.cc
+    files/log_writer_test.cc
     files/ordinary_files_test.cc
     files/process_test.cc
     latch_test.cc

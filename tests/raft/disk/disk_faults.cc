@@ -1,5 +1,6 @@
 #include "tests/raft/disk/disk_faults.h"
 
+#include <dlfcn.h>
 #include <fcntl.h>
 #include <sys/syscall.h>
 #include <sys/types.h>
@@ -7,6 +8,11 @@
 #include <cerrno>
 #include <condition_variable>
 #include <mutex>
+#include <utility>
+
+#if __has_include(<liburing.h>)
+#include <liburing.h>
+#endif
 
 namespace coracle::raft {
 namespace {
@@ -17,12 +23,13 @@ int plan_number = 0;
 DiskFault planned_fault;
 std::vector<std::string> calls_since_plan;
 
-// Records a call, and returns the fault that is planned for it. A planned hold waits here instead.
-DiskFault::Kind note(std::string call) {
+// Records a call, and returns the fault that is planned for it. A planned hold waits here, if it
+// may.
+DiskFault::Kind note(std::string call, bool may_wait = true) {
   std::unique_lock lock(plan_mutex);
   calls_since_plan.push_back(std::move(call));
   if (static_cast<int>(calls_since_plan.size()) != planned_fault.nth) return DiskFault::Kind::none;
-  if (planned_fault.kind != DiskFault::Kind::hold) return planned_fault.kind;
+  if (planned_fault.kind != DiskFault::Kind::hold || !may_wait) return planned_fault.kind;
   planned_anew.wait(lock, [plan = plan_number] { return plan_number != plan; });
   return DiskFault::Kind::none;
 }
@@ -70,6 +77,30 @@ int fdatasync(int descriptor) {
   if (coracle::raft::fails(coracle::raft::note("sync"))) return -1;
   return static_cast<int>(::syscall(SYS_fdatasync, descriptor));
 }
+
+#if __has_include(<liburing.h>)
+// The loop calls it, and must not wait. So a request on hold is refused, and comes again.
+int io_uring_submit(io_uring* ring) {
+  using namespace coracle::raft;
+  static int holding_plan = -1;
+  if (holding_plan == plan_number) return -EAGAIN;
+  if (std::exchange(holding_plan, -1) < 0) {
+    io_uring_sqe& request = ring->sq.sqes[ring->sq.sqe_head & *ring->sq.kring_mask];
+    DiskFault::Kind fault =
+        note("write " + std::to_string(request.len) + " @" + std::to_string(request.off),
+             /*may_wait=*/false);
+    if (fault == DiskFault::Kind::none && (request.rw_flags & RWF_DSYNC) != 0)
+      fault = note("sync", /*may_wait=*/false);
+    if (fails(fault)) request.len = 0;
+    if (fault == DiskFault::Kind::hold) {
+      holding_plan = plan_number;
+      return -EAGAIN;
+    }
+  }
+  static void* const real = ::dlsym(::dlopen("liburing.so.2", RTLD_NOW), "io_uring_submit");
+  return reinterpret_cast<int (*)(io_uring*)>(real)(ring);
+}
+#endif
 
 int fsync(int descriptor) {
   if (coracle::raft::fails(coracle::raft::note("sync directory"))) return -1;

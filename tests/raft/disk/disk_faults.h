@@ -1,5 +1,6 @@
 // Counts the system calls that storage makes, and makes them fail: this program defines its own
-// pwrite, fdatasync, fsync and rename, which call the system's unless a test plans a fault.
+// pwrite, fdatasync, fsync and rename, which call the system's unless a test plans a fault. Its own
+// io_uring_submit counts each request as a write and a sync.
 #pragma once
 
 #include <cstddef>

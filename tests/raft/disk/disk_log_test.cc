@@ -15,6 +15,8 @@
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/random.h>
 #include <coracle/runtime/sim/simulation.h>
+#include <coracle/runtime/sleep.h>
+#include <coracle/runtime/task_group.h>
 #include "tests/raft/disk/log_server.h"
 #include "tests/raft/disk/restarted_server.h"
 #include "tests/raft/state/server.h"
@@ -28,6 +30,8 @@ using namespace std::chrono_literals;
 class LogHistory {
  public:
   explicit LogHistory(std::uint64_t seed, int batches) : random_(seed), batches_left_(batches) {
+    if (seed % 2 == 0)
+      options_.segment_bytes += 2 * kFileBlockBytes;  // for zeros and padded writes
     states_[0] = {};
   }
 
@@ -35,7 +39,7 @@ class LogHistory {
   Task<> live() {
     co_await make_directory("/data");
     co_await sync_directory("/");
-    DiskLog log = co_await DiskLog::open("/data", made_ ? kServer : kNewServer, kSmall);
+    DiskLog log = co_await DiskLog::open("/data", made_ ? kServer : kNewServer, options_);
     made_ = true;
     EXPECT_GE(log.change(), durable_) << "durable changes were lost";
     EXPECT_LE(log.change(), attempted_) << "found changes that were never written";
@@ -102,6 +106,7 @@ class LogHistory {
 
   Random random_;
   int batches_left_;
+  DiskLogOptions options_ = kSmall;
   bool made_ = false;
   std::map<ChangeNumber, std::vector<Entry>> states_;
   ChangeNumber durable_ = 0;
@@ -117,7 +122,7 @@ TEST(DiskLogTest, KeepsEntriesAndTruncationsOverManySegments) {
     LogServer server(seed, 100);
     server.run();
     EXPECT_TRUE(server.history.over());
-    EXPECT_GT(server.host.disk().list("/data/log").size(), 5U);
+    EXPECT_GT(server.host.disk().list("/data/log").size(), 4U);
     server.host.restart();  // it must find everything
     server.run();
   }
@@ -242,6 +247,68 @@ TEST(DiskLogTest, AFlippedBitIsCorrectedOrRefused) {
   }
   EXPECT_GT(refused, 100);
   EXPECT_GT(corrected, 0);
+}
+
+// ---- Zeros ----
+
+// Fills segment 2 with batches of this size, and begins segment 3, while a task reserves space.
+//   Returns    how many zeros were written to segment 3.
+std::size_t zeros_for(std::size_t batch_bytes, Duration pause) {
+  sim::Simulation world(1);
+  sim::Host& host = world.add_host("a");
+  std::size_t zeros = 0;
+  int batches = 0;
+  host.disk().observe([&](std::uint64_t, const FileCall& call) {
+    host.disk().set_delays({});
+    if (call.action != FileAction::write || !call.path->ends_with("3.log")) return;
+    if (std::ranges::any_of(call.from, [](std::byte each) { return each != std::byte{0}; })) {
+      ++batches;
+      return;
+    }
+    EXPECT_EQ(batches, 0) << "zeros after a record";
+    zeros += call.from.size();
+    host.disk().set_delays({.write = {.min = 1s, .max = 1s}});
+  });
+  host.start([&]() -> Task<> {
+    co_await make_directory("/data");
+    DiskLog log = co_await DiskLog::open("/data", kNewServer, {.segment_bytes = 4 << 20});
+    const Entry entry{.term = 1, .data = std::vector<std::byte>(batch_bytes, std::byte{5})};
+    co_await task_group([&](TaskGroup& group) -> Task<> {
+      group.spawn("reserve", [&]() -> Task<> {
+        for (;;) {
+          if (log.needs_reserve()) co_await log.reserve();
+          co_await sleep_for(pause);
+        }
+      });
+      while (batches < 3) {
+        const std::vector<Change> one = appended(log.last_index() + 1, entry);
+        co_await log.append(one, kServer);
+        co_await sleep_for(pause);
+      }
+      group.cancel();
+    });
+  });
+  world.run();
+  EXPECT_EQ(host.failure(), nullptr);
+  return zeros;
+}
+
+TEST(DiskLogTest, ZerosComeBeforeSmallBatchesOnlyAndGiveWayToThem) {
+  EXPECT_EQ(zeros_for(30'000, 1s), (4U << 20) - kSegmentHeaderBytes);
+  EXPECT_EQ(zeros_for(200'000, 1s), 0U);
+  EXPECT_EQ(zeros_for(30'000, 1ms), 256U << 10);
+}
+
+TEST(DiskLogTest, GoesOnIfTheDiskRefusesDirectWrites) {
+  LogServer server(2, 20);
+  int direct = 0;
+  server.host.disk().observe([&](std::uint64_t, const FileCall& call) {
+    if (call.action == FileAction::datasync && call.way == FileWay::direct && ++direct == 1)
+      server.host.disk().fail({.action = FileAction::write, .error = EINVAL});
+  });
+  server.run();
+  EXPECT_TRUE(server.host.disk().met_fault());
+  EXPECT_TRUE(server.history.over()) << server.failure;
 }
 
 // ---- Releases ----
