@@ -4,8 +4,8 @@
 //     waits until there is a leader, and prints `leads` or `follows`
 //   commit_load ADDRESS own IN_FLIGHT MILLISECONDS
 //     makes the server propose to itself
-//   commit_load ADDRESS rpc IN_FLIGHT MILLISECONDS
-//     proposes through RPC
+//   commit_load ADDRESS rpc IN_FLIGHT MILLISECONDS [BYTES]
+//     proposes through RPC, commands of 64 bytes by default
 //
 // Prints one line of JSON.
 #include <algorithm>
@@ -37,10 +37,11 @@ struct Settings {
   std::string what;
   std::uint64_t in_flight = 1;
   std::uint64_t milliseconds = 1000;
+  std::size_t bytes = 64;
 };
 
-Task<> propose_until(net::RpcClient& client, TimePoint end, Latencies& took) {
-  const std::tuple entry(std::string(64, 'x'));
+Task<> propose_until(net::RpcClient& client, std::size_t bytes, TimePoint end, Latencies& took) {
+  const std::tuple entry(std::string(bytes, 'x'));
   while (now() < end) {
     const TimePoint begin = now();
     co_await client.call<bool>("commit", entry);
@@ -62,7 +63,8 @@ Task<LoadResult> load(const Settings& settings) {
   const TimePoint end = now() + std::chrono::milliseconds(settings.milliseconds);
   co_await task_group([&](TaskGroup& group) -> Task<> {
     for (std::uint64_t i = 0; i < settings.in_flight; ++i) {
-      group.spawn("propose", propose_until, std::ref(*clients[i % count]), end, std::ref(took));
+      group.spawn("propose", propose_until, std::ref(*clients[i % count]), settings.bytes, end,
+                  std::ref(took));
     }
     co_return;
   });
@@ -120,13 +122,16 @@ int main(int argc, char** argv) {
   if (address) settings.address = *address;
   settings.what = argc > 2 ? argv[2] : "";
   const bool loads = settings.what == "own" || settings.what == "rpc";
+  if (settings.what == "rpc" && argc == 6)
+    settings.bytes = std::strtoull(argv[--argc], nullptr, 10);
   if (loads && argc == 5) {
     settings.in_flight = std::strtoull(argv[3], nullptr, 10);
     settings.milliseconds = std::strtoull(argv[4], nullptr, 10);
   }
   const bool fits = (loads && argc == 5) || (settings.what == "wait" && argc == 3);
   if (!address || !fits || settings.in_flight == 0) {
-    std::fputs("usage: commit_load ADDRESS wait | own IN_FLIGHT MS | rpc IN_FLIGHT MS\n", stderr);
+    std::fputs("usage: commit_load ADDRESS wait | own IN_FLIGHT MS | rpc IN_FLIGHT MS [BYTES]\n",
+               stderr);
     return 2;
   }
   try {

@@ -7,8 +7,11 @@ MessagePack-RPC. `disk`: each server writes and syncs its log. `2ms`: the same, 
 is stored. `raw`: no cluster; one thread writes the given number of 128-byte records to the same
 disk, syncs, and repeats. `libraft` and `etcd` (peers.py) use the same disk, in the same rounds.
 `by-hand` and `typed`: a small service on the disk, as a StateMachine and as a raft::Service.
+`threads`: `disk` without io_uring. `4KiB`: `rpc` with entries of that size.
 """
 import argparse
+import contextlib
+import itertools
 import json
 import os
 import shutil
@@ -20,14 +23,17 @@ from collections.abc import Iterator
 
 from bench import options, processes, record, table
 from bench.commit import peers
-from bench.rounds import ratios
+from bench.rounds import ratios, take_turns
 from bench.servers import free_ports
 
 HEADINGS = ["storage", "clients", "in flight", "per second", "p50 ms", "p99 ms", "p99.9 ms",
             "entries per sync", "required", "target"]
-STORAGES = {"disk": [], "unsynced": [], "2ms": ["--sync-delay", "2000"], "memory": ["--memory"],
-            "by-hand": ["--by-hand"], "typed": ["--typed"]}
+STORAGES = {"disk": [], "threads": [], "unsynced": [], "2ms": ["--sync-delay", "2000"],
+            "memory": ["--memory"], "by-hand": ["--by-hand"], "typed": ["--typed"]}
+ON_DISK = {"disk": "", "threads": "_threads"}  # with the suffix of their comparison with peers
+CLIENTS = ["own", "rpc", "4KiB"]
 IN_MEMORY = "/dev/shm"
+FIRST_SEGMENT_ENTRIES = (16 << 20) // 128
 # Set on a machine whose disk syncs a record in 44 µs, 22,700 per second: compare the `raw` rows.
 TARGETS = {1: (6_000, 10_000), 16: (35_000, 60_000), 64: (60_000, 150_000), 256: (100_000, 300_000)}
 PEERS = {"libraft": "own", "etcd": "rpc"}  # with the clients that each of them has
@@ -36,6 +42,7 @@ COMPARISON = ["peer", "clients", "in flight", "peer per second", "coracle per se
               "lowest ratio", "highest ratio", "required"]
 TYPED = ["compared with", "clients", "in flight", "ratio", "lowest ratio", "highest ratio",
          "required"]
+BASELINE = [*HEADINGS[:4], "ratio", "lower quartile", "upper quartile"]
 UNCOUNTED = ("memory", "by-hand", "typed", *PEERS)  # their syncs
 
 Rounds = dict[tuple[str, str, int], list[peers.Figures]]  # by storage, clients and in flight
@@ -45,13 +52,16 @@ def parse():
     made = options.parser("commit", __doc__.splitlines()[0])
     made.add_argument("--storage", type=options.one_of(list(STORAGES)), default=list(STORAGES),
                       metavar="NAME,...", help="some of " + ",".join(STORAGES) + " (default all)")
-    made.add_argument("--clients", type=options.one_of(["own", "rpc"]), default=["own", "rpc"],
-                      metavar="NAME,...", help="own, rpc or both (default both)")
+    made.add_argument("--clients", type=options.one_of(CLIENTS), default=CLIENTS,
+                      metavar="NAME,...", help="some of own,rpc,4KiB (default all)")
     made.add_argument("--in-flight", type=options.positive, default=[1, 16, 64, 256],
                       metavar="N,...", help="numbers of proposals in flight (default 1,16,64,256)")
     made.add_argument("--peers", type=options.one_of([*PEERS, "none"]), default=list(PEERS),
                       metavar="NAME,...",
                       help="what `disk` is compared with: libraft, etcd or none (default both)")
+    made.add_argument("--baseline", metavar="PROGRAM",
+                      help="the commit_server of another build, which takes turns with `disk` and "
+                           "`threads`")
     made.add_argument("--rounds", type=int, default=5, help="rounds (default 5)")
     made.add_argument("--seconds", type=float, default=1.5,
                       help="measured per row and round (default 1.5)")
@@ -72,7 +82,10 @@ class Cluster:
     def __init__(self, chosen, storage):
         self.load = os.path.join(chosen.binaries, "commit_load")
         self.server = os.path.join(chosen.binaries, "commit_server")
-        self.flags = STORAGES[storage]
+        if storage == "baseline":
+            self.server = chosen.baseline
+        self.flags = STORAGES.get(storage, [])
+        self.environment = os.environ | ({"CORACLE_IO_URING": "0"} if storage == "threads" else {})
         place = IN_MEMORY if storage == "unsynced" else chosen.directory
         self.directory = tempfile.mkdtemp(prefix="coracle-commit-", dir=place)
         self.processes = []
@@ -85,7 +98,7 @@ class Cluster:
                 data = os.path.join(self.directory, str(server))
                 self.processes.append(processes.start(
                     [self.server, "--id", str(server), "--members", members, "--data", data,
-                     *self.flags], f"{data}.log"))
+                     *self.flags], f"{data}.log", env=self.environment))
             self.leader = self.find_leader(ports)
         except BaseException:
             self.__exit__()
@@ -104,10 +117,17 @@ class Cluster:
         raise RuntimeError("no leader was elected")
 
     def measure(self, clients, in_flight, seconds):
+        kind, *size = ("rpc", "4096") if clients == "4KiB" else (clients,)
         said = subprocess.run(
-            [self.load, self.leader, clients, str(in_flight), str(int(seconds * 1000))],
+            [self.load, self.leader, kind, str(in_flight), str(int(seconds * 1000)), *size],
             check=True, timeout=60 + 10 * seconds, capture_output=True, text=True).stdout
         return json.loads(said)
+
+    def warm_up(self) -> None:
+        """Fills the log's first segment: unlike the later ones, it is not prepared in advance."""
+        seconds, entries = 0.2, 0.0
+        while entries < FIRST_SEGMENT_ENTRIES:
+            entries += seconds * self.measure("own", 256, seconds)["per_second"]
 
     def __exit__(self, *_):
         processes.stop(self.processes)
@@ -129,13 +149,13 @@ def measure_peer(chosen: argparse.Namespace, peer: peers.Peer) -> list[peers.Fig
         return peer(directory, chosen.seconds, [chosen.in_flight[-1], *chosen.in_flight])[1:]
 
 
-def compare(figures: Rounds) -> Iterator[list[object]]:
+def compare(figures: Rounds, storage: str = "disk") -> Iterator[list[object]]:
     """A row of COMPARISON for each row of a peer. Each round has its own ratio."""
     for theirs in figures:
         peer, clients, in_flight = theirs
         if peer not in PEERS:
             continue
-        ours = ("disk", clients, in_flight)
+        ours = (storage, clients, in_flight)
         each = ratios(figures, ours, theirs, "per_second")
         speeds = [statistics.median(figure["per_second"] or 0 for figure in figures[row])
                   for row in (theirs, ours)]
@@ -153,6 +173,28 @@ def compare_typed(figures: Rounds) -> Iterator[list[object]]:
                    0.9 if other[0] == "by-hand" else None]
 
 
+def compare_with_baseline(chosen: argparse.Namespace) -> None:
+    """The clusters run side by side, so that only a moment lies between the turns of a round."""
+    ours = [each for each in ON_DISK if each in chosen.storage]
+    rows = []
+    for clients, in_flight in itertools.product(chosen.clients, chosen.in_flight):
+        with contextlib.ExitStack() as running:
+            clusters = {name: running.enter_context(Cluster(chosen, name))
+                        for name in ("baseline", *ours)}
+            for cluster in clusters.values():
+                cluster.warm_up()
+            taken = take_turns(list(clusters), chosen.rounds, lambda name: clusters[name].measure(
+                clients, in_flight, chosen.seconds))
+        for name in ours:
+            each = ratios(taken, name, "baseline", "per_second")
+            rows.append([name, clients, in_flight,
+                         statistics.median(figure["per_second"] for figure in taken[name]),
+                         statistics.median(each), each[len(each) // 4], each[-1 - len(each) // 4]])
+    table.show(f"Commits per second, and their ratio to the baseline; medians of {chosen.rounds} "
+               f"rounds of {chosen.seconds:g} s", BASELINE, rows)
+    table.save(os.path.join(chosen.out, "commit_baseline.csv"), BASELINE, rows)
+
+
 def measure_round(chosen, figures, found):
     """Measures all rows once, so that the state of the machine is the same for all."""
     def add(storage, clients, in_flight, figure):
@@ -165,8 +207,11 @@ def measure_round(chosen, figures, found):
             add(name, PEERS[name], in_flight, figure)
     for storage in chosen.storage:
         with Cluster(chosen, storage) as cluster:
-            cluster.measure(chosen.clients[0], chosen.in_flight[-1], min(0.3, chosen.seconds))
+            if not chosen.quick:
+                cluster.warm_up()
             for clients in chosen.clients:
+                if clients == "4KiB" and storage not in ON_DISK:
+                    continue
                 for in_flight in chosen.in_flight:
                     add(storage, clients, in_flight,
                         cluster.measure(clients, in_flight, chosen.seconds))
@@ -174,6 +219,9 @@ def measure_round(chosen, figures, found):
 
 def main():
     chosen = parse()
+    if chosen.baseline:
+        compare_with_baseline(chosen)
+        return
     if "unsynced" in chosen.storage and not os.path.isdir(IN_MEMORY):
         record.leave_out("the unsynced rows", f"this machine has no {IN_MEMORY}")
         chosen.storage.remove("unsynced")
@@ -188,7 +236,8 @@ def main():
         def median(key, rounds=rounds):
             return statistics.median(figure[key] for figure in rounds)
 
-        targets = TARGETS.get(in_flight, (None, None)) if storage == "disk" else (None, None)
+        has_targets = storage == "disk" and clients != "4KiB"
+        targets = TARGETS.get(in_flight, (None, None)) if has_targets else (None, None)
         rows.append([storage, clients, in_flight, median("per_second"), median("p50_us") / 1000,
                      median("p99_us") / 1000, median("p999_us") / 1000,
                      None if storage in UNCOUNTED else median("entries_per_sync"),
@@ -197,16 +246,19 @@ def main():
                 for number, figure in enumerate(rounds)]
     keys = list(next(iter(figures.values()))[0])
     table.show(f"Commits of three servers that share {os.cpu_count()} cores and one disk, entries "
-               f"of 64 bytes; medians of {chosen.rounds} rounds of {chosen.seconds:g} s",
+               f"of 64 bytes or 4 KiB; medians of {chosen.rounds} rounds of {chosen.seconds:g} s",
                HEADINGS, rows)
     table.save(os.path.join(chosen.out, "commit.csv"), HEADINGS, rows)
     table.save(os.path.join(chosen.out, "commit_rounds.csv"),
                ["storage", "clients", "in flight", "round"] + keys, raw)
-    if comparison := list(compare(figures)):
-        table.show("Commits per second on the same disk, compared with peers; three servers that "
-                   "sync each write, entries of 64 bytes; Coracle's ratio to the peer in the same "
-                   f"round, medians of {chosen.rounds} rounds", COMPARISON, comparison)
-        table.save(os.path.join(chosen.out, "commit_peers.csv"), COMPARISON, comparison)
+    for storage, suffix in ON_DISK.items():
+        if storage in chosen.storage and (comparison := list(compare(figures, storage))):
+            table.show(f"Commits per second of `{storage}`, compared with peers on the same disk; "
+                       "three servers that sync each write, entries of 64 bytes; Coracle's ratio "
+                       f"to the peer in the same round, medians of {chosen.rounds} rounds",
+                       COMPARISON, comparison)
+            table.save(os.path.join(chosen.out, f"commit_peers{suffix}.csv"), COMPARISON,
+                       comparison)
     if typed := list(compare_typed(figures)):
         table.show("Commits per second of a typed service, as a ratio in the same round; medians "
                    f"of {chosen.rounds} rounds", TYPED, typed)

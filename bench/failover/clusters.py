@@ -13,8 +13,9 @@ from bench import debian, processes, record
 from bench.servers import free_ports
 
 PATIENCE = 60  # seconds
-STATE_KEYS, STATE_VALUE_BYTES = 4096, 1024
-SIGNALS = {"kill -9": signal.SIGKILL, "SIGTERM": signal.SIGTERM, "SIGSTOP": signal.SIGSTOP}
+STATE_MIB, STATE_VALUE_BYTES = 4, 1024
+SIGNALS = {"kill -9": signal.SIGKILL, "SIGTERM": signal.SIGTERM, "SIGSTOP": signal.SIGSTOP,
+           "abort": signal.SIGABRT}
 
 
 def find_etcd() -> str | None:
@@ -37,6 +38,8 @@ class Cluster:
         self.processes = []
         self.clients = []
         self.hold_syncs = None  # the path of that program, if disks are to be stalled
+        self.state_mib = STATE_MIB
+        self.environment = {}
 
     def __enter__(self):
         try:
@@ -57,7 +60,12 @@ class Cluster:
 
     def start(self, i):
         stallable = [self.hold_syncs, str(self.stall_flag(i))] if self.hold_syncs else []
-        return processes.start([*self.network.inside(i), *stallable, *self.server(i)], self.logs[i])
+        return processes.start([*self.network.inside(i), *stallable, *self.server(i)], self.logs[i],
+                               env=os.environ | self.environment)
+
+    def state(self) -> list[str]:
+        """The number of keys, and the size of each value."""
+        return [str((self.state_mib << 20) // STATE_VALUE_BYTES), str(STATE_VALUE_BYTES)]
 
     def stall_flag(self, i: int) -> pathlib.Path:
         """While this file exists, the syncs of the server do not return."""
@@ -136,7 +144,7 @@ class Coracle(Cluster):
 
     def filler(self, leader):
         return [os.path.join(self.binaries, "snapshot_load"), self.addresses[leader], "fill",
-                str(STATE_KEYS), str(STATE_VALUE_BYTES)]
+                *self.state()]
 
     def views(self):
         """For each server: its leader's place, and the last entry that it has applied."""
@@ -171,14 +179,14 @@ class Etcd(Cluster):
         return [os.path.join(self.folder, "etcd"), "--name", str(i), "--initial-cluster", members,
                 "--data-dir", os.path.join(self.directory, str(i)),
                 "--listen-peer-urls", self.peer(i), "--initial-advertise-peer-urls", self.peer(i),
-                "--listen-client-urls", client, "--advertise-client-urls", client, *self.options]
+                "--listen-client-urls", client, "--advertise-client-urls", client,
+                "--quota-backend-bytes", str(8 << 30), *self.options]
 
     def load(self):
         return [sys.executable, "-m", "bench.failover.etcd_load"]
 
     def filler(self, leader):
-        return [*self.load(), "fill", str(STATE_KEYS), str(STATE_VALUE_BYTES),
-                self.addresses[leader]]
+        return [*self.load(), "fill", *self.state(), self.addresses[leader]]
 
     def views(self):
         said = self.ask(os.path.join(self.folder, "etcdctl"), "endpoint", "status", "-w", "json",

@@ -1,4 +1,4 @@
-"""The same as load.cc for etcd, over its HTTP interface. With `fill`, it writes a few MB instead.
+"""The same as load.cc for etcd, over its HTTP interface. With `fill`, it writes a state instead.
 
 Four threads have a connection each. When a write fails, or takes longer than 30 ms, it goes to the
 next server at once.

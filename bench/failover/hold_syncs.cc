@@ -1,5 +1,6 @@
 // Stalls the disk of any program: while the file FLAG exists, its calls of fsync and fdatasync do
-// not return. Everything else goes on, and nothing needs root.
+// not return, and io_uring_enter takes no requests (EAGAIN). Everything else goes on, and nothing
+// needs root.
 //
 //   hold_syncs FLAG PROGRAM [ARGUMENT...]
 //
@@ -7,6 +8,7 @@
 // 5.5). A preloaded library would not do: programs in Go call the kernel themselves.
 #include <linux/filter.h>
 #include <linux/seccomp.h>
+#include <poll.h>
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
@@ -18,6 +20,8 @@
 #include <cstddef>
 #include <cstdio>
 #include <cstdlib>
+#include <utility>
+#include <vector>
 
 namespace {
 
@@ -28,8 +32,9 @@ namespace {
 
 // Returns    the descriptor that reports the syncs of this process.
 int intercept_syncs() {
-  std::array<sock_filter, 5> rules{{
+  std::array<sock_filter, 6> rules{{
       BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)),
+      BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_io_uring_enter, 3, 0),
       BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_fsync, 2, 0),
       BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_fdatasync, 1, 0),
       BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
@@ -44,19 +49,33 @@ int intercept_syncs() {
 }
 
 // ENOENT means that a signal has interrupted the call: it comes again.
+void answer(int syncs, const seccomp_notif& call, int error) {
+  seccomp_notif_resp response{};
+  response.id = call.id;
+  response.error = -error;
+  if (error == 0) response.flags = SECCOMP_USER_NOTIF_FLAG_CONTINUE;
+  if (::ioctl(syncs, SECCOMP_IOCTL_NOTIF_SEND, &response) != 0 && errno != ENOENT) {
+    fail("hold_syncs: answer a call");
+  }
+}
+
+// io_uring_enter must not wait, because a stalled disk would not stop the event loop either.
 [[noreturn]] void let_pass(int syncs, const char* flag) {
-  for (;;) {
-    seccomp_notif call{};
-    if (::ioctl(syncs, SECCOMP_IOCTL_NOTIF_RECV, &call) != 0) {
-      if (errno == ENOENT || errno == EINTR) continue;
-      fail("hold_syncs: receive a call");
+  for (std::vector<seccomp_notif> held;;) {
+    pollfd calls{.fd = syncs, .events = POLLIN, .revents = 0};
+    if (held.empty() || ::poll(&calls, 1, 1) > 0) {
+      seccomp_notif call{};
+      if (::ioctl(syncs, SECCOMP_IOCTL_NOTIF_RECV, &call) == 0) {
+        held.push_back(call);
+      } else if (errno != ENOENT && errno != EINTR) {
+        fail("hold_syncs: receive a call");
+      }
     }
-    while (::access(flag, F_OK) == 0) ::usleep(1000);
-    seccomp_notif_resp answer{};
-    answer.id = call.id;
-    answer.flags = SECCOMP_USER_NOTIF_FLAG_CONTINUE;
-    if (::ioctl(syncs, SECCOMP_IOCTL_NOTIF_SEND, &answer) != 0 && errno != ENOENT) {
-      fail("hold_syncs: let a call pass");
+    if (::access(flag, F_OK) != 0) {
+      for (const seccomp_notif& call : std::exchange(held, {})) answer(syncs, call, 0);
+    } else if (!held.empty() && held.back().data.nr == SYS_io_uring_enter) {
+      answer(syncs, held.back(), EAGAIN);
+      held.pop_back();
     }
   }
 }

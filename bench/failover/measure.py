@@ -14,6 +14,7 @@ import contextlib
 import itertools
 import os
 import random
+import resource
 import subprocess
 import sys
 import tempfile
@@ -24,8 +25,8 @@ from bench import chart, options, record, table
 from bench.election.statistics import summarize
 from bench.failover import clusters, network
 
-KILL, CUT, STALL = "kill -9", "cut network", "stalled disk"
-FAULTS = ["none", KILL, "SIGTERM", "SIGSTOP", CUT, STALL]
+KILL, ABORT, CUT, STALL = "kill -9", "abort", "cut network", "stalled disk"
+FAULTS = ["none", KILL, ABORT, "SIGTERM", "SIGSTOP", CUT, STALL]
 # Seconds for which clients begin new writes after the fault. A leader whose disk has stalled may go
 # on for a while, and the pause comes later.
 WATCHED, WATCHED_AFTER_STALL = 0.3, 1.5
@@ -43,9 +44,12 @@ PARTS = {  # of the time after kill -9, with the event that ends each
 SYSTEMS = {  # with the options for their servers
     "coracle": [],
     "coracle quick": ["--quick-failover"],
+    "coracle huge pages": [],
     "etcd": [],
     "etcd 50 ms": ["--heartbeat-interval", "10", "--election-timeout", "50"],
 }
+ENVIRONMENTS = {"coracle huge pages": {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}}
+LARGE_TRIALS_MAX = 6  # after each, a server must load the state
 
 
 def is_ours(system: str) -> bool:
@@ -62,11 +66,16 @@ def parse():
                       help=f"which to measure (default {','.join(SYSTEMS)})")
     made.add_argument("--faults", type=options.one_of(FAULTS), default=FAULTS,
                       help=f"what happens to the leader (default {','.join(FAULTS)})")
+    made.add_argument("--states", type=options.positive, default=[clusters.STATE_MIB, 128, 1024],
+                      metavar="MIB,...",
+                      help="sizes of the state; above 4, only the smallest cluster is measured, "
+                           "and only when its leader's process ends (default 4,128,1024)")
     made.add_argument("--keep", metavar="FOLDER",
                       help="keep the servers' logs and data in this new folder")
     chosen = options.parse(made)
     if chosen.quick:
         chosen.trials, chosen.etcd_trials, chosen.servers = 1, 1, [3]
+        chosen.states = [clusters.STATE_MIB]
         chosen.systems = ["coracle", "etcd"]  # with 50 ms, a busy machine may elect forever
     return chosen
 
@@ -140,6 +149,7 @@ def cluster_of(chosen, system, servers, faults, earlier_trials):
     with contextlib.ExitStack() as cleanup:
         if chosen.keep:
             name = f"{system}-{servers}{'-cables' * has_cables}{'-disks' * stalls}"
+            name += f"-{chosen.state}MiB" if chosen.state != clusters.STATE_MIB else ""
             name += f"-from-{earlier_trials + 1}" if earlier_trials else ""
             directory = os.path.join(chosen.keep, name)
             os.makedirs(directory)
@@ -153,6 +163,7 @@ def cluster_of(chosen, system, servers, faults, earlier_trials):
             cluster.options = SYSTEMS[system]
         else:
             cluster = clusters.Etcd(chosen.etcd, SYSTEMS[system], directory, connected, servers)
+        cluster.state_mib, cluster.environment = chosen.state, ENVIRONMENTS.get(system, {})
         if stalls:
             cluster.hold_syncs = os.path.join(chosen.binaries, "hold_syncs")
         yield cleanup.enter_context(cluster)
@@ -218,8 +229,33 @@ def why_no_stall(binaries: str) -> str | None:
     return tried.stderr.strip() if tried.returncode != 0 else None
 
 
+def measure(chosen: argparse.Namespace, **changes: object) -> Measurement:
+    measurement = Measurement(argparse.Namespace(**vars(chosen) | changes))
+    for turn in turns(measurement.chosen):
+        measurement.run(*turn)
+    return measurement
+
+
+def measure_large(chosen: argparse.Namespace, states: list[int]) -> None:
+    """Only the end of a process depends on its memory. Coracle's timeouts play no part in it."""
+    rows = []
+    for state in states:
+        measurement = measure(
+            chosen, state=state, servers=[min(chosen.servers)],
+            systems=[each for each in chosen.systems if each != "coracle quick"],
+            faults=[each for each in chosen.faults if each in (KILL, ABORT)],
+            trials=min(chosen.trials, LARGE_TRIALS_MAX),
+            etcd_trials=min(chosen.etcd_trials, LARGE_TRIALS_MAX))
+        rows += [[state, *row] for row in measurement.rows()]
+    if rows:
+        table.show("Longest time without an acknowledged write after the leader's process has "
+                   "ended, with a large state of values of 1 KiB", ["state MiB", *HEADINGS], rows)
+        table.save(os.path.join(chosen.out, "failover_large.csv"), ["state MiB", *HEADINGS], rows)
+
+
 def main():
     chosen = parse()
+    resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     if CUT in chosen.faults and (reason := network.why_no_switch()):
         record.leave_out("the cut network", reason)
         chosen.faults.remove(CUT)
@@ -231,11 +267,14 @@ def main():
         if not chosen.etcd:
             record.leave_out("etcd", "it cannot be installed")
             chosen.systems = [each for each in chosen.systems if is_ours(each)]
+    if clusters.STATE_MIB in chosen.states:
+        measure_small(chosen)
+    measure_large(chosen, [each for each in chosen.states if each != clusters.STATE_MIB])
 
-    measurement = Measurement(chosen)
-    for turn in turns(chosen):
-        measurement.run(*turn)
 
+def measure_small(chosen: argparse.Namespace) -> None:
+    systems = [each for each in chosen.systems if each not in ENVIRONMENTS] or chosen.systems
+    measurement = measure(chosen, state=clusters.STATE_MIB, systems=systems)
     rows = list(measurement.rows())
     table.show("Longest time without an acknowledged write after a fault of the leader; servers "
                f"and clients share {os.cpu_count()} cores and one disk; default timeouts unless "
