@@ -46,6 +46,14 @@ struct PackedMap::Block {
   [[nodiscard]] Pair at(std::size_t pair) const {
     return first_pair_of(std::string_view(bytes).substr(offsets[pair]));
   }
+  // A binary search would wait for one cache miss after the other.
+  [[gnu::always_inline]] void prefetch() const {
+    constexpr std::size_t kCacheLine = 64;
+    for (std::size_t pair = 0; pair < size(); pair += kCacheLine / sizeof(std::uint32_t))
+      __builtin_prefetch(&offsets[pair]);
+    for (std::size_t at = 0; at < std::min(bytes.size(), kPackedBlockBytes); at += kCacheLine)
+      __builtin_prefetch(&bytes[at]);
+  }
   [[nodiscard]] std::size_t count_before(std::string_view key) const {
     const auto is_before = [&](std::uint32_t offset) {
       return first_key_of(std::string_view(bytes).substr(offset)) < key;
@@ -143,6 +151,7 @@ PackedMap::Place PackedMap::place_of(std::string_view key) {
   if (key < block->first) {
     const bool is_in_first = key < std::next(blocks_.begin())->first;
     block = is_in_first ? blocks_.begin() : std::prev(blocks_.upper_bound(key));
+    if (!is_in_first) block->second->prefetch();
   }
   const Block& pairs = *block->second;
   const std::size_t pair = pairs.count_before(key);
