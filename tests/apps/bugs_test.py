@@ -114,13 +114,16 @@ class Crashes(WithServers):
         if max(copies) < 0:
             self.skipTest("no right to take a child's descriptors")
 
-    def test_are_noticed_by_followers_before_the_process_has_ended(self):
-        leader = self.begin("", "", "").leader()
+    def test_end_connections_and_ports_before_the_kernel_does(self):
+        leader = self.begin("").leader()
+        client = self.enterContext(
+            socket.create_connection(("127.0.0.1", self.cluster.api[leader]), PATIENCE))
+        client.sendall(b"GET /openapi.json HTTP/1.1\r\nHost: localhost\r\n\r\n")
+        client.recv(1)
         self.keep_open(self.cluster.processes[leader])
         self.cluster.processes[leader].send_signal(signal.SIGABRT)
         self.assertEqual(self.cluster.processes[leader].wait(PATIENCE), -signal.SIGABRT)
-        self.logged(rf"peer={leader} \S+ event=unreachable reason=\"connection to")
-        self.assertNotIn("no longer answers", self.log())
+        self.assertIn(b"\r\n\r\n", client.makefile("rb").read())  # up to its end
         for ports in (self.cluster.ports, self.cluster.api):
             with self.assertRaises(ConnectionRefusedError):
                 socket.create_connection(("127.0.0.1", ports[leader]))
