@@ -12,5 +12,7 @@ RUN apt-get update && \
     rm -rf /var/lib/apt/lists/*
 COPY --from=build /coracle/build/release/apps/coracle /coracle/apps/deploy/kubernetes/start-server \
     /coracle/apps/deploy/kubernetes/await-others /usr/local/bin/
+# Huge pages: see docs/operate/timeouts.md, "Large states".
+ENV GLIBC_TUNABLES=glibc.malloc.hugetlb=1
 USER 7101:7101
 CMD ["coracle", "--help"]
