@@ -1,8 +1,9 @@
 #include <coracle/runtime/core/file_operation.h>
 
+#include <system_error>
+
 #include <coracle/runtime/core/back_end.h>
 #include <coracle/runtime/core/loop.h>
-#include <coracle/runtime/error.h>
 
 namespace coracle {
 
@@ -47,7 +48,7 @@ void FileOperation::start() {
   try {
     back_end.perform_file(*this);
     fiber()->loop().statistics().file_operations.add();
-  } catch (const Error& no_thread) {
+  } catch (const std::system_error& no_thread) {
     result = FileResult::failed(no_thread.code().value());
     complete();
   }
