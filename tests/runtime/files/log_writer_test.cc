@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 #include <linux/filter.h>
+#include <linux/io_uring.h>
 #include <linux/seccomp.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
@@ -23,6 +24,12 @@ namespace coracle {
 namespace {
 
 using namespace std::chrono_literals;
+
+bool kernel_has_rings() {
+  io_uring_params parameters{};
+  const auto ring = static_cast<int>(syscall(SYS_io_uring_setup, 1, &parameters));
+  return ring >= 0 && close(ring) == 0 && (parameters.features & IORING_FEAT_NATIVE_WORKERS) != 0;
+}
 
 class LogWriterTest : public testing::Test {
  protected:
@@ -60,6 +67,13 @@ class LogWriterTest : public testing::Test {
 
   [[nodiscard]] bool lacks_ring() {
     with_writer([](LogWriter&) -> Task<> { co_return; });
+    const auto is_cause = [&](const char* words) {
+      return obstacle_.find(words) != obstacle_.npos;
+    };
+    // So that a ring that is lost by a mistake, such as a wrong flag, does not just skip the tests.
+    EXPECT_TRUE(obstacle_.empty() || is_cause("liburing") || is_cause("file system") ||
+                is_cause("CORACLE_IO_URING") || is_cause("O_DIRECT") || !kernel_has_rings())
+        << obstacle_;
     return !obstacle_.empty();
   }
 
