@@ -1,5 +1,6 @@
 #include <coracle/runtime/duration_text.h>
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <cstdint>
@@ -16,37 +17,39 @@ struct Unit {
 constexpr std::array<Unit, 6> kUnits = {
     {{"h", 1h}, {"m", 1min}, {"s", 1s}, {"ms", 1ms}, {"us", 1us}, {"ns", 1ns}}};
 
-struct NumberAndUnit {
-  std::int64_t number = 0;
-  std::string_view unit;
-};
+constexpr std::string_view kDecimalDigits = "0123456789";
 
-// Splits a text into its leading digits and the rest.
-std::optional<NumberAndUnit> split(std::string_view text) {
-  if (text.empty() || text.front() == '-') return std::nullopt;
-  NumberAndUnit parts;
-  const char* end = text.data() + text.size();
-  const auto [rest, error] = std::from_chars(text.data(), end, parts.number);
-  if (error != std::errc()) return std::nullopt;
-  parts.unit = text.substr(static_cast<std::size_t>(rest - text.data()));
-  return parts;
+// Days are never printed, because earlier releases could not read them.
+std::optional<Duration> length_of(std::string_view unit) {
+  if (unit == "d") return 24h;
+  const auto* const found = std::ranges::find(kUnits, unit, &Unit::name);
+  return found == kUnits.end() ? std::nullopt : std::optional(found->length);
 }
 
-std::optional<Duration> multiply(std::int64_t number, std::string_view unit) {
-  if (number == 0 && unit.empty()) return Duration::zero();
-  for (const Unit& known : kUnits) {
-    if (unit != known.name) continue;
-    if (number > Duration::max() / known.length) return std::nullopt;
-    return number * known.length;
-  }
-  return std::nullopt;
+std::string_view take_front(std::string_view& text, std::size_t bytes) {
+  const std::string_view front = text.substr(0, bytes);
+  text.remove_prefix(front.size());
+  return front;
 }
 
 }  // namespace
 
 std::optional<Duration> parse_duration(std::string_view text) {
-  const auto parts = split(text);
-  return parts ? multiply(parts->number, parts->unit) : std::nullopt;
+  if (!text.empty() && text.find_first_not_of('0') == text.npos) return Duration::zero();
+  Duration sum{};
+  Duration previous = Duration::max();
+  do {
+    const std::string_view digits = take_front(text, text.find_first_not_of(kDecimalDigits));
+    const std::optional<Duration> unit =
+        length_of(take_front(text, text.find_first_of(kDecimalDigits)));
+    std::int64_t number = 0;
+    if (std::from_chars(digits.data(), digits.data() + digits.size(), number).ec != std::errc() ||
+        !unit || *unit >= previous || number > (Duration::max() - sum) / *unit)
+      return std::nullopt;
+    sum += number * *unit;
+    previous = *unit;
+  } while (!text.empty());
+  return sum;
 }
 
 std::string print_duration(Duration duration) {
@@ -65,12 +68,14 @@ std::optional<DurationRange> parse_duration_range(std::string_view text) {
     if (!only) return std::nullopt;
     return DurationRange{*only, *only};
   }
-  const auto first = split(text.substr(0, dash));
-  const auto second = split(text.substr(dash + 1));
-  if (!first || !second) return std::nullopt;
+  std::string first(text.substr(0, dash));
+  const std::string_view second = text.substr(dash + 1);
   // In `150-300ms`, the first number has the unit of the second.
-  const auto shortest = multiply(first->number, first->unit.empty() ? second->unit : first->unit);
-  const auto longest = multiply(second->number, second->unit);
+  const std::string_view unit =
+      second.substr(std::min(second.find_first_not_of(kDecimalDigits), second.size()));
+  if (first.find_first_not_of(kDecimalDigits) == first.npos && length_of(unit)) first += unit;
+  const auto shortest = parse_duration(first);
+  const auto longest = parse_duration(second);
   if (!shortest || !longest || *shortest > *longest) return std::nullopt;
   return DurationRange{*shortest, *longest};
 }
