@@ -17,6 +17,7 @@ coracle_library(runtime
     core/frame_handle.cc
     core/frame_pool.cc
     core/home.cc
+    core/local_values.cc
     core/loop.cc
     core/scope.cc
     core/stall_watch.cc
@@ -90,6 +91,7 @@ coracle_library(runtime
     core/frame_pool.h
     core/home.h
     core/leaf.h
+    core/local_values.h
     core/loop.h
     core/loop_statistics.h
     core/outcome.h
@@ -140,6 +142,7 @@ coracle_library(runtime
     sleep.h
     task.h
     task_group.h
+    task_local.h
     tasks/awaited.h
     tasks/branches.h
     tasks/spawned.h

@@ -1,5 +1,6 @@
 // Structured log lines: a verb phrase, then key=value pairs. There is one logger per loop. It adds
-// the time of day (UTC; in a simulation, virtual time) and the running fiber's name to each line.
+// the time of day (UTC; in a simulation, virtual time), the running fiber's name, and its named
+// task-local values (task_local.h) to each line.
 //
 //   log_info("became_leader term={} votes={}", term, votes);
 //   2026-11-22T08:50:38.042317Z info task=node-2 became_leader term=7 votes=2

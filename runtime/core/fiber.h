@@ -12,6 +12,7 @@
 #include <string_view>
 
 #include <coracle/runtime/core/fair_order.h>
+#include <coracle/runtime/core/local_values.h>
 #include <coracle/runtime/core/scope.h>
 #include <coracle/runtime/time.h>
 
@@ -48,6 +49,8 @@ class Fiber {
   [[nodiscard]] Loop& loop() const { return loop_; }
   [[nodiscard]] const std::string& name() const { return name_; }
   [[nodiscard]] FiberGroup* group() const { return group_; }
+  [[nodiscard]] local_detail::Values& locals() { return locals_; }
+  [[nodiscard]] const local_detail::Values& locals() const { return locals_; }
   // The innermost scope.
   [[nodiscard]] Scope& scope() const { return *scope_; }
   // The outermost scope: that of the whole fiber.
@@ -124,6 +127,7 @@ class Fiber {
   FiberGroup* opened_group_ = nullptr;
   std::exception_ptr failure_;
   std::string name_;
+  local_detail::Values locals_;
 };
 
 }  // namespace coracle

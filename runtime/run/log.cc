@@ -25,6 +25,17 @@ spdlog::level::level_enum to_spdlog(LogLevel level) {
   return spdlog::level::off;
 }
 
+void append_task(std::string& text, const Fiber& fiber) {
+  constexpr std::size_t kValueBytesMax = 128;
+  text.append("task=").append(task_label(fiber.name())).append(" ");
+  if (fiber.locals() == nullptr) return;
+  for (const auto& [key, value] : *fiber.locals()) {
+    if (key->shown_as == nullptr) continue;
+    text.append(key->shown_as).append("=");
+    text.append(quote(key->print(value.get()), kValueBytesMax)).append(" ");
+  }
+}
+
 }  // namespace
 
 bool logs(LogLevel level) {
@@ -41,8 +52,7 @@ void write_log(LogLevel level, std::string_view line) {
   const spdlog::string_view_t name = spdlog::level::to_string_view(spdlog_level);
   std::string text = loop->back_end().time_for_log();
   text.append(" ").append(name.data(), name.size()).append(" ");
-  const Fiber* fiber = loop->running_fiber();
-  if (fiber != nullptr) text.append("task=").append(task_label(fiber->name())).append(" ");
+  if (const Fiber* fiber = loop->running_fiber()) append_task(text, *fiber);
   append_printable(text, line, kLineBytesMax);
   shorten(text, kLineBytesMax);
   loop->logger().log(spdlog_level, spdlog::string_view_t(text));

@@ -80,6 +80,7 @@ coracle_test(runtime_tests
     tasks/task_depth_test.cc
     tasks/task_group_cancel_test.cc
     tasks/task_group_test.cc
+    tasks/task_local_test.cc
     tasks/task_test.cc
     tasks/ticker_test.cc
     tasks/timeout_test.cc
