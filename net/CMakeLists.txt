@@ -185,6 +185,7 @@ if(DEFINED CORACLE_DEPENDENCY_llhttp AND DEFINED CORACLE_DEPENDENCY_zlib)
       http/http_url.cc
       http/http_client.cc
       http/http_files.cc
+      http/http_expiry.cc
       http/http_json.cc
       http/http_message.cc
       http/http_request.cc
@@ -214,6 +215,7 @@ if(DEFINED CORACLE_DEPENDENCY_llhttp AND DEFINED CORACLE_DEPENDENCY_zlib)
       http_version.h
       json.h
       json/shape.h
+      quoted_integer.h
       websocket.h
     USES net llhttp zlib spdlog json)
 endif()

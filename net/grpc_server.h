@@ -43,6 +43,7 @@ class GrpcContext {
   [[nodiscard]] virtual Task<> send_aside(const google::protobuf::MessageLite& message) {
     return send(message);
   }
+  virtual void set_streams(bool /*streams*/) {}
   // For the only reply. It may call `discard` on any thread, to free the message.
   using Discard = void (*)(google::protobuf::MessageLite& message);
   [[nodiscard]] virtual Task<> send_only(google::protobuf::MessageLite& message,
@@ -107,6 +108,8 @@ class GrpcService {
   template <class Service, class Result, class... Parameters>
   void add_grpc_method(const char* name, Result (Service::*handler)(GrpcContext&, Parameters...)) {
     methods_[name] = [handler](GrpcService& self, GrpcContext& call) {
+      constexpr bool kIsUnary = (std::is_reference_v<Parameters> && ...);
+      call.set_streams(!kIsUnary);
       return Kinds<Service>::run(static_cast<Service&>(self), handler, call);
     };
   }

@@ -6,6 +6,8 @@
 //   std::map with strings or integers        object; with other keys, an array of pairs
 //   std::variant                             object with one field, named by the tag
 //   std::optional                            null, or the value
+//   integers of 64 bits                      number; a string of digits is accepted, too
+//   QuotedInteger (quoted_integer.h)         string; a number is accepted, too
 //   bytes                                    string in base64
 //   enums with CORACLE_ENUM                  string
 //   other enums; durations                   number; the count, in the type's own unit

@@ -113,10 +113,13 @@ class Tls final : public Encryption {
   // It puts `h2` before TlsOptions::protocols, or before `http/1.1` if there are none.
   [[nodiscard]] const Encryption& with_http2() const override { return *with_http2_; }
   [[nodiscard]] WallTime expires() const override;
+  [[nodiscard]] WallTime renewal_due() const override;
+  // With `clients_need_certificates`, a certificate that a client does send must be valid.
+  [[nodiscard]] const Encryption& with_optional_certificates() const override { return *optional_; }
 
  private:
   class Variant;
-  enum class Purpose : std::uint8_t { usual, urgent, http2 };
+  enum class Purpose : std::uint8_t { usual, urgent, http2, optional, optional_http2 };
 
   // `server`: whom a client wants to talk to; nullopt for the server's side.
   [[nodiscard]] Task<Stream> shake_hands(Stream plain, std::optional<std::string> server,
@@ -127,6 +130,8 @@ class Tls final : public Encryption {
   const std::unique_ptr<TlsFiles> files_;
   const std::unique_ptr<const Encryption> urgent_;
   const std::unique_ptr<const Encryption> with_http2_;
+  const std::unique_ptr<const Encryption> optional_;
+  const std::unique_ptr<const Encryption> optional_with_http2_;
   const std::unique_ptr<HandshakeTurns> admissions_;
 };
 

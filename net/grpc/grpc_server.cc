@@ -32,6 +32,8 @@ class GrpcServerCall final : public GrpcContext {
   HttpRequest& request() override { return request_; }
   [[nodiscard]] bool is_closed() const { return exchange_.is_closed(); }
 
+  void set_streams(bool streams) override { exchange_.set_streams(streams); }
+
   void send_headers() override {
     if (exchange_.has_begun_response()) return;
     drop_if_too_long(headers);
@@ -337,8 +339,11 @@ Task<> GrpcServer::answer(Method& method, HttpRequest& request, HttpResponseStre
       co_await method.handler(call);
     }
   } catch (const Canceled&) {
-    report_end();
-    throw;
+    if (!HttpExchange::of(request).has_expired() || call.is_closed()) {
+      report_end();
+      throw;
+    }
+    failure.emplace(GrpcCode::unauthenticated, HttpExchange::kExpired);
   } catch (const std::exception& thrown) {
     if (call.is_closed()) {
       report_end();

@@ -39,6 +39,7 @@ class HttpConnection final : public HttpExchange {
   [[nodiscard]] Task<> drop_rest();
 
   // http_connection_upgrade.cc:
+  void announce_expiry() override;
   [[nodiscard]] std::unique_ptr<WebSocketCore> switch_protocols(HttpResponse& head,
                                                                 const WebSocketOptions& options);
 

@@ -21,6 +21,11 @@ Task<> HttpConnection::upgrade(HttpResponse& head, WebSocketHandler handler,
   }
 }
 
+void HttpConnection::announce_expiry() {
+  constexpr int kUnauthorized = 4401;
+  if (websocket_ != nullptr) websocket_->close(kUnauthorized, kExpired);
+}
+
 std::unique_ptr<WebSocketCore> HttpConnection::switch_protocols(HttpResponse& head,
                                                                 const WebSocketOptions& options) {
   CORACLE_CHECK(progress_ == Sending::nothing,

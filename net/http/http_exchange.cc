@@ -9,6 +9,7 @@
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/run/limit_reports.h>
 #include <coracle/runtime/run/run_aside.h>
+#include <coracle/runtime/task_local.h>
 
 namespace coracle::net {
 
@@ -64,11 +65,14 @@ void HttpExchange::begin_request() {
   must_continue_ = head_.expects_continue;
   patience_ = options_.silence_max;
   progress_ = Sending::nothing;
-  is_event_stream_ = handler_sees_stop_ = is_overloaded_ = false;
+  is_event_stream_ = handler_sees_stop_ = is_overloaded_ = has_expired_ = false;
+  streams_.reset();
+  expiry_ = kNever;
   if (trailers_.view().begin() != trailers_.view().end()) trailers_ = HttpHeaderList();
 }
 
 Task<> HttpExchange::answer() {
+  const TaskLocalScope of_this_request;
   begin_request();
   step_ = Step::answers;
   HttpResponse response;
@@ -88,7 +92,9 @@ Task<> HttpExchange::answer() {
       response = co_await action->respond(request_);
     } else {
       HttpResponseStream stream(*this);
-      co_await action->stream(request_, stream);
+      Task<> streaming = expiry_ == kNever ? action->stream(request_, stream)
+                                           : stream_until_expiry(*action, stream);
+      co_await std::move(streaming);
       if (trailers_.view().begin() != trailers_.view().end() && !has_begun_response())
         begin_stream(stream.head_, 0);
       response = std::move(stream.head_);

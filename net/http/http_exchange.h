@@ -68,6 +68,14 @@ class HttpExchange {
   // Its response gets a Retry-After.
   [[noreturn]] void throw_overloaded(std::string why);
 
+  // For a filter: the credentials of this request are valid until then. Its handler is canceled if
+  // it still has an event stream, a WebSocket, a gRPC stream, or any response of unknown length.
+  void expire_at(TimePoint time) { expiry_ = time; }
+  // For gRPC, where the length of a response does not tell that.
+  void set_streams(bool streams) { streams_ = streams; }
+  [[nodiscard]] bool has_expired() const { return has_expired_; }
+  static constexpr const char* kExpired = "the token has expired";
+
  protected:
   //   Borrows    everything for its lifetime.
   HttpExchange(HttpServer& server, Stream& stream, Event& stopping);
@@ -133,6 +141,7 @@ class HttpExchange {
   [[nodiscard]] virtual Task<> write_comment() = 0;
   [[nodiscard]] virtual Task<> end_body(std::string_view rest) = 0;
   virtual void free_buffer() {}
+  virtual void announce_expiry() {}
   [[nodiscard]] virtual bool has_client_finished() const { return false; }
 
   HttpServer& server_;
@@ -181,7 +190,15 @@ class HttpExchange {
   void check_fits(std::size_t bytes) const;
   [[nodiscard]] Task<> send_comments();
 
+  // http_expiry.cc:
+  [[nodiscard]] Task<> stream_until_expiry(const HttpServer::Action& action,
+                                           HttpResponseStream& stream);
+  [[nodiscard]] Task<> cancel_at_expiry(TaskGroup& handling, Event& handler_ended);
+
   std::unique_ptr<Deflater> deflater_;
+  TimePoint expiry_ = kNever;
+  std::optional<bool> streams_;
+  bool has_expired_ = false;
 };
 
 }  // namespace coracle::net

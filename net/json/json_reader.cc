@@ -33,7 +33,10 @@ class JsonReader final : public nlohmann::json_sax<nlohmann::json> {
 
   bool string(std::string& text) override {
     check_kind("string");
-    if (expected().without_optional().kind != Kind::bytes) return add(text);
+    const Shape& shape = expected().without_optional();
+    const bool may_be_quoted = shape.is_quoted || shape.highest > std::uint64_t{1} << 53U;
+    if (may_be_quoted && pack_integer(text)) return count();
+    if (shape.kind != Kind::bytes) return add(text);
     const std::optional<std::string> bytes = decode_base64(text);
     if (!bytes) fail("expected bytes in base64");
     return add(std::as_bytes(std::span(*bytes)));
@@ -67,10 +70,8 @@ class JsonReader final : public nlohmann::json_sax<nlohmann::json> {
     Packer out(object.bytes);
     if (object.shape->kind != Kind::map || object.shape->parts[0]().kind != Kind::integer) {
       out.string(name);
-    } else if (name.starts_with('-')) {
-      out.integer(integer_in<std::int64_t>(name));
-    } else {
-      out.integer(integer_in<std::uint64_t>(name));
+    } else if (!pack_integer(name)) {
+      fail("the key must be an integer");
     }
     return true;
   }
@@ -136,13 +137,15 @@ class JsonReader final : public nlohmann::json_sax<nlohmann::json> {
     return true;
   }
 
-  template <class Integer>
-  Integer integer_in(std::string_view text) const {
-    Integer number = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-    if (error != std::errc() || end != text.data() + text.size())
-      fail("the key must be an integer");
-    return number;
+  // Returns    false if the text is not an integer.
+  bool pack_integer(std::string_view text) {
+    const auto pack_as = [&](auto number) {
+      const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+      if (error != std::errc() || end != text.data() + text.size()) return false;
+      Packer(open_.back().bytes).integer(number);
+      return true;
+    };
+    return text.starts_with('-') ? pack_as(std::int64_t{}) : pack_as(std::uint64_t{});
   }
 
   template <class T>

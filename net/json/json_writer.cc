@@ -30,6 +30,8 @@ class JsonWriter {
     if (head.type == ValueType::string) return string(take_string());
     if (head.type == ValueType::bytes) return string(encode_base64(take_string()));
     demand(in_.skip());
+    if (head.type == ValueType::integer && shape.without_optional().is_quoted)
+      return string(scalar(head));
     out_ += scalar(head);
   }
 

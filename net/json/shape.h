@@ -17,6 +17,7 @@
 #include <vector>
 
 #include <coracle/net/fields.h>
+#include <coracle/net/quoted_integer.h>
 
 namespace coracle::net::outline_detail {
 class ItemSink;
@@ -54,6 +55,7 @@ struct Shape {
   std::int64_t lowest = 0;                    // of an integer
   std::uint64_t highest = 0;
   outline_detail::ItemSink* (*new_item_sink)() = nullptr;  // of a map that is read pair by pair
+  bool is_quoted = false;                                  // an integer that JSON has as a string
 
   // Returns    `any` if there is no such part.
   [[nodiscard]] const Shape& part(std::size_t index) const;
@@ -152,6 +154,13 @@ constexpr Shape describe(Is<T>) {
     if (std::is_floating_point_v<T>) return {.kind = Kind::real};
     return {.kind = std::is_same_v<T, std::string> ? Kind::string : Kind::any};
   }
+}
+
+template <class T>
+constexpr Shape describe(Is<QuotedInteger<T>>) {
+  Shape shape = describe(Is<T>());
+  shape.is_quoted = true;
+  return shape;
 }
 
 template <class T>

@@ -8,6 +8,7 @@
 #include <coracle/runtime/event.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/task_group.h>
+#include <coracle/runtime/task_local.h>
 
 namespace coracle::net {
 
@@ -73,6 +74,7 @@ std::optional<PooledBuffer> RpcServer::start(TaskGroup& group, RpcReply& reply,
   Method& called = found->second.choose(message.params);
   if (called.statistics == nullptr) called.find_statistics();
   reply.set_counted(CountedRequest(*called.statistics, Loop::current().work_began()));
+  const TaskLocalScope of_this_call;  // which inherits what the guards set
   try {
     for (const auto& guard : guards_) guard(reply.peer(), called.name);
     if (called.guard) called.guard(reply.peer());

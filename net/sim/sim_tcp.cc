@@ -8,6 +8,11 @@ SimTcp::SimTcp(SimNet& net, Endpoint& end)
     : SimStream(net, end.peer().address().to_string(), end),
       local_(end.address()),
       peer_(end.peer().address()),
-      certificate_(net.fabric().certificate_at(peer_)) {}
+      fabric_(net.fabric()) {}
+
+const Certificate& SimTcp::certificate() const {
+  if (!certificate_) certificate_ = fabric_.certificate_at(peer_);
+  return *certificate_;
+}
 
 }  // namespace coracle::net::sim

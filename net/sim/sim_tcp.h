@@ -18,17 +18,20 @@ class SimTcp final : public SimStream, public TcpSocket {
   void set_keep_alive(const KeepAlive& /*probes*/) override {}
   void set_buffers(int /*send_bytes*/, int /*receive_bytes*/) override {}
   [[nodiscard]] int descriptor() const override { return -1; }
-  [[nodiscard]] std::string peer_subject() const override { return certificate_.subject; }
+  [[nodiscard]] std::string peer_subject() const override { return certificate().subject; }
   [[nodiscard]] bool proves_name(std::string_view name) const override {
-    return !name.empty() && name == certificate_.name;
+    return !name.empty() && name == certificate().name;
   }
 
  private:
   ~SimTcp() override = default;
+  // That of the peer, which may choose it after it has connected.
+  [[nodiscard]] const Certificate& certificate() const;
 
   const Address local_;
   const Address peer_;
-  const Certificate certificate_;  // of the peer
+  const Fabric& fabric_;
+  mutable std::optional<Certificate> certificate_;
 };
 
 }  // namespace coracle::net::sim

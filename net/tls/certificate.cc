@@ -36,6 +36,10 @@ WallTime wall_time_of(const ASN1_TIME* given) {
 
 }  // namespace
 
+WallTime start_of(const X509* certificate) {
+  return wall_time_of(X509_get0_notBefore(certificate));
+}
+
 WallTime expiry_of(const X509* certificate) {
   return wall_time_of(X509_get0_notAfter(certificate));
 }

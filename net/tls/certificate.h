@@ -13,7 +13,8 @@ namespace coracle::net {
 
 // Returns whom it was issued for: `CN=client-1,O=example`.
 [[nodiscard]] std::string subject_of(const X509* certificate);
-// Returns when it expires.
+// Return when it becomes valid, and when it expires.
+[[nodiscard]] WallTime start_of(const X509* certificate);
 [[nodiscard]] WallTime expiry_of(const X509* certificate);
 // Returns    why it is not valid now, as far as its dates are concerned; empty if it is.
 [[nodiscard]] std::string trouble_with_dates_of(const X509* certificate);

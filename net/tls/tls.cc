@@ -75,7 +75,13 @@ class Tls::Variant final : public Encryption {
   [[nodiscard]] Task<Stream> connect(Stream plain, std::string server) const override {
     return tls_.shake_hands(std::move(plain), std::move(server), purpose_);
   }
-  [[nodiscard]] const Encryption& with_http2() const override { return tls_.with_http2(); }
+  [[nodiscard]] const Encryption& with_http2() const override {
+    return purpose_ >= Purpose::optional ? *tls_.optional_with_http2_ : *tls_.with_http2_;
+  }
+  [[nodiscard]] const Encryption& with_optional_certificates() const override {
+    return &with_http2() == this ? *tls_.optional_with_http2_ : *tls_.optional_;
+  }
+  [[nodiscard]] WallTime renewal_due() const override { return tls_.renewal_due(); }
   [[nodiscard]] WallTime expires() const override { return tls_.expires(); }
 
  private:
@@ -88,6 +94,8 @@ Tls::Tls(TlsOptions options)
       files_(std::make_unique<TlsFiles>(options_)),
       urgent_(std::make_unique<Variant>(*this, Purpose::urgent)),
       with_http2_(std::make_unique<Variant>(*this, Purpose::http2)),
+      optional_(std::make_unique<Variant>(*this, Purpose::optional)),
+      optional_with_http2_(std::make_unique<Variant>(*this, Purpose::optional_http2)),
       admissions_(std::make_unique<HandshakeTurns>(options_.handshakes_max)) {
   CORACLE_CHECK(options_.handshakes_max > 0, "a server must allow at least one handshake");
   CORACLE_CHECK(!options_.clients_need_certificates || !options_.authorities.empty(),
@@ -100,6 +108,11 @@ WallTime Tls::expires() const {
   if (Loop::current_or_null() != nullptr)
     static_cast<void>(files_->current());  // notices a renewal
   return files_->expires();
+}
+
+WallTime Tls::renewal_due() const {
+  if (Loop::current_or_null() != nullptr) static_cast<void>(files_->current());
+  return files_->renewal_due();
 }
 
 Task<Stream> Tls::accept(Stream plain) const { return shake_hands(std::move(plain), std::nullopt); }
@@ -117,7 +130,8 @@ Task<Stream> Tls::shake_hands(Stream plain, std::optional<std::string> server, P
   UniqueSsl ssl(SSL_new(files_->current()));
   CORACLE_CHECK(ssl != nullptr, "OpenSSL must have memory");
   const bool is_urgent = server && purpose == Purpose::urgent;
-  if (purpose == Purpose::http2) files_->prefer_http2(ssl.get());
+  if (purpose == Purpose::http2 || purpose == Purpose::optional_http2)
+    files_->prefer_http2(ssl.get());
   if (server) {
     const std::string& name = options_.server_name.empty() ? *server : options_.server_name;
     CORACLE_CHECK(!name.empty(), "a client must know the name that the server has to prove");
@@ -129,8 +143,9 @@ Task<Stream> Tls::shake_hands(Stream plain, std::optional<std::string> server, P
     check_against(ssl.get(), name, options_.accepts_common_name);
   } else {
     SSL_set_accept_state(ssl.get());
-    constexpr int kDemand = SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
-    SSL_set_verify(ssl.get(), options_.clients_need_certificates ? kDemand : SSL_VERIFY_NONE,
+    const int demand =
+        SSL_VERIFY_PEER | (purpose >= Purpose::optional ? 0 : SSL_VERIFY_FAIL_IF_NO_PEER_CERT);
+    SSL_set_verify(ssl.get(), options_.clients_need_certificates ? demand : SSL_VERIFY_NONE,
                    nullptr);
     check_against(ssl.get(), {});
   }

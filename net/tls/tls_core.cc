@@ -183,7 +183,8 @@ std::string TlsCore::protocol() const {
 
 std::string TlsCore::peer_subject() const {
   const X509* certificate = SSL_get0_peer_certificate(ssl_.get());
-  return certificate == nullptr ? std::string() : subject_of(certificate);
+  if (certificate != nullptr && subject_.empty()) subject_ = subject_of(certificate);
+  return subject_;
 }
 
 // --- the handshake -----------------------------------------------------------------------------

@@ -96,6 +96,7 @@ class TlsCore final : public StreamCore, private StreamLayer {
   TlsError reason_{};
   std::string details_;
   std::string refused_certificate_;
+  mutable std::string subject_;  // a service asks for it with each call
 
   std::span<const std::byte> input_;   // encrypted bytes that OpenSSL has not read yet
   std::unique_ptr<std::byte[]> kept_;  // begins with them while nobody processes them

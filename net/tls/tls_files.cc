@@ -143,6 +143,14 @@ WallTime last_expiry_of(const X509* authority, const X509_STORE* store) {
 struct OwnChain {
   int verdict = X509_V_OK;
   WallTime expires = WallTime::max();  // the first certificate of the chain to do so
+  WallTime renewal_due = WallTime::max();
+
+  void add(WallTime start, WallTime end) {
+    constexpr Duration kNoticeMax = std::chrono::days(14);
+    const Duration fifth = end.time_since_epoch() / 5 - start.time_since_epoch() / 5;
+    expires = std::min(expires, end);
+    renewal_due = std::min(renewal_due, end - std::clamp(fifth, Duration(), kNoticeMax));
+  }
 };
 
 OwnChain check_own_chain(SSL_CTX* context, int purpose, const std::string& name) {
@@ -161,12 +169,12 @@ OwnChain check_own_chain(SSL_CTX* context, int purpose, const std::string& name)
   if (!name.empty()) demand_name(rules, name);
   X509_verify_cert(check.get());
   ERR_clear_error();
-  OwnChain found{.verdict = X509_STORE_CTX_get_error(check.get()), .expires = expiry_of(own)};
+  OwnChain found{.verdict = X509_STORE_CTX_get_error(check.get())};
+  found.add(start_of(own), expiry_of(own));
   const STACK_OF(X509)* chain = X509_STORE_CTX_get0_chain(check.get());
   for (int i = 1; i < sk_X509_num(chain); ++i) {
     const X509* issuer = sk_X509_value(chain, i);
-    found.expires =
-        std::min(found.expires, last_expiry_of(issuer, SSL_CTX_get_cert_store(context)));
+    found.add(start_of(issuer), last_expiry_of(issuer, SSL_CTX_get_cert_store(context)));
   }
   return found;
 }
@@ -209,6 +217,10 @@ SSL_CTX* TlsFiles::current() {
 
 WallTime TlsFiles::expires() {
   return check_own_chain(context_.get(), X509_PURPOSE_ANY, {}).expires;
+}
+
+WallTime TlsFiles::renewal_due() {
+  return check_own_chain(context_.get(), X509_PURPOSE_ANY, {}).renewal_due;
 }
 
 // Only in a group whose programs all have the same options is it known what peers will accept.

@@ -37,6 +37,7 @@ class TlsFiles {
   // per second.
   [[nodiscard]] SSL_CTX* current();
   [[nodiscard]] WallTime expires();
+  [[nodiscard]] WallTime renewal_due();
   // Lets one client offer this protocol after those of the options.
   void offer_also(SSL* ssl, std::string_view protocol) const;
   // Lets one connection offer or choose `h2` first.

@@ -110,10 +110,9 @@ std::string_view without_usual_port(std::string_view origin) {
 void check_origin(HttpHeaders request, std::string_view allowed, bool is_encrypted) {
   const std::optional<std::string_view> header = request.find("Origin");
   if (!header) return;
-  const std::string_view origin = without_usual_port(*header);
   const std::string host(request.find("Host").value_or(""));
   const auto fits = [&](std::string_view each) {
-    return each == "*" || equals_ignoring_case(without_usual_port(each), origin);
+    return each == "*" || is_same_origin(each, *header);
   };
   // A proxy may have ended TLS.
   if ((!is_encrypted && fits("http://" + host)) || fits("https://" + host) ||
@@ -130,6 +129,10 @@ bool upgrades_to_websocket(HttpHeaders headers) {
 }
 
 }  // namespace
+
+bool is_same_origin(std::string_view one, std::string_view other) {
+  return equals_ignoring_case(without_usual_port(one), without_usual_port(other));
+}
 
 WebSocketTerms answer_handshake(HttpHeaders request, const WebSocketOptions& options,
                                 HttpResponse& answer, bool is_encrypted) {

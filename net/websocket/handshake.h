@@ -16,6 +16,9 @@ struct WebSocketTerms {
   std::string subprotocol{};
 };
 
+// Letter case, the usual port and a slash at the end do not count.
+[[nodiscard]] bool is_same_origin(std::string_view one, std::string_view other);
+
 // Adds its headers to `answer`. A server asks that each message be compressed by itself, so that an
 // idle connection needs no memory of zlib.
 //   Throws     HttpError: 426 if the headers ask for no WebSocket of version 13; 400; 403.

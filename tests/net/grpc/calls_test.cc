@@ -2,6 +2,7 @@
 
 #include <coracle/net/core/back_end.h>
 #include <coracle/net/grpc/wire.h>
+#include <coracle/net/http/http_exchange.h>
 #include "tests/net/grpc/grpc_world.h"
 #include "tests/net/http/turns.h"
 #include "tests/runtime/sweep.h"
@@ -60,6 +61,29 @@ TEST_F(GrpcCalls, DeadlinesPassOnToFurtherCalls) {
   });
   EXPECT_EQ((left + 50ms) / 100ms, 30);
   EXPECT_TRUE(finished.starts_with("DEADLINE_EXCEEDED ")) << finished;
+}
+
+TEST_F(GrpcCalls, ExpiredCredentialsEndStreamsButNoSingleCall) {
+  prepare = [](GrpcServer& server) {
+    server.http().on_request([](HttpRequest& request) -> std::optional<HttpResponse> {
+      HttpExchange::of(request).expire_at(now() + 1s);
+      return std::nullopt;
+    });
+  };
+  on_b.on_empty_call = taking(2s);
+  int count = 0;
+  on_b.on_duplex = [&](auto /*requests*/, GrpcWriter<proto::Piece> replies) -> Task<> {
+    for (int i = 0; i < count; ++i) co_await replies.send(with_zeros<proto::Piece>(1));
+    co_await sleep_for(1h);
+  };
+  run([&](Client client) -> Task<> {
+    co_await client.EmptyCall(Empty());
+    for (; count < 2; ++count) {
+      auto stream = co_await client.FullDuplexCall();
+      co_await expect_outcome("UNAUTHENTICATED", stream.finish());
+    }
+  });
+  EXPECT_EQ(finished, "OK UNAUTHENTICATED UNAUTHENTICATED ");
 }
 
 TEST_F(GrpcCalls, CancelingTheCallerCancelsTheHandler) {

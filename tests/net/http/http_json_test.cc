@@ -39,6 +39,18 @@ std::string json_fault(std::string_view text) try {
   return error.what();
 }
 
+TEST(Json, HasLargeIntegersAsStringsToo) {
+  EXPECT_EQ(json_fault<std::uint64_t>(R"("18446744073709551615")"), "18446744073709551615");
+  EXPECT_EQ(json_fault<std::optional<std::int64_t>>(R"("-9007199254740993")"), "-9007199254740993");
+  for (const char* text : {R"("")", R"("1 ")", R"("1.0")", R"("0x1")", R"("18446744073709551616")"})
+    EXPECT_EQ(json_fault<std::uint64_t>(text), "expected integer, got string");
+  EXPECT_EQ(json_fault<int>(R"("1")"), "expected integer, got string");
+  using Id = QuotedInteger<std::int64_t>;
+  using Ids = std::map<Id, std::optional<Id>>;
+  EXPECT_EQ(json_fault<Ids>(R"({"1":9007199254740993,"2":"-3","3":null})"),
+            R"({"1":"9007199254740993","2":"-3","3":null})");
+}
+
 TEST(Json, HasAFormForEachType) {
   const std::string text =
       R"({"flag":true,"real":0.1,"bytes":"AP8=","numbered":{"-1":[1,2]},"grid":[[[1,2],[3]]],)"

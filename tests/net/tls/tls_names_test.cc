@@ -56,6 +56,7 @@ TEST(TlsAuthorities, MayBeIntermediateAndHaveAnyKindOfKey) {
   const Outcome outcome = net.say({.authorities = folder / "ca.crt"}, server);
   EXPECT_EQ(outcome.answer, "hello") << outcome.error;
   EXPECT_LT(Tls(server).expires(), today + 49h) << "the root expires first";
+  EXPECT_EQ(Tls(server).renewal_due(), today + 240h - std::chrono::days(14));
 
   // The server finds the intermediate one among its authorities, for a client that has only the
   // root.
@@ -64,6 +65,12 @@ TEST(TlsAuthorities, MayBeIntermediateAndHaveAnyKindOfKey) {
   write_file(folder / "root.crt", contents_of(folder / "root.crt") + team.certificate);
   EXPECT_EQ(net.say({.authorities = folder / "only-root.crt"}).answer, "hello");
   EXPECT_NE(net.logged.find("certificates_renewed"), std::string::npos) << net.logged;
+
+  const IssuedCertificate brief =
+      CertificateAuthority::load(team).issue({.subject = "db", .from = today, .until = today + 5h});
+  write_file(folder / "db.crt", brief.certificate);
+  write_file(folder / "db.key", brief.key);
+  EXPECT_EQ(Tls(server).renewal_due(), today + 4h);
 }
 
 }  // namespace
