@@ -3,6 +3,7 @@
 # The key-value store as a service, and its client.
 add_library(coracle_store STATIC
   cli/map/map_client.cc
+  cli/map/map_listing.cc
   cli/map/map_messages.cc
   cli/map/map_quota.cc cli/map/map_service.cc
   cli/map/map_text.cc
@@ -29,6 +30,7 @@ endif()
 coracle_app(jobs SOURCES examples/jobs/jobs.cc USES service)
 coracle_app(bank SOURCES examples/bank.cc USES service)
 coracle_app(outbox SOURCES examples/outbox.cc USES service)
+coracle_app(feature_flags SOURCES examples/feature_flags/feature_flags.cc USES service)
 coracle_app(proxy SOURCES examples/proxy.cc examples/relay.cc USES net flags)
 coracle_app(udp_time SOURCES examples/udp_time.cc examples/time_service.cc USES net flags)
 coracle_app(udp_ask SOURCES examples/udp_ask.cc examples/time_service.cc USES net flags)

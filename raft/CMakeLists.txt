@@ -307,6 +307,7 @@ set_source_files_properties(${page_document} PROPERTIES COMPILE_OPTIONS -Wno-ove
 coracle_library(program
   SOURCES
     service/database_state.cc
+    service/caller.cc
     service/definition.cc
     service/service.cc
     service/service_client.cc
@@ -352,6 +353,7 @@ coracle_library(program
     service/page/page_index.cc
     service/page/records.cc
     service/server/access_control.cc
+    service/server/certificate_expiry.cc
     service/server/event_streams.cc
     service/server/http_routes.cc
     service/server/open_api.cc
@@ -360,6 +362,7 @@ coracle_library(program
     service/server/run_server.cc
     service/server/service_server.cc
     service/server/status_pages.cc
+    service/server/web_pages.cc
     service/view/browser_feed.cc
     service/view/data_texts.cc
     service/view/live_view.cc
@@ -372,6 +375,7 @@ coracle_library(program
     long_read.h
     program.h
     servers_flags.h
+    caller.h
     service.h
     service/method.h
     service_client.h

@@ -15,6 +15,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -98,6 +99,8 @@ class ClientService {
   }
 
  private:
+  friend class ServiceServer;
+
   Task<std::uint64_t> open_session(std::int64_t idle_max);
   Task<std::vector<MemberInfo>> members();
   Task<LeaderInfo> await_leader(net::RpcPeer& caller, std::optional<Term> after);
@@ -112,6 +115,7 @@ class ClientService {
   Task<Result> with_codes(Task<Result> task);
 
   Node& node_;
+  std::function<void(std::string_view prefix)> check_watch_;  // throws to refuse it
   // The call of await_leader() that waits, for each connection that has one.
   std::map<const net::RpcPeer*, coracle::Event*> awaiting_;
   std::map<const net::RpcPeer*, std::shared_ptr<BackupStream>> backups_;

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -65,6 +66,8 @@ class ServiceMethod {
   // It is new in this Service::version(), and is refused until all servers have that version.
   //   Requires   a command of a struct or a DatabaseState.
   ServiceMethod& since(std::uint64_t version);
+  // Reserves it for the service's own tasks. Clients are refused, also through routes of your own.
+  ServiceMethod& internal();
 
  private:
   service_detail::Method& method_;
@@ -129,14 +132,40 @@ class Program {
   void configure_api(std::function<void(net::HttpServerOptions& options)> change);
   void configure_rpc(std::function<void(net::RpcServerOptions& options)> change);
 
-  // Decides who may call what, on a server with TLS. `client` is the subject of a certificate, such
-  // as `CN=worker`. `method` is the name of a command or query, `events`, the name of any other RPC
-  // method (`coracle.take_backup`), or a route of your own (`GET /report`). It is not asked
-  // about servers of the cluster, or about sessions, status and health checks.
-  void authorize(std::function<bool(std::string_view client, std::string_view method)> allows);
-
   // Sets how long an Idempotency-Key is remembered: one hour by default.
   void keep_idempotency_keys(Duration lifetime);
+
+  // ---- Callers (docs/guide/callers.md) ----
+  // The server that gets a request asks these rules, and each must agree. No rule is asked about
+  // the service's own tasks, or about a client with the certificate of a server.
+
+  // Decides which methods a client with a certificate or a token may call. `client` is
+  // Caller::to_string(), such as `CN=worker`. `method` is the name of a command or query, `events`,
+  // the name of any other RPC method (`coracle.take_backup`), or a route of your own (`GET
+  // /report`). It is not asked about sessions, status and health checks.
+  void authorize(std::function<bool(std::string_view client, std::string_view method)> allows);
+
+  // `bool rule(const Caller&, const Request&)` decides about each such request, whichever way it
+  // comes, and also without TLS. It may throw Refused.
+  //   Requires   a command or query that has been added, and has no rule yet.
+  template <class Request, class Rule>
+  void permit(Rule rule) {
+    set_rule(service_detail::TypeOf<Request>::kType,
+             [rule](const Caller& caller, const void* request) -> bool {
+               return rule(caller, *static_cast<const Request*>(request));
+             });
+  }
+  // The same for a watch, which gets the events of all keys that begin with `prefix`.
+  void permit_watch(std::function<bool(const Caller& caller, std::string_view prefix)> rule);
+
+  // Lets clients of `--api` send a bearer token in place of a certificate, and refuses those who
+  // have neither, also without TLS. `verify(const std::string& token)` returns a
+  // std::optional<TokenOwner>, or a Task of that: nothing for an invalid token. It may have
+  // `ServiceServer&` as its first parameter, and calls that server as the service. It runs for each
+  // request, and is canceled after 10 s. Then, and if it throws anything but Refused, the client
+  // gets 503.
+  template <class Verify>
+  void accept_tokens(Verify verify);
 
   // ---- The command line ----
 
@@ -178,6 +207,7 @@ class Program {
   void set_events(const service_detail::Type& type);
   void set_version(std::uint64_t version);
   void set_runs_on_thread();
+  void set_records_callers();
   void set_state_text(std::function<std::string(const StateMachine&)> describe);
   void set_draw(std::function<ServiceRequest(const StateMachine&, Random&)> draw);
   void add_invariant(
@@ -193,7 +223,34 @@ class Program {
                                                               const net::HttpServerOptions&));
 
  private:
+  void set_rule(const service_detail::Type& request,
+                decltype(service_detail::Method::permits) rule);
+  void set_verify(
+      std::function<Task<std::optional<TokenOwner>>(ServiceServer&, const std::string&)> verify);
+
   std::unique_ptr<service_detail::Definition> definition_;
 };
+
+// ---- Mechanism ----
+
+template <class Verify>
+void Program::accept_tokens(Verify verify) {
+  auto ask = [verify = std::move(verify)]([[maybe_unused]] ServiceServer& server,
+                                          const std::string& token) mutable {
+    if constexpr (std::is_invocable_v<Verify&, const std::string&>) {
+      return verify(token);
+    } else {
+      return verify(server, token);
+    }
+  };
+  using Owner = std::optional<TokenOwner>;
+  set_verify([ask](ServiceServer& server, const std::string& token) mutable -> Task<Owner> {
+    if constexpr (std::is_convertible_v<decltype(ask(server, token)), Owner>) {
+      co_return ask(server, token);
+    } else {
+      co_return co_await ask(server, token);
+    }
+  });
+}
 
 }  // namespace coracle::raft

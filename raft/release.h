@@ -60,6 +60,9 @@ inline constexpr Release kUnnamedRelease{.number = 1, .behaviour = 1};
   return release.number >= 4;
 }
 
+// Returns    whether all members of this cluster version read the caller in a typed command.
+[[nodiscard]] constexpr bool knows_callers(const Release& release) { return release.number >= 4; }
+
 // The two kinds have different commands and snapshots. The numbers are stored and sent.
 enum class StateMachineKind : std::uint8_t {
   unknown = 0,

@@ -68,6 +68,10 @@ class Step : public Command {
     publish_value(key, service_detail::Value(event));
   }
 
+  // Who has sent the command; the same on every server. Except for a timer, it is unknown without
+  // Service::record_callers(), and in the entries from before that or before cluster version 4.
+  Caller caller = timer ? Caller::timer() : Caller();
+
   // Mechanism.
   Step(const service_detail::Definition& service, const Command& command)
       : Command(command), service_(service) {}
@@ -178,6 +182,7 @@ class Service : public Program {
   }
   // Adds `Reply Data::query(Request) const`. Queries are linearizable, and do not go into the log.
   // Commands wait for a query, but not for a LongRead or a whole StateTable that it returns.
+  // It may have `const Caller&` as its second parameter.
   template <class Request>
   ServiceMethod query(std::string_view name)
     requires(!kIsMachine)
@@ -194,6 +199,13 @@ class Service : public Program {
     requires(!kIsMachine)
   {
     set_version(newest);
+  }
+
+  // Has the log record who has sent each command, for Step::caller, `log` and `replay`.
+  void record_callers()
+    requires(!kIsMachine)
+  {
+    set_records_callers();
   }
 
   // Has a worker thread call apply() and query(), one at a time: for those that take milliseconds.
@@ -215,13 +227,15 @@ class Service : public Program {
       : Program(name, std::move(make), typeid(Data)) {}
 
   // Adds a command. `SharedBytes encode(const Request&)` makes its bytes for the log, and `Reply
-  // decode(const SharedBytes&)` reads the state machine's result. Both may throw Refused.
+  // decode(const SharedBytes&)` reads the state machine's result. Both may throw Refused. To
+  // record who has sent it, give `encode` a second parameter `const Caller&`.
   template <class Request, class Encode, class Decode>
   ServiceMethod command(std::string_view name, Encode encode, Decode decode)
     requires kIsMachine;
 
   // Adds a query: `read(Data&, const Request&)` returns a reply, a Task of one, or a LongRead. It
-  // runs as in Node::read_state(), so this server applies nothing meanwhile.
+  // runs as in Node::read_state(), so this server applies nothing meanwhile. It may have
+  // `const Caller&` as its third parameter.
   template <class Request, class Read>
   ServiceMethod query(std::string_view name, Read read)
     requires kIsMachine;
@@ -324,9 +338,9 @@ class Service : public Program {
     using Returned = service_detail::ReturnedBy<Data, Request>;
     constexpr bool kIsQuery = !service_detail::HasApply<Data, Request>;
     if constexpr (kIsQuery && service_detail::kHasRest<Returned>) {
-      method.begin_query = [](StateMachine& machine, void* request) {
+      method.begin_query = [](StateMachine& machine, void* request, const Caller& caller) {
         return service_detail::rest_of_query(
-            state_in(machine).query(std::move(*static_cast<Request*>(request))));
+            service_detail::call_query(state_in(machine), *static_cast<Request*>(request), caller));
       };
     } else {
       method.run = service_detail::run_method<Data, Request>;
@@ -346,8 +360,8 @@ ServiceMethod Service<Data>::command(std::string_view name, Encode encode, Decod
 {
   using Reply = std::remove_cvref_t<std::invoke_result_t<const Decode&, const SharedBytes&>>;
   service_detail::Method& method = add<Request, Reply>(name, Kind::command);
-  method.encode = [encode](const void* request) -> SharedBytes {
-    return encode(*static_cast<const Request*>(request));
+  method.encode = [encode](const void* request, const Caller& caller) -> SharedBytes {
+    return service_detail::offer_caller(caller, encode, *static_cast<const Request*>(request));
   };
   method.decode = [decode](const SharedBytes& result) {
     if constexpr (std::is_void_v<Reply>) {
@@ -365,26 +379,30 @@ template <class Request, class Read>
 ServiceMethod Service<Data>::query(std::string_view name, Read read)
   requires kIsMachine
 {
-  using Returned = std::remove_cvref_t<std::invoke_result_t<const Read&, Data&, const Request&>>;
+  const auto ask = [read](StateMachine& machine, const void* request,
+                          const Caller& caller) -> decltype(auto) {
+    return service_detail::offer_caller(caller, read, static_cast<Data&>(machine),
+                                        *static_cast<const Request*>(request));
+  };
+  using Result = std::invoke_result_t<decltype(ask), StateMachine&, const void*, const Caller&>;
+  using Returned = std::remove_cvref_t<Result>;
   using Reply = typename service_detail::ValueOfTask<Returned>::type;
   service_detail::Method& method =
       add<Request, typename service_detail::ReplyIn<Reply>::type>(name, Kind::query);
   if constexpr (service_detail::kHasRest<Returned>) {
-    method.begin_query = [read](StateMachine& machine, const void* request) {
-      return service_detail::rest_of_query(
-          read(static_cast<Data&>(machine), *static_cast<const Request*>(request)));
+    method.begin_query = [ask](StateMachine& machine, const void* request, const Caller& caller) {
+      return service_detail::rest_of_query(ask(machine, request, caller));
     };
   } else {
-    method.read = [read](StateMachine& machine, const void* erased) -> Task<SharedBytes> {
-      const Request& request = *static_cast<const Request*>(erased);
-      if constexpr (std::is_same_v<Reply,
-                                   std::invoke_result_t<const Read&, Data&, const Request&>>) {
-        const Reply reply = read(static_cast<Data&>(machine), request);
+    method.read = [ask](StateMachine& machine, const void* request,
+                        const Caller& caller) -> Task<SharedBytes> {
+      if constexpr (std::is_same_v<Reply, Result>) {
+        const Reply reply = ask(machine, request, caller);
         co_return co_await pack_aside(service_detail::Value(reply));
       } else if constexpr (std::is_same_v<Reply, Returned>) {  // a reference: its target may change
-        co_return service_detail::Value(read(static_cast<Data&>(machine), request)).packed();
+        co_return service_detail::Value(ask(machine, request, caller)).packed();
       } else {
-        const Reply reply = co_await read(static_cast<Data&>(machine), request);
+        const Reply reply = co_await ask(machine, request, caller);
         co_return co_await pack_aside(service_detail::Value(reply));
       }
     };

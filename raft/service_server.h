@@ -21,6 +21,10 @@
 #include <coracle/runtime/semaphore.h>
 #include <coracle/runtime/task_group.h>
 
+namespace coracle::service_detail {
+class AccessControl;
+}
+
 namespace coracle::raft {
 
 // The flags of `serve`, for Program::serve().
@@ -47,6 +51,8 @@ struct ServerSetup {
   std::uint64_t connections_max = 0;  // at each of its ports; 0: no limit
   // Each of the memory budgets of the API and of RPC (docs/reference/limits.md).
   std::uint64_t memory_budget = net::HttpServerOptions().held_bytes_max;
+  // Whose pages may use the API, such as `https://app.example`.
+  std::vector<std::string> api_origins{};
 };
 
 // Program::on_start() gets it. It lives, with all its parts, until the server and its tasks have
@@ -69,9 +75,25 @@ class ServiceServer {
   //            server.
   [[nodiscard]] TaskGroup& tasks() { return *tasks_; }
 
-  // Carries out a command or query of this service, without authorization. With a key, a command is
-  // applied once. Under overload, the command of a handler is refused, and that of any other task
-  // waits.
+  // Returns    on whose behalf the running task works. In a handler of rpc() or api(), and in the
+  // tasks
+  //            that it spawns, that is the client. In a connection of your own net::serve() it is
+  //            unknown, and in any other task it is the service.
+  [[nodiscard]] static Caller caller();
+  // Replaces that caller, as TaskLocal::set() does: for middleware that identifies clients itself,
+  // or for a handler that acts as Caller::service().
+  static void set_caller(Caller caller);
+  // Exempts a route of api(), such as `POST /login`, from tokens and from Program::authorize().
+  void allow_anonymous(std::string_view route);
+
+  // Node::watch() for caller().
+  //   Throws     also Refused, unless Program::permit_watch() agrees.
+  [[nodiscard]] Task<WatchBatch> watch(WatchPosition after, std::string prefix = {},
+                                       Duration wait_max = std::chrono::seconds(1));
+
+  // Carries out a command or query of this service for caller(). It asks Program::permit(), but not
+  // authorize(). With a key, a command is applied once; each owner of tokens has separate keys.
+  // Under overload, the command of a handler is refused, and that of any other task waits.
   //   Throws     Refused; what Node::try_propose_once() and Node::read_state() throw.
   //              std::logic_error if the request was not added, or Reply is neither the type of its
   //              reply nor void.
@@ -104,6 +126,7 @@ class ServiceServer {
   [[nodiscard]] SharedBytes reply_in(const service_detail::Method& method, SharedBytes result);
   // A long read takes its view only once it has a turn, so waiting ones hold nothing.
   [[nodiscard]] Task<Semaphore::Permit> turn_for_long_read();
+  [[nodiscard]] service_detail::AccessControl& access() { return *access_; }
 
  private:
   template <class Reply>
@@ -111,9 +134,9 @@ class ServiceServer {
     SharedBytes result = co_await std::move(begun);
     co_return service_detail::unpacked<Reply>(reply_in(method, std::move(result)));
   }
-  static Task<SharedBytes> begin_in_term(const service_detail::Method& method, const void* request,
-                                         Leadership leadership);
-  Task<SharedBytes> read(const service_detail::Method& method, SharedBytes request);
+  Task<SharedBytes> begin_in_term(const service_detail::Method& method, const void* request,
+                                  Leadership leadership);
+  Task<SharedBytes> read(const service_detail::Method& method, SharedBytes request, Caller asker);
 
   const service_detail::Definition& service_;
   Node& node_;
@@ -123,6 +146,7 @@ class ServiceServer {
   net::HttpServer api_;
   net::WebSocketOptions websocket_options_;
   net::Metrics metrics_;
+  std::shared_ptr<service_detail::AccessControl> access_;
   TaskGroup* tasks_ = nullptr;
   Semaphore long_reads_{2};  // the other two threads of their pool are for commands and snapshots
 };

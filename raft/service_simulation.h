@@ -41,7 +41,8 @@ struct SimulationPlan {
   std::vector<RouteRequests> routes;
   std::vector<FinalCheck> checks;
   net::HttpHeaderList headers;
-  std::string subject;
+  std::vector<std::string> subjects;
+  std::vector<std::string> tokens;
 };
 
 }  // namespace coracle::service_detail
@@ -90,7 +91,14 @@ class ServiceSimulation {
 
   // Gives the clients and the added hosts a certificate with this subject, such as `CN=worker`, so
   // that Program::authorize() is asked. Nothing is encrypted. Otherwise servers run without --tls.
-  void call_as(std::string_view subject) { plan_.subject = subject; }
+  void call_as(std::string_view subject) {
+    plan_.subjects.assign(subject.empty() ? 0 : 1, std::string(subject));
+  }
+  // Add a caller. Each call by RPC has one of the certificates, and each HTTP request has one of
+  // the bearer tokens, which need not be valid. Added hosts, and HTTP, use the first certificate.
+  // With tokens alone, all clients use HTTP.
+  void add_certificate(std::string_view subject) { plan_.subjects.emplace_back(subject); }
+  void add_token(std::string_view token) { plan_.tokens.emplace_back(token); }
 
   // Return     where the servers offer RPC, and HTTP: for an added host that is a client.
   [[nodiscard]] std::vector<net::HostPort> servers() const { return plan_.servers; }

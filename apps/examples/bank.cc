@@ -7,7 +7,9 @@
 #include <coracle/raft/service_simulation.h>
 #include <coracle/runtime/flags.h>
 
-using namespace coracle;
+namespace net = coracle::net;
+namespace raft = coracle::raft;
+using coracle::Flags, coracle::Random, coracle::Task;
 
 struct Deposit {
   std::string account;

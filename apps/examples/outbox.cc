@@ -9,7 +9,10 @@
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/sleep.h>
 
-using namespace coracle;
+namespace net = coracle::net;
+namespace raft = coracle::raft;
+using coracle::Duration, coracle::Error, coracle::Flags, coracle::Random, coracle::Task;
+using coracle::log_warn, coracle::quote, coracle::sleep_for;
 using namespace std::chrono_literals;
 
 // clang-format off
@@ -96,7 +99,7 @@ Task<> receive(Inbox& inbox) {
 int main(int argc, char** argv) {
   raft::Service<Outbox> outbox("outbox");
   outbox.command<Add>("add");
-  outbox.command<Delivered>("delivered");
+  outbox.command<Delivered>("delivered").internal();
   outbox.query<Backlog>("backlog");
   outbox.events<Record>();
 

@@ -2,7 +2,8 @@
 // clang-format off
 #include <coracle/raft/service.h>
 
-using namespace coracle;
+namespace raft = coracle::raft;
+using coracle::Random;
 
 struct Add { int amount = 1; };
 CORACLE_FIELDS(Add, amount)

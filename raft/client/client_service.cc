@@ -76,6 +76,7 @@ void ClientService::add_to(net::RpcServer& server) {
 
 Task<WatchBatch> ClientService::watch(net::RpcPeer& caller, WatchPosition after, std::string prefix,
                                       Duration wait_max) {
+  if (check_watch_) check_watch_(prefix);
   co_await caller.caught_up();
   WatchBatch batch =
       co_await with_codes(node_.watch(after, std::move(prefix), std::min(wait_max, kLongestPoll)));

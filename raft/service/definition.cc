@@ -106,26 +106,28 @@ const Method* Definition::find(const Type& request) const {
 }
 
 Task<SharedBytes> Definition::answer(const Method& method, raft::StateMachine& machine,
-                                     const void* request, raft::MachineCall* call) const {
-  BegunAnswer begun = co_await begin_answer(method, machine, request, call);
+                                     const void* request, const raft::Caller& caller,
+                                     raft::MachineCall* call) const {
+  BegunAnswer begun = co_await begin_answer(method, machine, request, caller, call);
   co_return co_await finish_answer(method, begun, call);
 }
 
 Task<BegunAnswer> Definition::begin_answer(const Method& method, raft::StateMachine& machine,
-                                           const void* request, raft::MachineCall* call) const {
+                                           const void* request, const raft::Caller& caller,
+                                           raft::MachineCall* call) const {
   if (call != nullptr) call->set_name(method.name.c_str());
   BegunAnswer begun;
   try {
     if (method.read) {
-      begun.reply = co_await method.read(machine, request);
+      begun.reply = co_await method.read(machine, request, caller);
       co_return begun;
     }
     const SharedBytes packed = Value(method.request, request).packed();
     const auto begin = [&] {
-      begun.rest = method.begin_query(machine, object_in(packed, method.request).get());
+      begun.rest = method.begin_query(machine, object_in(packed, method.request).get(), caller);
     };
     if (!method.begin_query) {
-      begun.reply = co_await static_cast<StructMachine&>(machine).query(method, packed);
+      begun.reply = co_await static_cast<StructMachine&>(machine).query(method, packed, caller);
     } else if (runs_on_thread) {
       co_await run_aside(WorkerPool::state, begin);
     } else {
@@ -150,17 +152,43 @@ Task<SharedBytes> Definition::finish_answer(const Method& method, BegunAnswer& b
   }
 }
 
-SharedBytes command_for(const Method& method, const void* request) try {
-  if (method.encode) return method.encode(request);
+bool Definition::has_caller_rules() const {
+  return verify_token || permits_watch || std::ranges::any_of(methods, [](const Method& each) {
+           return each.permits || each.is_internal;
+         });
+}
+
+bool Definition::may_watch(const raft::Caller& caller, std::string_view prefix) const try {
+  return !permits_watch || permits_watch(caller, prefix);
+} catch (const std::exception& thrown) {
+  refuse_for(thrown);
+}
+
+bool is_permitted(const Method& method, const raft::Caller& caller, const void* request) try {
+  return !method.permits || method.permits(caller, request);
+} catch (const std::exception& thrown) {
+  refuse_for(thrown);
+}
+
+const raft::Caller& caller_in(const raft::Step& step) { return step.caller; }
+
+// The caller comes last, where servers of 0.3 ignore it.
+SharedBytes Definition::command_for(const Method& method, const void* request,
+                                    const raft::Caller& caller) const try {
+  if (method.encode) return method.encode(request, caller);
+  const bool has_caller = records_callers && caller != raft::Caller();
   SharedBytes command = bytes_written_by([&](net::Packer& out) {
-    out.array(3);
+    out.array(has_caller ? 4 : 3);
     out.string(method.name);
     out.integer(method.since);
     method.request.pack(out, request);
+    if (has_caller) out.string(caller.to_string());
   });
   // Every server would stop at a command that it cannot read.
   if (method.has_own_codec)
     static_cast<void>(object_in(Value(method.request, request).packed(), method.request));
+  if (method.has_own_codec && has_caller && recorded_caller(command) != caller)
+    throw std::logic_error("a Codec in the request has not written exactly one value");
   return command;
 } catch (const std::exception& thrown) {
   refuse_for(thrown);

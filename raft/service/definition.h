@@ -64,13 +64,24 @@ struct Definition {
   //   Throws     Refused.
   //   Borrows    everything until it returns.
   [[nodiscard]] Task<raft::SharedBytes> answer(const Method& method, raft::StateMachine& machine,
-                                               const void* request,
+                                               const void* request, const raft::Caller& caller,
                                                raft::MachineCall* call = nullptr) const;
   // The same in two steps, of which only the first reads the state machine.
   [[nodiscard]] Task<BegunAnswer> begin_answer(const Method& method, raft::StateMachine& machine,
-                                               const void* request, raft::MachineCall* call) const;
+                                               const void* request, const raft::Caller& caller,
+                                               raft::MachineCall* call) const;
   [[nodiscard]] Task<raft::SharedBytes> finish_answer(const Method& method, BegunAnswer& begun,
                                                       raft::MachineCall* call) const;
+
+  // Returns    a request as a command for the log.
+  //   Throws     Refused.
+  [[nodiscard]] raft::SharedBytes command_for(const Method& method, const void* request,
+                                              const raft::Caller& caller) const;
+
+  // Returns    whether anything but `allows` may refuse a caller.
+  [[nodiscard]] bool has_caller_rules() const;
+  //   Throws     Refused, for whatever the rule throws.
+  [[nodiscard]] bool may_watch(const raft::Caller& caller, std::string_view prefix) const;
 
   [[nodiscard]] bool has_struct() const { return state != nullptr && !open_database; }
 
@@ -98,6 +109,10 @@ struct Definition {
   std::vector<std::function<void(net::HttpServerOptions&)>> configure_api;
   std::vector<std::function<void(net::RpcServerOptions&)>> configure_rpc;
   std::function<bool(std::string_view client, std::string_view method)> allows;
+  std::function<bool(const raft::Caller&, std::string_view prefix)> permits_watch;
+  std::function<Task<std::optional<raft::TokenOwner>>(raft::ServiceServer&, const std::string&)>
+      verify_token;
+  bool records_callers = false;
   Duration key_lifetime = std::chrono::hours(1);
 
   std::vector<std::function<void(Flags&)>> add_flags;
@@ -113,9 +128,12 @@ struct Definition {
   std::function<std::unique_ptr<raft::sim::Workload>()> make_workload;
 };
 
-// Return     a request as a command for the log, and the packed reply in the result of a command.
-//   Throw      Refused.
-[[nodiscard]] raft::SharedBytes command_for(const Method& method, const void* request);
+//   Throws     Refused, for whatever the method's rule throws.
+[[nodiscard]] bool is_permitted(const Method& method, const raft::Caller& caller,
+                                const void* request);
+
+// Returns    the packed reply in the result of a command.
+//   Throws     Refused.
 [[nodiscard]] raft::SharedBytes reply_for(const Method& method, raft::SharedBytes result);
 
 }  // namespace coracle::service_detail

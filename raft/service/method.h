@@ -10,6 +10,7 @@
 #include <variant>
 
 #include <coracle/net/json/shape.h>
+#include <coracle/raft/caller.h>
 #include <coracle/raft/long_read.h>
 #include <coracle/raft/shared_bytes.h>
 #include <coracle/runtime/task.h>
@@ -118,15 +119,23 @@ struct Method {
   bool (*run)(void* state, net::Unpacker& request, raft::Step* step, net::Packer& reply) = nullptr;
 
   // Of a StateMachine: a request as a command, a result as a packed reply, and a query.
-  std::function<raft::SharedBytes(const void* request)> encode{};
+  std::function<raft::SharedBytes(const void* request, const raft::Caller&)> encode{};
   std::function<raft::SharedBytes(const raft::SharedBytes& result)> decode{};
-  std::function<Task<raft::SharedBytes>(raft::StateMachine& machine, const void* request)> read{};
+  std::function<Task<raft::SharedBytes>(raft::StateMachine& machine, const void* request,
+                                        const raft::Caller&)>
+      read{};
 
   // Of a struct's query with a reply: calls query(). The reply may refer to both arguments.
-  std::shared_ptr<const void> (*ask)(void* state, void* request) = nullptr;
+  std::shared_ptr<const void> (*ask)(void* state, void* request, const raft::Caller&) = nullptr;
 
   // Of any query that returns a LongRead or a StateTable, in place of the functions above.
-  std::function<RestOfQuery(raft::StateMachine& machine, void* request)> begin_query{};
+  std::function<RestOfQuery(raft::StateMachine& machine, void* request, const raft::Caller&)>
+      begin_query{};
+
+  std::function<bool(const raft::Caller&, const void* request)> permits{};
+  bool is_internal = false;
+
+  [[nodiscard]] bool is_for_clients() const { return kind != Kind::timer && !is_internal; }
 };
 
 struct Definition;
@@ -139,16 +148,47 @@ concept HasApply = requires(State& state, Request request, raft::Step& step) {
   state.apply(std::move(request), step);
 };
 
+// The braces keep a template with any second parameter from counting.
+template <class State, class Request>
+concept HasQueryWithCaller =
+    requires(const State& state, Request request, const raft::Caller& caller) {
+      state.query(std::move(request), {caller});
+    };
+
 template <class State, class Request>
 concept HasQuery =
+    HasQueryWithCaller<State, Request> ||
     requires(const State& state, Request request) { state.query(std::move(request)); };
 
 template <class State, class Request>
-decltype(auto) dispatch(State& state, Request& request, [[maybe_unused]] raft::Step* step) {
+decltype(auto) call_query(const State& state, Request& request,
+                          [[maybe_unused]] const raft::Caller& caller) {
+  if constexpr (HasQueryWithCaller<State, Request>) {
+    return state.query(std::move(request), caller);
+  } else {
+    return state.query(std::move(request));
+  }
+}
+
+// Calls `function`, with the caller as its last argument if it needs that.
+template <class Function, class... Argument>
+decltype(auto) offer_caller([[maybe_unused]] const raft::Caller& caller, const Function& function,
+                            Argument&... argument) {
+  if constexpr (std::is_invocable_v<const Function&, Argument&...>) {
+    return function(argument...);
+  } else {
+    return function(argument..., caller);
+  }
+}
+
+[[nodiscard]] const raft::Caller& caller_in(const raft::Step& step);
+
+template <class State, class Request>
+decltype(auto) dispatch(State& state, Request& request, raft::Step* step) {
   if constexpr (HasApply<State, Request>) {
     return state.apply(std::move(request), *step);
   } else {
-    return static_cast<const State&>(state).query(std::move(request));
+    return service_detail::call_query(state, request, caller_in(*step));
   }
 }
 
@@ -173,11 +213,11 @@ bool run_method(void* state, net::Unpacker& in, raft::Step* step,
 }
 
 template <class State, class Request>
-std::shared_ptr<const void> ask_query(void* state, void* request) {
+std::shared_ptr<const void> ask_query(void* state, void* request, const raft::Caller& caller) {
   using Reply = ReplyOf<State, Request>;
   const auto ask = [&]() -> decltype(auto) {
-    return service_detail::dispatch(*static_cast<State*>(state), *static_cast<Request*>(request),
-                                    nullptr);
+    return service_detail::call_query(*static_cast<State*>(state), *static_cast<Request*>(request),
+                                      caller);
   };
   if constexpr (std::is_lvalue_reference_v<decltype(ask())>) {
     return {std::shared_ptr<const void>(), std::addressof(ask())};

@@ -53,7 +53,7 @@ void Step::set_timer_to(std::string_view key, TimeSpan after, service_detail::Va
   if (method->since > behaviour)
     throw std::logic_error("a timer for " + method->name +
                            " must wait for its version: look at `behaviour`");
-  Command::set_timer(key, after, command_for(*method, request.address));
+  Command::set_timer(key, after, service_.command_for(*method, request.address, Caller()));
 }
 
 void Step::publish_value(std::string_view key, service_detail::Value event) const {
@@ -112,6 +112,11 @@ ServiceMethod& ServiceMethod::since(std::uint64_t version) {
   CORACLE_CHECK(method_.run != nullptr && method_.kind != Method::Kind::query,
                 "since() must be used for a command of a state that is a struct");
   method_.since = version;
+  return *this;
+}
+
+ServiceMethod& ServiceMethod::internal() {
+  method_.is_internal = true;
   return *this;
 }
 
@@ -227,6 +232,27 @@ void Program::authorize(std::function<bool(std::string_view, std::string_view)> 
   CORACLE_CHECK(!definition_->allows, "authorize() must be called only once");
   definition_->allows = std::move(allows);
 }
+
+void Program::set_rule(const Type& request, decltype(Method::permits) rule) {
+  const auto method = std::ranges::find_if(
+      definition_->methods, [&](const Method& each) { return each.request.id == request.id; });
+  CORACLE_CHECK(method != definition_->methods.end(),
+                "a command or query must be added before its permit()");
+  CORACLE_CHECK(!method->permits, quote(method->name) + " must have only one permit()");
+  method->permits = std::move(rule);
+}
+
+void Program::permit_watch(std::function<bool(const Caller&, std::string_view)> rule) {
+  CORACLE_CHECK(!definition_->permits_watch, "permit_watch() must be called only once");
+  definition_->permits_watch = std::move(rule);
+}
+
+void Program::set_verify(decltype(Definition::verify_token) verify) {
+  CORACLE_CHECK(!definition_->verify_token, "accept_tokens() must be called only once");
+  definition_->verify_token = std::move(verify);
+}
+
+void Program::set_records_callers() { definition_->records_callers = true; }
 
 void Program::keep_idempotency_keys(Duration lifetime) {
   CORACLE_CHECK(lifetime > Duration::zero(), "idempotency keys must be kept for some time");

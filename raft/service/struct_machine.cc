@@ -59,6 +59,15 @@ const Method* take_method(const Definition& service, net::Unpacker& command) {
   return take_head(service, command).method;
 }
 
+raft::Caller recorded_caller(std::span<const std::byte> command) {
+  net::Unpacker in(command);
+  std::uint32_t parts = 0;
+  std::string_view text;
+  if (in.array(parts) && parts > 3 && in.skip(3) && in.string(text))
+    return raft::Caller::parse(text);
+  return {};
+}
+
 Refused refusal_before_upgrade() {
   return Refused("unknown_command", "not all servers know this command: finish the upgrade", 501);
 }
@@ -136,6 +145,8 @@ SharedBytes StructMachine::apply_one(const raft::Command& command) {
   try {
     const raft::table_detail::ReplacedCells replaced;
     raft::Step step(service_, command);
+    if (!command.timer && raft::knows_callers({.number = command.cluster_version}))
+      step.caller = recorded_caller(command.data);
     return run(*method, in, &step);
   } catch (const Refused& refused) {
     if (command.timer) unreported_ = Failure{method->name, command.index, refused.what()};
@@ -164,15 +175,18 @@ SharedBytes StructMachine::run(const Method& method, net::Unpacker& request, raf
   return reply_;
 }
 
-Task<SharedBytes> StructMachine::query(const Method& method, SharedBytes request) {
+Task<SharedBytes> StructMachine::query(const Method& method, SharedBytes request,
+                                       const raft::Caller& caller) {
   if (!service_.runs_on_thread && method.ask != nullptr) {
     const Object asked = object_in(request, method.request);
-    const std::shared_ptr<const void> reply = method.ask(state_.get(), asked.get());
+    const std::shared_ptr<const void> reply = method.ask(state_.get(), asked.get(), caller);
     co_return co_await pack_aside(Value(method.reply, reply.get()));
   }
   net::Unpacker in(request);
-  if (!service_.runs_on_thread) co_return run(method, in, nullptr);
-  co_return co_await run_aside(WorkerPool::state, [&] { return run(method, in, nullptr); });
+  raft::Step step(service_, {});
+  step.caller = caller;
+  if (!service_.runs_on_thread) co_return run(method, in, &step);
+  co_return co_await run_aside(WorkerPool::state, [&] { return run(method, in, &step); });
 }
 
 // ---- Snapshots ----

@@ -33,7 +33,8 @@ class StructMachine final : public raft::DurableStateMachine {
   Task<> commit(const raft::ApplyProgress& progress) override;
 
   //   Requires   no other call in progress.
-  [[nodiscard]] Task<raft::SharedBytes> query(const Method& method, raft::SharedBytes request);
+  [[nodiscard]] Task<raft::SharedBytes> query(const Method& method, raft::SharedBytes request,
+                                              const raft::Caller& caller);
   [[nodiscard]] const void* state() const { return state_.get(); }
   // From now on, `call` learns of each command, and of its exceptions.
   void report_to(raft::MachineCall& call) { call_ = &call; }
@@ -68,6 +69,9 @@ class StructMachine final : public raft::DurableStateMachine {
 // Reads a command up to its request.
 //   Returns    nullptr if the service has no such command.
 [[nodiscard]] const Method* take_method(const Definition& service, net::Unpacker& command);
+
+// Returns    the caller in a command; an unknown one if there is none.
+[[nodiscard]] raft::Caller recorded_caller(std::span<const std::byte> command);
 
 // Returns    the answer to a command that is newer than the cluster.
 [[nodiscard]] raft::Refused refusal_before_upgrade();

@@ -64,6 +64,13 @@ add_test(NAME apps:services COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_D
 set_tests_properties(apps:services PROPERTIES TIMEOUT 900)
 coracle_test_part(long:examples PROGRAMS bank careless_service coracle jobs outbox TESTS apps:services)
 
+set(callers_test /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/callers_test.py $<TARGET_FILE_DIR:coracle>)
+add_test(NAME apps:callers COMMAND ${callers_test} Flags Store)
+add_test(NAME apps:web_callers COMMAND ${callers_test} Page TypeScript)
+set_tests_properties(apps:callers apps:web_callers PROPERTIES TIMEOUT 900)
+coracle_test_part(long:examples PROGRAMS coracle feature_flags TESTS apps:callers)
+coracle_test_part(long:browser PROGRAMS coracle feature_flags TESTS apps:web_callers)
+
 # The next version of jobs, whose state, replies and events have a new field.
 set(jobs_source ${PROJECT_SOURCE_DIR}/apps/examples/jobs/jobs.cc)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${jobs_source})

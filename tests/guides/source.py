@@ -39,7 +39,9 @@ def using(page, program):
     if program.entry == "main":
         return ""
     earlier = page.programs[:page.programs.index(program)]
-    return USING + "".join(f"\nusing namespace {namespace_of(part)};" for part in earlier
+    names_its_own = any("= coracle::raft;" in text for _, text in page.programs[0].lines)
+    lines = "" if names_its_own else USING
+    return lines + "".join(f"\nusing namespace {namespace_of(part)};" for part in earlier
                            if part.mark != "cpp refused")
 
 

@@ -3,6 +3,7 @@
 #include <coracle/raft/server_status.h>
 #include <coracle/raft/service_server.h>
 #include <coracle/runtime/flags.h>
+#include "apps/cli/map/map_listing.h"
 #include "apps/cli/map/map_quota.h"
 #include "apps/cli/map/map_service.h"
 
@@ -16,12 +17,6 @@ struct Get {
   std::string key;
 };
 CORACLE_FIELDS(Get, key)
-
-struct List {
-  std::string prefix;
-  std::optional<std::string> after;
-};
-CORACLE_FIELDS(List, prefix, after)
 
 struct Set {
   static constexpr std::size_t kRequiredFields = 2;
@@ -51,12 +46,6 @@ struct Written {
   std::optional<std::string> previous;
 };
 CORACLE_FIELDS(Written, done, previous)
-
-struct Page {
-  MapPairs pairs;
-  bool more = false;
-};
-CORACLE_FIELDS(Page, pairs, more)
 
 // A raft::MapEvent, with names.
 struct Change {
@@ -107,12 +96,8 @@ raft::Program make_store() {
   store
       .query<Get>("get", [](const ReplicatedMap& map, const Get& get) { return map.find(get.key); })
       .describe("Returns the value of a key, or null");
-  const auto list = [](const ReplicatedMap& map, const List& asked) {
-    MapPage page = page_of(map, asked.after, asked.prefix);
-    return Page{.pairs = std::move(page.pairs), .more = page.more};
-  };
-  store.query<List>("list", list)
-      .describe("Returns a page of keys; with `more`, continue after its last key");
+  store.query<listing::List>("list", listing::list)
+      .describe("Returns a page of keys; with `more`, pass its `cursor` to get the next page");
   store.command<Set>("set", encode_write<Write::put, Set>, decode_written)
       .describe("Writes a key; it expires if ttl_ms is above 0");
   store.command<Append>("append", encode_write<Write::append, Append>, decode_written)

@@ -7,7 +7,9 @@
 
 #include <coracle/raft/service_server.h>
 
-using namespace coracle;
+namespace net = coracle::net;
+namespace raft = coracle::raft;
+using coracle::Random, coracle::Task;
 
 struct Move {
   std::string item;

@@ -2,7 +2,8 @@
 // clang-format off
 #include <coracle/raft/service.h>
 
-using namespace coracle;
+namespace raft = coracle::raft;
+using coracle::Random;
 using namespace std::chrono_literals;
 
 struct Job { std::string id, payload, state, worker, result; std::uint64_t token = 0; };

@@ -5,9 +5,10 @@
 #include <coracle/raft/service.h>
 #include "apps/examples/sqlite.h"
 
-using namespace coracle;
+namespace raft = coracle::raft;
+using coracle::Random;
 using namespace std::chrono_literals;
-using app::Sqlite;
+using coracle::app::Sqlite;
 
 // clang-format off
 struct Job { std::string id, payload, state, worker, result; std::uint64_t token = 0; };

@@ -29,7 +29,7 @@ struct CallFlags : raft::ServersFlags {
 std::string list_methods(const Definition& service) {
   std::string text;
   for (const Method& method : service.methods) {
-    if (method.kind == Method::Kind::timer) continue;
+    if (!method.is_for_clients()) continue;
     const raft::SharedBytes defaults =
         Value(method.request, make_object(method.request).get()).packed();
     text += fmt::format("\n  {} {}", method.name, to_text(defaults, method.request.shape()));

@@ -7,6 +7,7 @@
 #include <coracle/raft/log/skipped_entry.h>
 #include <coracle/raft/machine/sessions.h>
 #include <coracle/raft/service/page/json.h>
+#include <coracle/raft/service/struct_machine.h>
 #include <coracle/raft/service/view/data_texts.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/wall_time.h>
@@ -65,6 +66,8 @@ void EntryJson::add_command(std::span<const std::byte> command) {
   if (method_ == nullptr) return add("bytes", json_string(bytes.text()));
   add("command", json_string(method_->name));
   add("request", json_of(command, method_->request.shape()));
+  const raft::Caller caller = service_.state == nullptr ? raft::Caller() : recorded_caller(bytes);
+  if (caller != raft::Caller()) add("caller", json_string(caller.to_string()));
 }
 
 void EntryJson::add_timer(std::string_view key, std::span<const std::byte> command) {

@@ -202,8 +202,9 @@ Task<std::string> Replay::answer() {
   const Method& method = *query_->method;
   const Object request = object_in(query_->request, method.request);
   try {
-    const raft::SharedBytes reply =
-        co_await as("query", service_.answer(method, *machine_, request.get(), &call_));
+    const raft::SharedBytes reply = co_await as(
+        "query",
+        service_.answer(method, *machine_, request.get(), raft::Caller::service(), &call_));
     answer_ = reply;
     co_return json_of(reply, method.reply.shape());
   } catch (const raft::Refused& refused) {

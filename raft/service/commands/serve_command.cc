@@ -12,6 +12,7 @@
 #include <coracle/raft/timing_flags.h>
 #include <coracle/raft/tls_flag.h>
 #include <coracle/runtime/log.h>
+#include <coracle/runtime/quote.h>
 #include <coracle/runtime/run.h>
 #include <coracle/runtime/signals.h>
 #include <coracle/runtime/task_group.h>
@@ -48,6 +49,17 @@ net::Address http_address_of(const std::string& flag, const std::string& text) {
   return *address;
 }
 
+void check_origin(std::string_view origin) {
+  const std::size_t scheme = origin.find("://");
+  std::string_view host = scheme == origin.npos ? "" : origin.substr(scheme + 3);
+  if (host.ends_with('/')) host.remove_suffix(1);
+  if (host.empty() || host.find_first_of("/*?#@ ") != host.npos) {
+    throw FlagError("--api-origin", quote(origin) +
+                                        " is not of the form https://app.example or "
+                                        "http://localhost:5173, without a path or a wildcard");
+  }
+}
+
 // Returns    what the flags say.
 raft::ServerSetup setup_of(const ServeFlags& flags) {
   raft::ServerSetup server = flags.server;
@@ -60,6 +72,7 @@ raft::ServerSetup setup_of(const ServeFlags& flags) {
   }
   if (flags.http) server.http = http_address_of("--http", *flags.http);
   if (flags.api) server.api = http_address_of("--api", *flags.api);
+  for (const std::string& origin : server.api_origins) check_origin(origin);
   server.options = flags.timing.options();
   server.options.joins = flags.joins;
   server.options.priority = static_cast<std::uint32_t>(flags.priority);
@@ -105,6 +118,8 @@ void add_later_flags(Flags& command, ServeFlags& flags) {
   const auto add = [&command](const std::string& name, auto& value, const std::string& help) {
     if (!command.has(name)) command.add(name, value, help);
   };
+  add("--api-origin", flags.server.api_origins,
+      "Origins whose web pages may use --api (CORS), for example https://app.example");
   add("--keep-behaviour", flags.keep_behaviour,
       "As --keep-release, for the version of the service, which `status` shows as behaviour. With "
       "0, it is not pinned");
@@ -135,9 +150,10 @@ void add_serve(Flags& program, const raft::Program& service) {
   command.add("--http", flags->http,
               "Address for the web UI, which shows the cluster, and for /metrics for "
               "Prometheus, /status, /tasks, /healthz and /readyz. Without it there are none");
-  command.add("--api", flags->api,
-              "Address for commands, queries and events over HTTP, with JSON; /openapi.json lists "
-              "them. With --tls, clients need a certificate");
+  command.add(
+      "--api", flags->api,
+      "Address for commands, queries and events over HTTP, with JSON; /openapi.json lists "
+      "them. With --tls, clients need a certificate, or a token if the service accepts tokens");
   command.add("--api-host", flags->server.api_hosts,
               "Names that a proxy on this machine sends to --api as Host. Without --tls or "
               "--insecure, other names than localhost are refused");

@@ -1,92 +1,233 @@
-// Who may call what.
-#include <algorithm>
-#include <array>
-#include <cctype>
+#include <coracle/raft/service/server/access_control.h>
 
+#include <algorithm>
+
+#include <coracle/net/http/http_exchange.h>
+#include <coracle/net/http/wire/http_grammar.h>
 #include <coracle/raft/rpc_transport.h>
 #include <coracle/raft/service/server/interfaces.h>
+#include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/quote.h>
+#include <coracle/runtime/task_local.h>
+#include <coracle/runtime/timeout.h>
 
 namespace coracle::service_detail {
 namespace {
 
+using raft::Caller;
+
 // What every client needs. None of them shows or changes the state of the service.
-constexpr std::array<std::string_view, 11> kOpenToAll = {"coracle.open_session",
-                                                         "coracle.close_session",
-                                                         "coracle.cluster",
-                                                         "coracle.await_leader",
-                                                         "coracle.members",
-                                                         "coracle.read_barrier",
-                                                         "coracle.status",
-                                                         "/grpc.health.v1.Health/Check",
-                                                         "/healthz",
-                                                         "/readyz",
-                                                         "/openapi.json"};
+constexpr std::array<std::string_view, 8> kOpenToAll = {
+    "coracle.open_session", "coracle.close_session", "coracle.cluster", "coracle.await_leader",
+    "coracle.members",      "coracle.read_barrier",  "coracle.status",  "GET /openapi.json"};
 
-// Returns    why not; empty if it may.
-std::string objection_to(const Definition& service, const std::string& client,
-                         std::string_view method, std::string_view verb = {}) {
-  if (method == "coracle.watch" || method == "/events") method = "events";
-  if (method.starts_with('/') && service.find(method.substr(1)) != nullptr) method.remove_prefix(1);
-  if (std::ranges::count(kOpenToAll, method) > 0) return {};
-  const std::string asked = method.starts_with('/')
-                                ? fmt::format("{} {}", verb == "HEAD" ? "GET" : verb, method)
-                                : std::string(method);
-  return service.allows(client, asked) ? "" : client + " may not call " + asked;
+constexpr std::string_view kWatching = "events";
+constexpr Duration kTokenCheckMax = std::chrono::seconds(10);
+constexpr std::size_t kOwnerBytesMax = 1024;
+
+struct Visitor {
+  Caller caller;
+  std::string peer{};
+  bool is_member = false;  // it has the certificate of a server
+};
+const TaskLocal<Visitor> kVisitor;
+
+bool is_above_rules() {
+  return AccessControl::caller() == Caller::service() ||
+         (kVisitor.get() != nullptr && kVisitor.get()->is_member);
 }
 
-void check_certificates(const Definition& service, raft::ServiceServer& server) {
-  const std::string member(raft::RpcTransportOptions().member_name);
-  server.rpc().on_call([&service, member](const net::RpcPeer& caller, std::string_view method) {
-    if (caller.proves_name(member)) return;
-    const std::string why = objection_to(service, caller.subject(), method);
-    if (!why.empty()) throw net::RpcError(kForbidden, why);
-  });
-  server.api().on_request(
-      [&service, member](net::HttpRequest& request) -> std::optional<net::HttpResponse> {
-        if (request.route().empty() || request.proves_name(member)) return std::nullopt;
-        const std::string why =
-            objection_to(service, request.peer_subject(), request.route(), request.method());
-        if (why.empty()) return std::nullopt;
-        return net::json_error(403, kForbidden, why);
-      });
+std::string peer_of_visitor() { return kVisitor.get() == nullptr ? "" : kVisitor.get()->peer; }
+
+std::string_view member_name() { return raft::RpcTransportOptions().member_name; }
+
+std::string route_of(const net::HttpRequest& request) {
+  return fmt::format("{} {}", request.method() == "HEAD" ? "GET" : request.method(),
+                     request.route());
 }
 
-std::string host_name_in(std::string_view host) {
-  std::string name(host.substr(0, host.find(':')));
-  for (char& letter : name)
-    letter = static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
-  if (name.ends_with('.')) name.pop_back();
-  return name;
+// Returns    nothing for another scheme. (RFC 6750, section 2.1)
+std::optional<std::string> bearer_token_in(const net::HttpRequest& request) {
+  const std::string_view header = request.header("Authorization").value_or("");
+  const std::size_t end = header.find_first_of(" \t");
+  if (!net::equals_ignoring_case(header.substr(0, end), "Bearer")) return std::nullopt;
+  return std::string(header.substr(std::min(header.find_first_not_of(" \t", end), header.size())));
 }
 
-// A web page can have its own name point to this machine (DNS rebinding). Its requests then reach a
-// loopback address, but still name that host.
-void check_hosts(const raft::ServerSetup& setup, net::HttpServer& api) {
-  api.on_request([&setup](net::HttpRequest& request) -> std::optional<net::HttpResponse> {
-    const std::string name = host_name_in(request.header("Host").value_or(""));
-    const bool is_local = name.empty() || name == "localhost" || name.ends_with(".localhost");
-    const bool is_address = name.starts_with('[') || net::Address::parse_host(name, 0);
-    if (is_local || is_address || std::ranges::count(setup.api_hosts, name, host_name_in) > 0)
-      return std::nullopt;
-    return net::json_error(
-        403, "unknown_host",
-        "if a proxy sends this Host, start the server with --api-host " + quote(name, 255));
-  });
+// Any message may contain the token, for example within the URL of another server.
+std::string cause_without_token(const std::exception& thrown) {
+  const auto* const error = dynamic_cast<const Error*>(&thrown);
+  return error == nullptr
+             ? "the function of accept_tokens() has thrown"
+             : "the function of accept_tokens() has failed: " + error->code().message();
+}
+
+Task<std::optional<raft::TokenOwner>> owner_of(const Definition& service,
+                                               raft::ServiceServer& server, std::string token) {
+  if (token.empty()) co_return std::nullopt;
+  const TaskLocalScope scope;
+  AccessControl::set_caller(Caller::service());
+  co_return co_await with_timeout(kTokenCheckMax, service.verify_token(server, token));
 }
 
 }  // namespace
 
-void add_access_control(const Definition& service, const raft::ServerSetup& setup,
-                        raft::ServiceServer& server) {
-  if (setup.encryption != nullptr) {
-    if (service.allows) check_certificates(service, server);
-    return;
-  }
-  if (!setup.insecure) check_hosts(setup, server.api());
-  if (service.allows)
+AccessControl::AccessControl(const Definition& service, raft::ServiceServer& server)
+    : service_(service), server_(server) {
+  server.metrics().add([this](net::MetricWriter& out) {
+    for (const Denials& each : denials_) {
+      out.counter("coracle_service_denied_total", "Calls that were refused because of their caller",
+                  each.count, {{"reason", each.reason}});
+    }
+  });
+}
+
+// ---- Who calls ----
+
+Caller AccessControl::caller() {
+  if (const Visitor* const visitor = kVisitor.get()) return visitor->caller;
+  const Fiber* const fiber = Loop::current().running_fiber();
+  return fiber != nullptr && fiber->scope().is_serving() ? Caller() : Caller::service();
+}
+
+void AccessControl::set_caller(Caller caller) {
+  kVisitor.set({.caller = std::move(caller), .peer = peer_of_visitor()});
+}
+
+void AccessControl::guard_ports(const raft::ServerSetup& setup) {
+  has_tls_ = setup.encryption != nullptr;
+  has_rules_ = service_.allows || service_.has_caller_rules();
+  if (!has_tls_ && service_.verify_token) {
+    log_warn("event=no_authorization note=\"without --tls, RPC needs no certificate or token\"");
+  } else if (!has_tls_ && service_.allows) {
     log_warn("event=no_authorization note=\"without --tls, every client may call everything\"");
+  }
+  server_.rpc().on_call(
+      [this](const net::RpcPeer& peer, std::string_view method) { admit(peer, method); });
+  server_.api().on_request([this](net::HttpRequest& request) { return admit(request); });
+}
+
+void AccessControl::admit(const net::RpcPeer& peer, std::string_view method) try {
+  kVisitor.set({.caller = has_tls_ ? Caller::with_certificate(peer.subject()) : Caller::anonymous(),
+                .peer = peer.name(),
+                .is_member = has_rules_ && peer.proves_name(member_name())});
+  authorize(method == "coracle.watch" ? kWatching : method);
+} catch (const Forbidden& refused) {
+  throw_as_fault(refused);
+}
+
+// A token wins over a certificate, which may be that of a proxy.
+Task<std::optional<net::HttpResponse>> AccessControl::admit(net::HttpRequest& request) {
+  const bool is_member = has_rules_ && request.proves_name(member_name());
+  const std::string subject = request.peer_subject();
+  const bool has_certificate =
+      has_tls_ && (!service_.verify_token || is_member || !subject.empty());
+  kVisitor.set({.caller = has_certificate ? Caller::with_certificate(subject) : Caller::anonymous(),
+                .peer = request.peer_name(),
+                .is_member = is_member});
+  std::optional<net::HttpResponse> refusal;
+  if (!has_rules_ || open_routes_.contains(route_of(request))) co_return refusal;
+  if (service_.verify_token) {
+    if (const std::optional<std::string> token = bearer_token_in(request)) {
+      refusal = co_await admit_token(request, *token);
+    } else if (!has_certificate && !is_preflight(request)) {
+      refusal = demand_token(no_token, request, "send the header `Authorization: Bearer TOKEN`");
+    }
+  }
+  try {
+    if (!refusal && !request.route().empty()) authorize(method_of(request));
+  } catch (const Forbidden& refused) {
+    refusal = net::json_error(refused.status(), refused.code(), refused.message());
+  }
+  co_return refusal;
+}
+
+Task<std::optional<net::HttpResponse>> AccessControl::admit_token(net::HttpRequest& request,
+                                                                  std::string token) {
+  std::optional<raft::TokenOwner> owner;
+  try {
+    owner = co_await owner_of(service_, server_, std::move(token));
+  } catch (const raft::Refused& refused) {
+    report(refused.status() < 500 ? invalid_token : unverified_token, method_of(request),
+           refused.code());
+    throw;
+  } catch (const std::exception& thrown) {
+    report(unverified_token, method_of(request), cause_without_token(thrown));
+    co_return net::json_error(503, "unverified_token", "the token cannot be verified now")
+        .set_header("Retry-After", "1");
+  }
+  if (!owner) co_return demand_token(invalid_token, request, "the token is not valid");
+  if (owner->name.empty() || owner->name.size() > kOwnerBytesMax)
+    co_return demand_token(invalid_token, request, "its owner needs a name of 1 to 1,024 bytes");
+  const WallTime date = wall_time_now();
+  if (owner->expires <= date)
+    co_return demand_token(invalid_token, request, "the token has expired");
+  if (owner->expires != WallTime::max())
+    net::HttpExchange::of(request).expire_at(deadline_after(now(), owner->expires - date));
+  set_caller(Caller::with_token(owner->name));
+  co_return std::nullopt;
+}
+
+std::string AccessControl::method_of(const net::HttpRequest& request) const {
+  const std::string_view name = request.route().substr(request.route().empty() ? 0 : 1);
+  return name == kWatching || service_.find(name) != nullptr ? std::string(name)
+                                                             : route_of(request);
+}
+
+// ---- What they may do ----
+
+void AccessControl::authorize(std::string_view method) {
+  if (!service_.allows || is_above_rules() || std::ranges::count(kOpenToAll, method) > 0) return;
+  const Caller client = caller();
+  if (client != Caller::anonymous() && !service_.allows(client.to_string(), method))
+    forbid(method, "call " + std::string(method));
+}
+
+Caller AccessControl::check(const Method& method, const void* request) {
+  Caller client = caller();
+  if (method.is_internal && client != Caller::service())
+    forbid(method.name, "call " + method.name + ", which is for the service's own tasks");
+  if (method.permits && !is_above_rules() && !is_permitted(method, client, request))
+    forbid(method.name, "call " + method.name + " with this request");
+  return client;
+}
+
+Caller AccessControl::check_packed(const Method& method, std::span<const std::byte> request) {
+  return check(method, method.permits ? checked_request(request, method).get() : nullptr);
+}
+
+Caller AccessControl::check_watch(std::string_view prefix) {
+  Caller client = caller();
+  if (!is_above_rules() && !service_.may_watch(client, prefix))
+    forbid(kWatching, "watch the prefix " + quote(prefix, 100));
+  return client;
+}
+
+// ---- Refusing ----
+
+void AccessControl::forbid(std::string_view method, const std::string& action) {
+  report(forbidden, method, "may not " + action);
+  throw Forbidden(caller().to_string() + " may not " + action);
+}
+
+net::HttpResponse AccessControl::demand_token(Reason reason, const net::HttpRequest& request,
+                                              std::string_view why) {
+  report(reason, method_of(request), why);
+  return net::json_error(401, denials_.at(reason).reason, why)
+      .set_header("WWW-Authenticate",
+                  reason == no_token ? "Bearer" : "Bearer error=\"invalid_token\"");
+}
+
+// Each reason has its own throttle, so that strangers without a token cannot hide the others.
+void AccessControl::report(Reason reason, std::string_view method, std::string_view why) {
+  Denials& denials = denials_.at(reason);
+  ++denials.count;
+  if (const std::uint64_t count = denials.logged.count()) {
+    log_warn("event=call_denied reason={} caller={} peer={} method={} note={} count={}",
+             denials.reason, quote(caller().to_string()), quote(peer_of_visitor()), quote(method),
+             quote(why), count);
+  }
 }
 
 }  // namespace coracle::service_detail

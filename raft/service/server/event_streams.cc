@@ -8,6 +8,7 @@
 #include <utility>
 
 #include <coracle/net/http/http_exchange.h>
+#include <coracle/raft/service/server/access_control.h>
 #include <coracle/raft/service/server/interfaces.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/mutex.h>
@@ -207,6 +208,7 @@ void add_event_streams(const Shape& event, raft::ServiceServer& server) {
   const auto messages = std::make_shared<EncodedEvents<net::WebSocketBroadcast>>(event, as_message);
   server.api().get("/events", [&server, texts, messages](net::HttpRequest& request,
                                                          net::HttpResponseStream& stream) {
+    server.access().check_watch(request.query("prefix").value_or(""));
     if (request.asks_for_websocket())
       return send_events_as_messages(*messages, server, request, stream);
     return stream_events(*texts, server.node(), request, stream);

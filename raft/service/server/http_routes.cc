@@ -26,7 +26,10 @@ std::optional<raft::IdempotencyKey> key_of(Duration lifetime, const HttpRequest&
     text = text->substr(1, text->size() - 2);
   if (text->empty() || text->size() > kKeyBytesMax)
     throw HttpError(400, "an Idempotency-Key must have 1 to 255 bytes");
-  raft::IdempotencyKey key(request.peer_subject().append("\n").append(*text), lifetime);
+  const raft::Caller caller = raft::ServiceServer::caller();
+  raft::IdempotencyKey key(std::string(*text), lifetime);
+  if (caller.kind() != raft::Caller::Kind::token)  // else ServiceServer::begin() adds the owner
+    key.text.insert(0, caller.subject().value_or(request.peer_subject()) + "\n");
   key.fingerprint = XXH3_64bits_withSeed(
       body.data(), body.size(), XXH3_64bits(request.route().data(), request.route().size()));
   return key;

@@ -18,20 +18,28 @@ struct Answered {
   raft::WatchPosition position{};
   net::HeldBytes::Part room{};
 };
-enum class Asker : bool { client, service };  // only the request of a client is distrusted
-// Carries out a query once `memory`, if there is any, has room for the reply.
+// Carries out a query once `memory`, if there is any, has room for the reply. Without `checked`,
+// the request is from the network: it is distrusted, and its caller needs a permission.
 //   Throws     Refused; as Node::read_state().
 [[nodiscard]] Task<Answered> answer_within(net::HeldBytes::Share* memory, const Definition& service,
                                            raft::ServiceServer& server, const Method& method,
                                            std::span<const std::byte> request,
-                                           Asker asker = Asker::client);
+                                           const raft::Caller* checked = nullptr);
 
 // Turns the exceptions of all routes into responses.
 void add_http_errors(net::HttpServer& api);
 
-// Refuses the calls and requests of those who may not make them.
-void add_access_control(const Definition& service, const raft::ServerSetup& setup,
-                        raft::ServiceServer& server);
+[[noreturn]] void throw_as_fault(const raft::Refused& refused);
+
+// The filters for web pages, before all others; and the headers for them, after all others.
+void admit_pages(const raft::ServerSetup& setup, raft::ServiceServer& server);
+void let_pages_read(const raft::ServerSetup& setup, net::HttpServer& api);
+// Returns    whether a browser asks what it may send. It sends no token with that question.
+[[nodiscard]] bool is_preflight(const net::HttpRequest& request);
+
+// Logs that the server's own certificate expires soon, or has expired.
+//   Returns    never.
+[[nodiscard]] Task<> warn_of_expiry(const net::Encryption& encryption);
 
 // Returns    the routes in OpenAPI 3.1.
 [[nodiscard]] std::string open_api_of(const Definition& service, std::uint64_t version,

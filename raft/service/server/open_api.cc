@@ -34,101 +34,19 @@ Json text_parameter(const char* name, const char* in, const std::string& descrip
   return {{"name", name}, {"in", in}, {"description", description}, {"schema", of_type("string")}};
 }
 
-class OpenApi {
+struct Components {
+  Json schemas;
+  std::set<std::string> titles;
+};
+
+// A request may leave out fields, and must have no unknown ones. A reply has all its fields, and a
+// later version may add more.
+class Schemas {
  public:
-  OpenApi(const Definition& service, Duration key_lifetime)
-      : service_(service), key_lifetime_(key_lifetime) {}
+  enum class Of : bool { requests, replies };
 
-  Json document(std::uint64_t version) {
-    Json paths;
-    for (const Method& method : service_.methods) {
-      if (method.kind == Method::Kind::timer) continue;
-      Json operations = object_with("post", post(method));
-      if (method.kind == Method::Kind::query) operations.update(object_with("get", get(method)));
-      paths.update(object_with("/" + method.name, operations));
-    }
-    if (service_.event != nullptr)
-      paths.update(object_with("/events", object_with("get", events())));
-    const Json error{
-        {"type", "object"},
-        {"properties", {{"error", of_type("string")}, {"message", of_type("string")}}}};
-    const Json failure{{"description", "`error` is a code for programs."},
-                       {"content", json_content(error)}};
-    return {{"openapi", "3.1.0"},
-            {"info",
-             {{"title", service_.name},
-              {"description", service_.about},
-              {"version", std::to_string(version)}}},
-            {"servers", json_list(object_with("url", "."))},  // also below a path of a proxy
-            {"paths", paths},
-            {"components", {{"schemas", schemas_}, {"responses", object_with("Error", failure)}}}};
-  }
-
- private:
-  static Json operation(const std::string& id, const std::string& about, const Json& success) {
-    return {{"operationId", id},
-            {"summary", about.empty() ? id : about},
-            {"responses",
-             {{"200", success}, {"default", object_with("$ref", "#/components/responses/Error")}}}};
-  }
-
-  Json reply(const Method& method) {
-    Json success{{"description", "The reply."},
-                 {"content", json_content(schema(method.reply.shape()))}};
-    if (method.kind == Method::Kind::query) {
-      const Json position{{"description", "For `after` of /events."},
-                          {"schema", of_type("string")}};
-      success.update(object_with("headers", object_with("Watch-Position", position)));
-    }
-    return success;
-  }
-
-  Json post(const Method& method) {
-    const bool is_query = method.kind == Method::Kind::query;
-    Json all = operation(method.name + (is_query ? ".post" : ""), method.about, reply(method));
-    all.update(object_with("requestBody",
-                           object_with("content", json_content(schema(method.request.shape())))));
-    const std::string once =
-        "For " + print_duration(key_lifetime_) +
-        ", the same request with this key gets the first reply, and is not applied again.";
-    if (!is_query)
-      all.update(
-          object_with("parameters", json_list(text_parameter("Idempotency-Key", "header", once))));
-    return all;
-  }
-
-  Json get(const Method& method) {
-    const Shape& request = method.request.shape();
-    std::vector<Json> parameters;
-    for (std::size_t at = 0; at < request.names.size(); ++at) {
-      const Shape& field = request.part(at).without_optional();
-      Json parameter{
-          {"name", request.names[at]}, {"in", "query"}, {"required", at < request.required}};
-      const bool is_plain = field.kind <= Shape::Kind::bytes;
-      parameter.update(is_plain ? object_with("schema", schema(field))
-                                : object_with("content", json_content(schema(field))));
-      parameters.push_back(parameter);
-    }
-    Json all = operation(method.name, method.about, reply(method));
-    all.update(object_with("parameters", parameters));
-    return all;
-  }
-
-  Json events() {
-    const Json data{
-        {"type", "object"},
-        {"properties", {{"key", of_type("string")}, {"value", schema(service_.event->shape())}}}};
-    Json all =
-        operation("events", "Server-sent events",
-                  {{"description", "The schema is that of each event's data."},
-                   {"content", object_with("text/event-stream", object_with("schema", data))}});
-    all.update(object_with(
-        "parameters",
-        json_list(text_parameter("prefix", "query", "Only keys that begin with this."),
-                  text_parameter("after", "query", "The id of an event, or a Watch-Position."),
-                  text_parameter("Last-Event-ID", "header", "Replaces `after`."))));
-    return all;
-  }
+  Schemas(Components& components, Of side)
+      : components_(components), is_request_(side == Of::requests) {}
 
   Json schema(const Shape& shape) {
     switch (shape.kind) {
@@ -154,7 +72,9 @@ class OpenApi {
     return {{"type", "object"}, {"additionalProperties", schema(shape.part(1))}};
   }
 
+ private:
   static Json integer(const Shape& shape) {
+    if (shape.is_quoted) return {{"type", "string"}, {"pattern", "^-?[0-9]+$"}};
     const bool is_small = shape.highest <= std::numeric_limits<std::int32_t>::max();
     Json all{{"type", "integer"}, {"format", is_small ? "int32" : "int64"}};
     if (is_small || shape.lowest == 0)
@@ -170,7 +90,9 @@ class OpenApi {
     for (const auto part : shape.parts) parts.push_back(schema(part()));
     open_tuples_.erase(&shape);
     // Some validators require `items`.
-    return {{"type", "array"}, {"prefixItems", parts}, {"items", object_with("anyOf", parts)}};
+    Json all{{"type", "array"}, {"prefixItems", parts}, {"items", object_with("anyOf", parts)}};
+    if (!is_request_) all.update(object_with("minItems", parts.size()));
+    return all;
   }
 
   Json variant(const Shape& shape) {
@@ -188,26 +110,145 @@ class OpenApi {
     std::string& title = place->second;
     if (is_new) {
       std::ranges::replace_if(title, [](unsigned char c) { return std::isalnum(c) == 0; }, '_');
-      while (!taken_.insert(title).second) title += '_';
+      if (is_request_ && components_.titles.contains(title)) title += "Input";
+      while (!components_.titles.insert(title).second) title += '_';
       Json properties;
       for (const std::string_view name : shape.names)
         properties.update(object_with(name, schema(shape.part(name))));
       Json all{{"type", "object"}, {"properties", properties}};
-      const auto required = shape.names.first(std::min(shape.required, shape.names.size()));
+      if (is_request_) all.update(object_with("additionalProperties", false));
+      const auto required = is_request_
+                                ? shape.names.first(std::min(shape.required, shape.names.size()))
+                                : shape.names;
       if (!required.empty())
         all.update(
             object_with("required", std::vector<std::string>(required.begin(), required.end())));
-      schemas_.update(object_with(title, all));
+      components_.schemas.update(object_with(title, all));
     }
     return object_with("$ref", "#/components/schemas/" + title);
   }
 
+  Components& components_;
+  const bool is_request_;
+  std::map<const Shape*, std::string> titles_;
+  std::set<const Shape*> open_tuples_;  // a struct with fields() may contain itself
+};
+
+class OpenApi {
+ public:
+  OpenApi(const Definition& service, Duration key_lifetime)
+      : service_(service), key_lifetime_(key_lifetime) {}
+
+  Json document(std::uint64_t version) {
+    for (const Method& method : service_.methods) {  // first, so that replies get the plain titles
+      if (method.is_for_clients()) replies_.schema(method.reply.shape());
+    }
+    if (service_.event != nullptr) replies_.schema(service_.event->shape());
+    Json paths;
+    for (const Method& method : service_.methods) {
+      if (!method.is_for_clients()) continue;
+      Json operations = object_with("post", post(method));
+      if (method.kind == Method::Kind::query) operations.update(object_with("get", get(method)));
+      paths.update(object_with("/" + method.name, operations));
+    }
+    if (service_.event != nullptr)
+      paths.update(object_with("/events", object_with("get", events())));
+    const Json error{{"type", "object"},
+                     {"properties", {{"error", of_type("string")}, {"message", of_type("string")}}},
+                     {"required", json_list("error", "message")}};
+    const Json failure{{"description", "`error` is a code for programs."},
+                       {"content", json_content(error)}};
+    Json components{{"schemas", components_.schemas}, {"responses", object_with("Error", failure)}};
+    Json all{{"openapi", "3.1.0"},
+             {"info",
+              {{"title", service_.name},
+               {"description", service_.about},
+               {"version", std::to_string(version)}}},
+             {"servers", json_list(object_with("url", "."))},  // also below a path of a proxy
+             {"paths", paths}};
+    if (service_.verify_token) {
+      const Json bearer{{"type", "http"}, {"scheme", "bearer"}};
+      components.update(object_with("securitySchemes", object_with("token", bearer)));
+      all.update(object_with("security", json_list(object_with("token", json_list()))));
+    }
+    all.update(object_with("components", components));
+    return all;
+  }
+
+ private:
+  static Json operation(const std::string& id, const std::string& about, const Json& success) {
+    return {{"operationId", id},
+            {"summary", about.empty() ? id : about},
+            {"responses",
+             {{"200", success}, {"default", object_with("$ref", "#/components/responses/Error")}}}};
+  }
+
+  Json reply(const Method& method) {
+    Json success{{"description", "The reply."},
+                 {"content", json_content(replies_.schema(method.reply.shape()))}};
+    if (method.kind == Method::Kind::query) {
+      const Json position{{"description", "For `after` of /events."},
+                          {"schema", of_type("string")}};
+      success.update(object_with("headers", object_with("Watch-Position", position)));
+    }
+    return success;
+  }
+
+  Json post(const Method& method) {
+    const bool is_query = method.kind == Method::Kind::query;
+    Json all = operation(method.name + (is_query ? ".post" : ""), method.about, reply(method));
+    const Json body{{"required", method.request.shape().required > 0},
+                    {"content", json_content(requests_.schema(method.request.shape()))}};
+    all.update(object_with("requestBody", body));
+    const std::string once =
+        "For " + print_duration(key_lifetime_) +
+        ", the same request with this key gets the first reply, and is not applied again.";
+    if (!is_query)
+      all.update(
+          object_with("parameters", json_list(text_parameter("Idempotency-Key", "header", once))));
+    return all;
+  }
+
+  Json get(const Method& method) {
+    const Shape& request = method.request.shape();
+    std::vector<Json> parameters;
+    for (std::size_t at = 0; at < request.names.size(); ++at) {
+      const Shape& field = request.part(at).without_optional();
+      Json parameter{
+          {"name", request.names[at]}, {"in", "query"}, {"required", at < request.required}};
+      const bool is_plain = field.kind <= Shape::Kind::bytes;
+      parameter.update(is_plain ? object_with("schema", requests_.schema(field))
+                                : object_with("content", json_content(requests_.schema(field))));
+      parameters.push_back(parameter);
+    }
+    Json all = operation(method.name, method.about, reply(method));
+    all.update(object_with("parameters", parameters));
+    return all;
+  }
+
+  Json events() {
+    const Json data{
+        {"type", "object"},
+        {"properties",
+         {{"key", of_type("string")}, {"value", replies_.schema(service_.event->shape())}}},
+        {"required", json_list("key", "value")}};
+    Json all =
+        operation("events", "Server-sent events",
+                  {{"description", "The schema is that of each event's data."},
+                   {"content", object_with("text/event-stream", object_with("schema", data))}});
+    all.update(object_with(
+        "parameters",
+        json_list(text_parameter("prefix", "query", "Only keys that begin with this."),
+                  text_parameter("after", "query", "The id of an event, or a Watch-Position."),
+                  text_parameter("Last-Event-ID", "header", "Replaces `after`."))));
+    return all;
+  }
+
   const Definition& service_;
   const Duration key_lifetime_;
-  Json schemas_;
-  std::map<const Shape*, std::string> titles_;
-  std::set<std::string> taken_;
-  std::set<const Shape*> open_tuples_;  // a struct with fields() may contain itself
+  Components components_;
+  Schemas replies_{components_, Schemas::Of::replies};
+  Schemas requests_{components_, Schemas::Of::requests};
 };
 
 }  // namespace

@@ -1,5 +1,6 @@
 // A query has no effects. So if its reply turns out large while memory is short, the reply is
 // dropped, and made again once there is room for that size.
+#include <coracle/raft/service/server/access_control.h>
 #include <coracle/raft/service/server/interfaces.h>
 
 namespace coracle::service_detail {
@@ -8,7 +9,9 @@ namespace coracle::service_detail {
 // bytes.
 Task<Answered> answer_within(net::HeldBytes::Share* memory, const Definition& service,
                              raft::ServiceServer& server, const Method& method,
-                             std::span<const std::byte> request, Asker asker) {
+                             std::span<const std::byte> request, const raft::Caller* checked) {
+  const raft::Caller caller =
+      checked != nullptr ? *checked : server.access().check_packed(method, request);
   raft::MachineCall* const call = &raft::MachineCall::of(server.node());
   Answered answered;
   for (bool has_waited = false;; has_waited = true) {
@@ -16,9 +19,9 @@ Task<Answered> answer_within(net::HeldBytes::Share* memory, const Definition& se
     if (method.begin_query) turn = co_await server.turn_for_long_read();
     BegunAnswer begun;
     answered.position = co_await server.node().read_state([&]() -> Task<> {
-      const Object asked = asker == Asker::client ? checked_request(request, method)
-                                                  : object_in(request, method.request);
-      begun = co_await service.begin_answer(method, server.machine(), asked.get(), call);
+      const Object asked = checked == nullptr ? checked_request(request, method)
+                                              : object_in(request, method.request);
+      begun = co_await service.begin_answer(method, server.machine(), asked.get(), caller, call);
     });
     answered.reply = co_await service.finish_answer(method, begun, call);
     turn.reset();

@@ -2,19 +2,20 @@
 #include <optional>
 #include <utility>
 
+#include <coracle/raft/service/server/access_control.h>
 #include <coracle/raft/service/server/interfaces.h>
 
 namespace coracle::service_detail {
 namespace {
 
-[[noreturn]] void throw_as_fault(const raft::Refused& refused) {
-  throw net::RpcError(std::string(kRefusedPrefix) + refused.code(), refused.message());
-}
-
-Task<Encoded> command_by_rpc(raft::ServiceServer& server, const Method& method,
-                             raft::SharedBytes bytes, std::optional<raft::SessionCommand> once) {
+Task<Encoded> command_by_rpc(const Definition& service, raft::ServiceServer& server,
+                             const Method& method, raft::SharedBytes bytes,
+                             std::optional<raft::SessionCommand> once) {
   try {
-    bytes = command_for(method, checked_request(bytes, method).get());
+    Object request = checked_request(bytes, method);
+    bytes =
+        service.command_for(method, request.get(), server.access().check(method, request.get()));
+    request.reset();
     raft::SharedBytes result = co_await server.clients().propose(std::move(bytes), once);
     co_return Encoded{reply_for(method, std::move(result))};
   } catch (const raft::Refused& refused) {
@@ -41,12 +42,19 @@ Task<Encoded> query_by_rpc(const Definition& service, raft::ServiceServer& serve
 
 }  // namespace
 
+void throw_as_fault(const raft::Refused& refused) {
+  const bool is_ours = dynamic_cast<const Forbidden*>(&refused) != nullptr;
+  throw net::RpcError(std::string(is_ours ? "" : kRefusedPrefix) + refused.code(),
+                      refused.message());
+}
+
 void add_rpc_methods(const Definition& service, raft::ServiceServer& server) {
   for (const Method& method : service.methods) {
     if (method.kind == Method::Kind::command) {
       server.rpc().handle(method.name, [&](std::optional<Encoded> request,
                                            std::optional<raft::SessionCommand> once) {
-        return command_by_rpc(server, method, std::move(request).value_or(Encoded()).bytes, once);
+        return command_by_rpc(service, server, method, std::move(request).value_or(Encoded()).bytes,
+                              once);
       });
     } else if (method.kind == Method::Kind::query) {
       server.rpc().handle(method.name, [&](net::RpcPeer& caller, std::optional<Encoded> request,

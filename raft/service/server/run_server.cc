@@ -16,6 +16,7 @@
 #include <coracle/raft/service/call_guard.h>
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/program_name.h>
+#include <coracle/raft/service/server/access_control.h>
 #include <coracle/raft/service/server/interfaces.h>
 #include <coracle/raft/service/server/status_pages.h>
 #include <coracle/raft/service/view/data_window.h>
@@ -122,9 +123,9 @@ Task<> set_when_canceled(Event& stopping) {
 }
 
 // Runs the node, the two ports for HTTP, and the tasks of the service.
-Task<> serve_all(const raft::ServerSetup& setup, raft::ServiceServer& server,
-                 ServerObserver& observer, const ServerHooks& hooks, std::size_t connections_max,
-                 Event& stopping) {
+Task<> serve_all(const Definition& service, const raft::ServerSetup& setup,
+                 raft::ServiceServer& server, ServerObserver& observer, const ServerHooks& hooks,
+                 std::size_t connections_max, Event& stopping) {
   std::optional<net::TcpListener> http;
   std::optional<StatusPages> pages;
   net::ServeOptions options{.drain = std::chrono::seconds(1),
@@ -135,6 +136,9 @@ Task<> serve_all(const raft::ServerSetup& setup, raft::ServiceServer& server,
     group.spawn("first_commits", &ServerObserver::watch_first_commits, &observer,
                 std::ref(server.node()));
     add_http_errors(server.api());  // after those of the service, which so come first
+    let_pages_read(setup, server.api());
+    if (setup.encryption != nullptr)
+      group.spawn("certificate", warn_of_expiry, std::cref(*setup.encryption));
     if (setup.http) {
       http = net::TcpListener::listen(*setup.http);
       log_info("node={} event=serves_pages address={}", setup.id,
@@ -147,6 +151,8 @@ Task<> serve_all(const raft::ServerSetup& setup, raft::ServiceServer& server,
       net::TcpListener api = net::TcpListener::listen(*setup.api);
       log_info("node={} event=serves_api address={}", setup.id, api.local_address().to_string());
       options.encryption = setup.encryption;
+      if (setup.encryption != nullptr && service.verify_token)
+        options.encryption = &setup.encryption->with_optional_certificates();
       options.drain = kApiDrain;
       options.connections_max = api_connections_max(setup);
       group.spawn("api", serve_api, std::ref(server.api()), std::move(api), options,
@@ -185,7 +191,8 @@ std::shared_ptr<raft::ServiceServer> server_around(const Definition& service,
   auto server = service.make_server != nullptr
                     ? service.make_server(service, node, machine, rpc, api)
                     : std::make_shared<raft::ServiceServer>(service, node, machine, rpc, api);
-  add_access_control(service, setup, *server);
+  admit_pages(setup, *server);
+  server->access().guard_ports(setup);
   add_rpc_methods(service, *server);
   add_http_routes(service, setup.key_lifetime.value_or(service.key_lifetime), *server);
   server->api().on_response(net::errors_as_json);
@@ -247,7 +254,8 @@ Task<> run_server(const Definition& service, raft::ServerSetup setup, ServerHook
   rpc.server().handle_reserved({.name = "tasks", .has_bare_name = true}, tasks_as_text);
   if (hooks.assembled) hooks.assembled(*server);
   Event stopping;
-  Task<> serving = serve_all(setup, *server, observer, hooks, wire.connections_max, stopping);
+  Task<> serving =
+      serve_all(service, setup, *server, observer, hooks, wire.connections_max, stopping);
   if (!setup.api) co_return co_await std::move(serving);
   co_await task_group([&](TaskGroup& group) -> Task<> {
     group.spawn("await_stop", set_when_canceled, std::ref(stopping));

@@ -1,7 +1,9 @@
 #include <coracle/raft/service_server.h>
 
+#include <coracle/raft/log/keyed_command.h>
 #include <coracle/raft/metrics.h>
 #include <coracle/raft/service/definition.h>
+#include <coracle/raft/service/server/access_control.h>
 #include <coracle/raft/service/server/interfaces.h>
 #include <coracle/raft/service/struct_machine.h>
 #include <coracle/runtime/core/loop.h>
@@ -33,7 +35,20 @@ Task<SharedBytes> propose_if_upgraded(Node& node, std::uint64_t since, SharedByt
 ServiceServer::ServiceServer(const service_detail::Definition& service, Node& node,
                              StateMachine& machine, net::RpcServer& rpc,
                              const net::HttpServerOptions& api)
-    : service_(service), node_(node), machine_(machine), rpc_(rpc), clients_(node), api_(api) {
+    : service_(service),
+      node_(node),
+      machine_(machine),
+      rpc_(rpc),
+      clients_(node),
+      api_(api),
+      access_(std::make_shared<service_detail::AccessControl>(service, *this)) {
+  clients_.check_watch_ = [this](std::string_view prefix) {
+    try {
+      access_->check_watch(prefix);
+    } catch (const Refused& refused) {
+      service_detail::throw_as_fault(refused);
+    }
+  };
   clients_.add_to(rpc);
   add_metrics(metrics_, node);
   MachineCall& call = MachineCall::of(node);
@@ -53,21 +68,44 @@ void ServiceServer::start(TaskGroup& tasks) {
   for (const auto& extend : service_.on_start) extend(*this);
 }
 
+Caller ServiceServer::caller() { return service_detail::AccessControl::caller(); }
+
+void ServiceServer::set_caller(Caller caller) {
+  service_detail::AccessControl::set_caller(std::move(caller));
+}
+
+void ServiceServer::allow_anonymous(std::string_view route) {
+  CORACLE_CHECK(route.find(" /") != route.npos, "a route must have the form `GET /path`");
+  access_->allow_anonymous(route);
+}
+
+Task<WatchBatch> ServiceServer::watch(WatchPosition after, std::string prefix, Duration wait_max) {
+  access_->check_watch(prefix);
+  return node_.watch(after, std::move(prefix), wait_max);
+}
+
 Task<SharedBytes> ServiceServer::begin(const service_detail::Method& method, const void* request,
                                        std::optional<IdempotencyKey> key) {
+  const Caller sender = access_->check(method, request);
   if (method.kind == service_detail::Method::Kind::query)
-    return read(method, service_detail::Value(method.request, request).packed());
+    return read(method, service_detail::Value(method.request, request).packed(), sender);
+  SharedBytes command = service_.command_for(method, request, sender);
+  if (key && sender.kind() == Caller::Kind::token) key->text.insert(0, sender.to_string() + "\n");
+  // The first attempt may be from before record_callers().
+  if (key && !key->fingerprint && service_.records_callers)
+    key->fingerprint =
+        keyed_command_of(*key, service_.command_for(method, request, Caller())).fingerprint;
   // Else the key would keep a refusal beyond the upgrade.
   if (key && method.since > node_.state().release().behaviour)
-    return propose_if_upgraded(node_, method.since, command_for(method, request), *std::move(key));
-  return propose_for_caller(node_, command_for(method, request), std::move(key));
+    return propose_if_upgraded(node_, method.since, std::move(command), *std::move(key));
+  return propose_for_caller(node_, std::move(command), std::move(key));
 }
 
 Task<SharedBytes> ServiceServer::begin_in_term(const service_detail::Method& method,
                                                const void* request, Leadership leadership) {
   if (method.kind != service_detail::Method::Kind::command)
     throw std::logic_error(method.name + " is a query: call it without a leadership");
-  return leadership.propose(command_for(method, request));
+  return leadership.propose(service_.command_for(method, request, access_->check(method, request)));
 }
 
 SharedBytes ServiceServer::reply_in(const service_detail::Method& method, SharedBytes result) {
@@ -80,9 +118,10 @@ Task<Semaphore::Permit> ServiceServer::turn_for_long_read() {
   co_return co_await long_reads_.acquire();
 }
 
-Task<SharedBytes> ServiceServer::read(const service_detail::Method& method, SharedBytes request) {
-  const service_detail::Answered answered = co_await answer_within(
-      nullptr, service_, *this, method, request, service_detail::Asker::service);
+Task<SharedBytes> ServiceServer::read(const service_detail::Method& method, SharedBytes request,
+                                      Caller asker) {
+  const service_detail::Answered answered =
+      co_await answer_within(nullptr, service_, *this, method, request, &asker);
   co_return answered.reply;
 }
 

@@ -125,7 +125,7 @@ raft::SharedBytes with_new_fields(const Definition& service, const Replica& repl
     const Object request = object_in(drawn.packed, method->request);
     net::Unpacker again(command.data);
     if (take_method(service, again) != nullptr && method->request.unpack(again, request.get()))
-      return command_for(*method, request.get());
+      return service.command_for(*method, request.get(), recorded_caller(command.data));
   }
   return command.data;
 }

@@ -29,6 +29,7 @@ class EventFollower {
 
   // Returns    the status of the latest response; 0 before the first.
   [[nodiscard]] int status() const { return status_; }
+  [[nodiscard]] bool is_denied() const { return status_ == 401 || status_ == 403; }
 
   // Checks the lines of one server-sent event.
   void take(std::string_view lines);

@@ -8,6 +8,7 @@
 #include <coracle/raft/service/sim/crash_report.h>
 #include <coracle/raft/service/sim/report.h>
 #include <coracle/raft/service/sim/service_clients.h>
+#include <coracle/raft/service_server.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/timeout.h>
@@ -18,6 +19,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::string_view kSeal = "Simulation-Seal";
+constexpr std::string_view kCaller = "Simulation-Caller";
 constexpr Duration kHttpPatience = 10s;  // for all attempts
 constexpr Duration kHttpPause = 50ms;    // between them
 
@@ -68,6 +70,7 @@ void add_status(LowestStatuses& statuses, const std::string& kind, int status) {
 
 void ServiceClients::seal(const net::HttpRequest& /*request*/, net::HttpResponse& response) {
   response.set_header(kSeal, seal_of(response));
+  response.set_header(kCaller, net::print_json(raft::ServiceServer::caller().to_string()));
 }
 
 // Only the limits of the servers count.
@@ -90,12 +93,14 @@ const net::HostPort& ServiceClients::any_api() const {
 }
 
 net::HttpClientRequest ServiceClients::addressed(const net::HttpClientRequest& request,
-                                                 const net::HostPort& api) const {
+                                                 const net::HostPort& api,
+                                                 const std::string& token) const {
   if (!request.url().starts_with('/'))
     throw Mistake("the URL " + quote(request.url()) + " must be a path, such as /report");
   net::HttpClientRequest whole(request.method(), "http://" + api.to_string() + request.url(),
                                request.body());
   if (request.body_source()) whole.set_body(request.body_source());
+  if (!token.empty()) whole.set_header("Authorization", "Bearer " + token);
   for (const net::HttpHeaders headers : {plan_.headers.view(), request.headers()}) {
     for (const net::HttpHeader& header : headers) whole.set_header(header.name, header.value);
   }
@@ -104,22 +109,25 @@ net::HttpClientRequest ServiceClients::addressed(const net::HttpClientRequest& r
 
 // Its first attempts are impatient, so that they overlap.
 Task<std::optional<ServiceClients::Answer>> ServiceClients::call_by_http(net::HttpClient& client,
-                                                                         const Operation& operation,
+                                                                         std::size_t number,
                                                                          std::string json) {
+  const Operation operation = history_.operation(number);
   net::HttpClientRequest request("POST", "/" + operation.method->name, std::move(json));
   request.set_header("Content-Type", "application/json");
-  if (!operation.key.empty())
-    request.set_header("Idempotency-Key", operation.key.substr(operation.key.rfind('\n') + 1));
+  if (!operation.key.empty()) request.set_header("Idempotency-Key", operation.key);
   std::optional<net::HttpResponse> response;
   const TimePoint end = now() + kHttpPatience;
   for (Duration timeout = 100ms; !response; timeout = std::min<Duration>(2 * timeout, 2s)) {
     if (now() >= end) co_return std::nullopt;
-    response = co_await attempt(client, addressed(request, any_api()), timeout);
+    response = co_await attempt(client, addressed(request, any_api(), operation.token), timeout);
     if (!response) co_await sleep_for(kHttpPause);
   }
   add_status(statuses_, "a command or query over HTTP", response->status());
   if (response->header(kSeal) != seal_of(*response)) co_return std::nullopt;
   if (response->status() == 200) {
+    history_.identified(
+        number,
+        raft::Caller::parse(net::parse_json<std::string>(response->header(kCaller).value())));
     Answer answer{.reply = response->body().substr(0, response->body().find('\n'))};
     if (const auto position = response->header("Watch-Position"))
       answer.read = raft::WatchPosition::parse(*position).value().index;
@@ -150,7 +158,8 @@ Task<> ServiceClients::use_routes(const SimulationPlan::RouteRequests& routes, D
                                    (request.body().empty() ? "" : " " + request.body()));
     try {
       const CrashReport::Activity activity(name);
-      const auto response = co_await attempt(client, addressed(request, any_api()), 5s);
+      const std::string token = any_of(plan_.tokens);
+      const auto response = co_await attempt(client, addressed(request, any_api(), token), 5s);
       add_status(statuses_, "random_http_request()", response ? response->status() : kNoAnswer);
       const bool has_thrown =
           response && response->status() == 500 && refusal_in(*response).code() == kThrew;
@@ -167,18 +176,24 @@ Task<> ServiceClients::use_routes(const SimulationPlan::RouteRequests& routes, D
 }
 
 // It changes its server when the stream ends or stalls, and now and then without a reason: also
-// between the events of one command.
+// between the events of one command. If it is denied, it tries another token and prefix.
 Task<> ServiceClients::follow_events(bool has_prefix) {
   const std::vector<raft::WatchEvent>& events = history_.events();
   while (has_prefix && events.empty() && !stopped_) co_await rest(1s);
-  EventFollower& follower =
-      followers_.emplace_back(*service_.event, history_,
-                              has_prefix && !events.empty() ? events.back().key.substr(0, 1) : "");
+  const auto add_follower = [&](std::size_t prefix_bytes) {
+    const std::string prefix = events.empty() ? "" : events.back().key.substr(0, prefix_bytes);
+    return &followers_.emplace_back(EventFollower(*service_.event, history_, prefix),
+                                    any_of(plan_.tokens));
+  };
+  auto* current = add_follower(has_prefix ? 1 : 0);
   net::HttpClient client(http_options());
   while (!stopped_) {
+    if (current->first.is_denied() && !events.empty())
+      current = add_follower(rng().below(events.back().key.size() + 1));
+    EventFollower& follower = current->first;
     const std::size_t enough = events.size() + 1 + rng().below(50);
-    Task<> following =
-        follower.follow(client, addressed(follower.next_request(), any_api()), enough);
+    Task<> following = follower.follow(
+        client, addressed(follower.next_request(), any_api(), current->second), enough);
     co_await read_for(5s, std::move(following));
     if (follower.status() != 0) add_status(statuses_, "GET /events", follower.status());
     co_await rest(rng().chance(0.2) ? 2s : kHttpPause);
@@ -189,12 +204,14 @@ Task<> ServiceClients::finish(std::vector<net::HostPort> apis) {
   const std::size_t published = history_.events().size();
   const TimePoint end = now() + kHttpPatience;
   net::HttpClient client(http_options());
-  for (EventFollower& follower : followers_) {
-    while (follower.lacks_some_of(published) && history_.is_open()) {
+  for (auto& each : followers_) {
+    EventFollower& follower = each.first;
+    while (follower.lacks_some_of(published) && !follower.is_denied() && history_.is_open()) {
       if (now() >= end) history_.note("the event stream does not reach the last event");
       const net::HostPort& api = apis[rng().below(apis.size())];
       co_await read_for(
-          3s, follower.follow(client, addressed(follower.next_request(), api), published));
+          3s,
+          follower.follow(client, addressed(follower.next_request(), api, each.second), published));
       co_await sleep_for(kHttpPause);
     }
   }

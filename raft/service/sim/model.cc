@@ -163,8 +163,8 @@ class Model {
     while (!reads_.empty() && reads_.begin()->first == done_.size()) {
       const Operation& read = *reads_.begin()->second;
       reads_.erase(reads_.begin());
-      const std::string own = co_await model_->answer(*read.method, read.request);
-      const std::string restored = co_await twin_->answer(*read.method, read.request);
+      const std::string own = co_await model_->answer(*read.method, read.request, read.caller);
+      const std::string restored = co_await twin_->answer(*read.method, read.request, read.caller);
       const bool is_right = is_same_reply(own, *read.reply);
       if (own == restored && is_right) continue;
       if (own == restored && read.positions.empty() && done_.size() < read.seen_after) {
@@ -174,7 +174,7 @@ class Model {
       const std::string query =
           "the query " + name_of(*read.method, read.request) +
           (done_.empty() ? "" : " after " + name_of(run_.log[done_.size() - 1]));
-      const std::string again = co_await model_->answer(*read.method, read.request);
+      const std::string again = co_await model_->answer(*read.method, read.request, read.caller);
       if (own != restored && own == again)
         co_await blame_snapshot(
             query + " has another reply after a restore",

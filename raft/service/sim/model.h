@@ -16,7 +16,9 @@ namespace coracle::service_detail {
 struct Operation {
   const Method* method = nullptr;
   raft::SharedBytes request{};
-  std::string key{};            // its idempotency key, as the log has it
+  std::string key{};  // its idempotency key, without the owner
+  raft::Caller caller{};
+  std::string token{};          // if it goes by HTTP
   std::size_t seen_before = 0;  // the highest position of any server when it began,
   std::size_t seen_after = 0;   // and when it ended
   // Of the state that it has read, if the server has said so; or of each state that it has made.

@@ -53,6 +53,7 @@ raft::Command Logged::as_command(raft::CommandEffects& effects) const {
           .steady_time = steady_time,
           .fencing_token = fencing_token,
           .timer = timer,
+          .cluster_version = cluster_version,
           .effects = &effects};
 }
 
@@ -131,12 +132,14 @@ Task<Done> Replica::apply_one(const Logged& command) {
   co_return done;
 }
 
-Task<std::string> Replica::answer(const Method& method, raft::SharedBytes request) {
+Task<std::string> Replica::answer(const Method& method, raft::SharedBytes request,
+                                  raft::Caller caller) {
   const std::string name = "the query " + name_of(method, request);
   const CrashReport::Activity activity(name, CrashReport::kAllCommands);
   const Object asked = object_in(request, method.request);
   try {
-    const raft::SharedBytes reply = co_await service_->answer(method, *machine_, asked.get());
+    const raft::SharedBytes reply =
+        co_await service_->answer(method, *machine_, asked.get(), caller);
     co_return text_of(reply, method.reply);
   } catch (const raft::Refused& refused) {
     if (refused.code() != kThrew) co_return text_of(refused);

@@ -49,12 +49,13 @@ struct Logged {
   std::string method{};  // empty for the timer of a StateMachine
   std::string text{};    // for people
   Done done{};           // on the server that has applied it first
+  std::uint64_t cluster_version = raft::kNewestRelease;
 
   //   Borrows    this object and `effects`.
   [[nodiscard]] raft::Command as_command(raft::CommandEffects& effects) const;
 };
 CORACLE_FIELDS(Logged, at, log_time, steady_time, behaviour, fencing_token, timer, data, method,
-               text, done)
+               text, done, cluster_version)
 
 // Calls apply(). `name` is that of the first command.
 //   Throws     Mistake if it throws, or lacks results.
@@ -74,7 +75,8 @@ class Replica {
   [[nodiscard]] Task<> replay(std::span<const Logged> commands);
   [[nodiscard]] Task<Done> apply_one(const Logged& command);
   // Returns    the reply to a query, or its refusal, as text.
-  [[nodiscard]] Task<std::string> answer(const Method& method, raft::SharedBytes request);
+  [[nodiscard]] Task<std::string> answer(const Method& method, raft::SharedBytes request,
+                                         raft::Caller caller);
 
   // Return     nothing if the state machine has no images.
   [[nodiscard]] Task<std::unique_ptr<raft::StateImage>> image() {

@@ -4,6 +4,7 @@
 
 #include <coracle/raft/client_service.h>
 #include <coracle/raft/service/sim/crash_report.h>
+#include <coracle/raft/service/sim/no_encryption.h>
 #include <coracle/raft/service/sim/report.h>
 #include <coracle/raft/service_client.h>
 #include <coracle/runtime/sleep.h>
@@ -32,7 +33,7 @@ Task<> ServiceClients::run(raft::sim::Clients clients) {
 }
 
 // Of four clients, one runs several operations at once, one uses HTTP, one often gives up, and one
-// lets its sessions expire.
+// lets its sessions expire. Tokens need more clients with HTTP.
 Task<> ServiceClients::run_client(std::size_t number, Duration pause) {
   const std::size_t manner = number % 4;
   raft::ClientOptions options;
@@ -42,13 +43,22 @@ Task<> ServiceClients::run_client(std::size_t number, Duration pause) {
   if (manner == 3) options.session_idle_max = 300ms;
   std::vector<net::HostPort> servers = plan_.servers;
   std::ranges::rotate(servers, servers.begin() + static_cast<int>(number % servers.size()));
-  raft::Client client(servers, options);
+  std::list<NoEncryption> certificates;
+  ClientsByCaller rpc;
+  if (plan_.subjects.empty()) rpc.try_emplace("", servers, options);
+  for (const std::string& subject : plan_.subjects) {
+    options.encryption = &certificates.emplace_back(
+        [this, &subject](std::uint16_t port) { subjects_[port] = subject; });
+    rpc.try_emplace(subject, servers, options);
+  }
+  const bool uses_http =
+      manner == 1 || (!plan_.tokens.empty() && (manner == 0 || plan_.subjects.empty()));
   net::HttpClient http(http_options());
   const int at_once = manner == 0 ? 8 : 1;
   co_await task_group([&](TaskGroup& group) -> Task<> {
     for (int each = 0; each < at_once; ++each) {
-      group.spawn("operations", &ServiceClients::operate_until_stopped, this, std::ref(client),
-                  manner == 1 ? &http : nullptr, pause * at_once);
+      group.spawn("operations", &ServiceClients::operate_until_stopped, this, std::ref(rpc),
+                  uses_http ? &http : nullptr, pause * at_once);
     }
     co_return;
   });
@@ -56,7 +66,7 @@ Task<> ServiceClients::run_client(std::size_t number, Duration pause) {
 
 // A request is drawn before the pause, so that the state has often changed when it arrives. Some
 // commands with keys come again much later, when the servers may have restored snapshots.
-Task<> ServiceClients::operate_until_stopped(raft::Client& client, net::HttpClient* http,
+Task<> ServiceClients::operate_until_stopped(ClientsByCaller& rpc, net::HttpClient* http,
                                              Duration pause) {
   while (!stopped_) {
     std::optional<Operation> drawn;
@@ -64,10 +74,19 @@ Task<> ServiceClients::operate_until_stopped(raft::Client& client, net::HttpClie
     co_await rest(pause);
     if (!drawn) drawn = co_await draw();
     if (stopped_ || !drawn) continue;
-    co_await operate(client, http, *drawn);
+    co_await operate(rpc, http, *drawn);
     if (http != nullptr && !stopped_ && !keyed_.empty() && rng().chance(0.2))
-      co_await operate(client, http, keyed_[rng().below(keyed_.size())]);
+      co_await operate(rpc, http, keyed_[rng().below(keyed_.size())]);
   }
+}
+
+std::string ServiceClients::take_subject(std::uint16_t port) {
+  const auto chosen = subjects_.extract(port);
+  return chosen ? chosen.mapped() : plan_.subjects.front();
+}
+
+std::string ServiceClients::any_of(const std::vector<std::string>& texts) {
+  return texts.empty() ? "" : texts[texts.size() == 1 ? 0 : rng().below(texts.size())];
 }
 
 Task<> ServiceClients::rest(Duration mean) const {
@@ -104,9 +123,15 @@ Task<std::optional<Operation>> ServiceClients::draw() {
                            ", which is not a command or query of the service");
     }
     const Object read = object_in(request.packed, method->request);  // as a server will have it
-    drawn = {.method = method, .request = Value(method->request, read.get()).packed()};
+    drawn = {.method = method,
+             .request = Value(method->request, read.get()).packed(),
+             .caller = plan_.subjects.empty()
+                           ? raft::Caller::anonymous()
+                           : raft::Caller::with_certificate(any_of(plan_.subjects)),
+             .token = any_of(plan_.tokens)};
     if (service_.state != nullptr && method->kind == Method::Kind::command)
-      history_.encoded(*method, drawn->request, command_for(*method, read.get()));
+      history_.encoded(*method, drawn->request,
+                       service_.command_for(*method, read.get(), drawn->caller));
   };
   co_await with_state("random_request()", use);
   co_return drawn;
@@ -116,13 +141,16 @@ Task<std::optional<raft::SharedBytes>> ServiceClients::random_command(bool in_se
   constexpr int kDraws = 20;
   for (int each = 0; each < kDraws && service_.draw; ++each) {
     const std::optional<Operation> drawn = co_await draw();
-    if (!drawn || drawn->method->kind != Method::Kind::command) continue;
-    if (!plan_.subject.empty() && service_.allows &&
-        !service_.allows(plan_.subject, drawn->method->name))
+    if (!drawn || drawn->method->kind != Method::Kind::command || drawn->method->is_internal)
+      continue;
+    if (!plan_.subjects.empty() && service_.allows &&
+        !service_.allows(drawn->caller.to_string(), drawn->method->name))
       continue;
     try {
       const Object request = object_in(drawn->request, drawn->method->request);
-      raft::SharedBytes command = command_for(*drawn->method, request.get());
+      if (!is_permitted(*drawn->method, drawn->caller, request.get())) continue;
+      raft::SharedBytes command =
+          service_.command_for(*drawn->method, request.get(), drawn->caller);
       if (in_session) history_.begin(*drawn);
       co_return command;
     } catch (const raft::Refused& refusal) {
@@ -134,18 +162,19 @@ Task<std::optional<raft::SharedBytes>> ServiceClients::random_command(bool in_se
 
 // ---- Sending them ----
 
-Task<> ServiceClients::operate(raft::Client& client, net::HttpClient* http, Operation operation) {
+Task<> ServiceClients::operate(ClientsByCaller& rpc, net::HttpClient* http, Operation operation) {
   const bool writes = operation.method->kind == Method::Kind::command;
   const std::optional<std::string> json = http == nullptr ? std::nullopt : json_of(operation);
   if (json && writes && operation.key.empty()) {
-    operation.key = plan_.subject + "\nsimulated-" + std::to_string(keyed_.size());
+    operation.key = std::string(kSimulatedKey) + std::to_string(keyed_.size());
     keyed_.push_back(operation);
   }
   const std::string name = name_of(*operation.method, operation.request);
   const CrashReport::Activity activity(name);
   const TimePoint began = now();
   const std::size_t number = history_.begin(operation);
-  auto calling = json ? call_by_http(*http, operation, *json) : call_by_rpc(client, number);
+  auto calling = json ? call_by_http(*http, number, *json)
+                      : call_by_rpc(rpc.at(operation.caller.subject().value_or("")), number);
   const std::optional<Answer> answer = co_await std::move(calling);
   if (answer) history_.answered(number, answer->reply, answer->read);
   if (on_command_ && writes)
@@ -164,7 +193,8 @@ Task<std::optional<ServiceClients::Answer>> ServiceClients::call_by_rpc(raft::Cl
     if (read != nullptr) answer.read = position.index;
     co_return answer;
   } catch (const raft::Refused& refusal) {
-    co_return refused(operation, refusal);
+    const Answer answer = refused(operation, refusal);
+    if (read == nullptr || !method.permits) co_return answer;  // the model does not ask the rule
   } catch (const raft::OutcomeUnknown&) {  // NOLINT(bugprone-empty-catch): it stays open
   } catch (const TimedOut&) {
     history_.failed(number);

@@ -42,9 +42,11 @@ class ServiceClients {
   // Has the followers of events read what they lack, from these addresses.
   [[nodiscard]] Task<> finish(std::vector<net::HostPort> apis);
   [[nodiscard]] const LowestStatuses& statuses() const { return statuses_; }
+  // Returns    the subject of the certificate that the new connection from this port has.
+  [[nodiscard]] std::string take_subject(std::uint16_t port);
 
   // Lets clients tell a response that the service's middleware has changed, which they cannot
-  // judge.
+  // judge; and tells them who they are.
   static void seal(const net::HttpRequest& request, net::HttpResponse& response);
 
  private:
@@ -52,15 +54,18 @@ class ServiceClients {
     std::string reply;
     std::optional<raft::LogIndex> read{};
   };
+  using ClientsByCaller = std::map<std::string, raft::Client>;
 
   // ---- service_clients.cc ----
   Task<> run_client(std::size_t number, Duration pause);
-  Task<> operate_until_stopped(raft::Client& client, net::HttpClient* http, Duration pause);
+  Task<> operate_until_stopped(ClientsByCaller& rpc, net::HttpClient* http, Duration pause);
+  // Returns    an empty text if there are none.
+  [[nodiscard]] static std::string any_of(const std::vector<std::string>& texts);
   Task<> rest(Duration mean) const;
   // Calls `use` with the state of some server; with an empty state if none can be read now.
   Task<> with_state(std::string name, const std::function<void(const raft::StateMachine&)>& use);
   Task<std::optional<Operation>> draw();
-  Task<> operate(raft::Client& client, net::HttpClient* http, Operation operation);
+  Task<> operate(ClientsByCaller& rpc, net::HttpClient* http, Operation operation);
   Task<std::optional<Answer>> call_by_rpc(raft::Client& client, std::size_t number);
   [[nodiscard]] Answer refused(const Operation& operation, const raft::Refused& refusal);
   void note_limit(const Method& method, std::string_view error, bool is_command_too_large);
@@ -70,9 +75,10 @@ class ServiceClients {
   // Returns    nothing for a request that JSON would change, such as a text that is not UTF-8.
   [[nodiscard]] static std::optional<std::string> json_of(const Operation& operation);
   [[nodiscard]] net::HttpClientRequest addressed(const net::HttpClientRequest& request,
-                                                 const net::HostPort& api) const;
+                                                 const net::HostPort& api,
+                                                 const std::string& token) const;
   [[nodiscard]] const net::HostPort& any_api() const;
-  Task<std::optional<Answer>> call_by_http(net::HttpClient& client, const Operation& operation,
+  Task<std::optional<Answer>> call_by_http(net::HttpClient& client, std::size_t number,
                                            std::string json);
   Task<> use_routes(const SimulationPlan::RouteRequests& routes, Duration pause);
   Task<> follow_events(bool has_prefix);
@@ -82,8 +88,9 @@ class ServiceClients {
   ServiceHistory& history_;
   const RunningMachines& machines_;
   const OnCommand& on_command_;
-  std::vector<Operation> keyed_;  // that have been sent
-  std::list<EventFollower> followers_;
+  std::vector<Operation> keyed_;                                // that have been sent
+  std::list<std::pair<EventFollower, std::string>> followers_;  // with their tokens
+  std::map<std::uint16_t, std::string> subjects_;               // by port
   LowestStatuses statuses_;
   bool stopped_ = false;
 };

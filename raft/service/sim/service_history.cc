@@ -23,6 +23,11 @@ std::uint64_t digest_of(const Operation& operation) {
   return digest_of(operation.request, operation.method->name);
 }
 
+std::string without_simulated_owner(const std::string& key) {
+  const std::string own = key.substr(key.rfind('\n') + 1);
+  return own.starts_with(kSimulatedKey) ? own : key;
+}
+
 }  // namespace
 
 // ---- Servers ----
@@ -36,7 +41,7 @@ void ServiceHistory::look_at(const raft::Log& log) {
     place->second.in_session = entry.kind == raft::EntryKind::session_command;
     if (entry.kind != raft::EntryKind::keyed_command) continue;
     if (const auto keyed = raft::decode_keyed(entry.data))
-      place->second = {.key = keyed->key, .lifetime = keyed->lifetime};
+      place->second = {.key = without_simulated_owner(keyed->key), .lifetime = keyed->lifetime};
   }
 }
 
@@ -64,12 +69,15 @@ Logged ServiceHistory::logged(const raft::Command& command) const {
                .steady_time = command.steady_time,
                .behaviour = command.behaviour,
                .fencing_token = command.fencing_token,
-               .data = raft::SharedBytes(command.data)};
+               .data = raft::SharedBytes(command.data),
+               .cluster_version = command.cluster_version};
   if (command.timer) {
     name_timer(service_, *command.timer, entry);
     return entry;
   }
   entry.text = describe(command.data);
+  if (service_.records_callers)
+    entry.text += " by " + quote(recorded_caller(command.data).to_string());
   net::Unpacker in(command.data);
   const Method* method = service_.state == nullptr ? nullptr : take_method(service_, in);
   if (const auto known = encodings_.find(digest_of(command.data)); known != encodings_.end())

@@ -1,6 +1,6 @@
 // What the servers of a simulated service have applied, and what its clients were told.
 //
-// Commands reach the log as they would in production, so nothing in them says who has sent them. A
+// Commands reach the log as they would in production, so nothing in them names their operation. A
 // command with an idempotency key is recognized by its key. Any other is matched with the earliest
 // entry that has the same bytes and reply, and that was applied while its client waited.
 #pragma once
@@ -17,6 +17,9 @@
 #include <coracle/raft/watch.h>
 
 namespace coracle::service_detail {
+
+// The keys of simulated clients begin with this, and are unique among all callers.
+inline constexpr std::string_view kSimulatedKey = "simulated-";
 
 class ServiceHistory {
  public:
@@ -47,6 +50,9 @@ class ServiceHistory {
   }
   // `read` is the last entry that a query has seen, if the server says so.
   void answered(std::size_t number, std::string reply, std::optional<raft::LogIndex> read = {});
+  void identified(std::size_t number, raft::Caller caller) {
+    run_.operations[number].caller = std::move(caller);
+  }
   void failed(std::size_t number) { run_.operations[number].has_failed = true; }
   // The service has code besides its state machine, which may refuse any request, and send
   // commands.

@@ -7,6 +7,7 @@
 #include <coracle/raft/rpc_transport.h>
 #include <coracle/raft/service/server/run_server.h>
 #include <coracle/raft/service/sim/crash_report.h>
+#include <coracle/raft/service/sim/no_encryption.h>
 #include <coracle/raft/service/sim/report.h>
 #include <coracle/raft/sim/random_script_text.h>
 #include <coracle/raft/sim/simulated_server.h>
@@ -24,16 +25,6 @@ using net::sim::Network;
 
 constexpr std::uint16_t kApiPort = 7080;
 
-// Real TLS would make runs differ, so the simulated network says who a peer is.
-class NoEncryption final : public net::Encryption {
- public:
-  Task<net::Stream> accept(net::Stream plain) const override { co_return std::move(plain); }
-  Task<net::Stream> connect(net::Stream plain, std::string /*server*/) const override {
-    co_return std::move(plain);
-  }
-  [[nodiscard]] WallTime expires() const override { return WallTime::max(); }
-};
-
 const NoEncryption kNoEncryption;
 
 }  // namespace
@@ -47,8 +38,9 @@ SimulatedService::SimulatedService(const Definition& service) : service_(service
   if (!service.simulates_on_start) service_.on_start.clear();
   for (Method& method : service_.methods) {
     if (!method.encode) continue;
-    method.encode = [this, &method, encode = method.encode](const void* request) {
-      raft::SharedBytes command = encode(request);
+    method.encode = [this, &method, encode = method.encode](const void* request,
+                                                            const raft::Caller& caller) {
+      raft::SharedBytes command = encode(request, caller);
       history_.encoded(method, Value(method.request, request).packed(), command);
       return command;
     };
@@ -65,7 +57,8 @@ SimulatedService::Kind SimulatedService::begin(raft::sim::RaftCluster& cluster) 
   }
   for (const auto& prepare : service_.on_simulation) prepare(plan_);
   add_hosts();
-  if (!service_.on_start.empty() || !plan_.hosts.empty() || !plan_.subject.empty())
+  if (!service_.on_start.empty() || !plan_.hosts.empty() || !plan_.subjects.empty() ||
+      service_.has_caller_rules())
     history_.expect_own_code();
   Kind kind;
   const std::string failure = mistake_found_by([&]() -> Task<> {
@@ -107,7 +100,7 @@ Task<> SimulatedService::run_server(raft::sim::SimulatedServer& server, raft::Op
                                 .api = server.address().with_port(kApiPort),
                                 .data = server.directory,
                                 .options = options,
-                                .encryption = plan_.subject.empty() ? nullptr : &kNoEncryption,
+                                .encryption = plan_.subjects.empty() ? nullptr : &kNoEncryption,
                                 .insecure = true};
   raft::sim::WireTap* wire = nullptr;
   bool is_to_blame = false;
@@ -182,12 +175,12 @@ void SimulatedService::add_hosts() {
     watch_log(host, false);
     host.start(&SimulatedService::run_host, this, name, std::cref(main));
   }
-  if (plan_.subject.empty()) return;
+  if (plan_.subjects.empty()) return;
   cluster_->network().set_certificates([this](const net::Address& peer) -> net::sim::Certificate {
     for (const auto& host : cluster_->world().hosts()) {
-      const bool is_client = host->name() == "clients" || host->name().starts_with("outside-");
-      if (is_client && Network::address_of(*host, peer.port()) == peer)
-        return {.subject = plan_.subject};
+      if (Network::address_of(*host, peer.port()) != peer) continue;
+      if (host->name() == "clients") return {.subject = clients_.take_subject(peer.port())};
+      if (host->name().starts_with("outside-")) return {.subject = plan_.subjects.front()};
     }
     return {.subject = "CN=member", .name = std::string(raft::RpcTransportOptions().member_name)};
   });

@@ -22,7 +22,8 @@ bool is_request_of(const Method& method, std::span<const std::byte> command) {
   net::Unpacker in(command);
   try {
     return method.encode && method.request.unpack(in, request.get()) &&
-           std::ranges::equal(std::span<const std::byte>(method.encode(request.get())), command);
+           std::ranges::equal(std::span<const std::byte>(method.encode(request.get(), {})),
+                              command);
   } catch (const std::exception&) {
     return false;
   }

@@ -356,6 +356,13 @@ TEST_F(ServiceApi, DescribesItself) {
   EXPECT_EQ(net::print_json(document.at("servers")), R"([{"url":"."}])");
   EXPECT_HAS(net::print_json(document.at("components")),
              R"("Count":{"type":"object","properties":{"key":{"type":"string"},"twice":)");
+  const auto schemas =
+      unpack<Object>(unpack<Object>(document.at("components").bytes).value().at("schemas").bytes);
+  const std::string fields = R"("properties":{"key":{"type":"string"},"text":{"type":"string"}})";
+  EXPECT_EQ(net::print_json(schemas.value().at("Note")),
+            R"({"type":"object","required":["key","text"],)" + fields + "}");
+  EXPECT_EQ(net::print_json(schemas.value().at("NoteInput")),
+            R"({"type":"object",)" + fields + R"(,"additionalProperties":false})");
 }
 
 // Logs and snapshots outlive every binary.

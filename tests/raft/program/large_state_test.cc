@@ -453,10 +453,10 @@ TEST_F(LargeState, ALongReadKeepsItsViewAndDoesNotHoldUpCommands) {
     const service_detail::Definition& service = struct_.definition();
     const Count asked;
     const All all;
-    auto counting =
-        co_await service.begin_answer(*service.find("count"), server.machine(), &asked, nullptr);
-    auto listing =
-        co_await service.begin_answer(*service.find("all"), server.machine(), &all, nullptr);
+    auto counting = co_await service.begin_answer(*service.find("count"), server.machine(), &asked,
+                                                  Caller(), nullptr);
+    auto listing = co_await service.begin_answer(*service.find("all"), server.machine(), &all,
+                                                 Caller(), nullptr);
     const Put put{2, "b"};
     co_await server.call<int>(put);
     EXPECT_EQ(seen.packed + seen.packed_on_loop, 0);

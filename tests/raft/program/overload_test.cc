@@ -524,10 +524,10 @@ TEST_F(Overload, PacksLargeRepliesOfAStructOffTheLoop) {
     const Fetch large;
     const Work small;
     const TimePoint began = now();
-    SharedBytes reply = co_await service.answer(*service.find("small"), *machine, &small);
+    SharedBytes reply = co_await service.answer(*service.find("small"), *machine, &small, Caller());
     EXPECT_EQ(unpack<int>(reply), 10'000);
     EXPECT_EQ(now(), began);
-    reply = co_await service.answer(*service.find("large"), *machine, &large);
+    reply = co_await service.answer(*service.find("large"), *machine, &large, Caller());
     EXPECT_TRUE(unpack<std::vector<std::string>>(reply) == Shelf().items);
     EXPECT_GT(now(), began);
   });

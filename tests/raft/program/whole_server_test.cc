@@ -377,7 +377,7 @@ TEST(WholeServer, MustStreamEachEventOnce) {
   const auto verdict = [&](const std::vector<std::pair<LogIndex, int>>& stream) {
     service_detail::ServiceHistory history(service);
     const Post post;
-    const SharedBytes data = command_for(*service.find("post"), &post);
+    const SharedBytes data = service.command_for(*service.find("post"), &post, {});
     for (Mail state; state.posted < 3;) {
       CommandEffects effects;
       Step step(mail, {.index = state.posted + 1, .data = data, .effects = &effects});

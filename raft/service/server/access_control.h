@@ -1,0 +1,70 @@
+// Finds out who calls a server, and refuses what that caller may not do. The caller is a task-local
+// value, so it also reaches the calls that the service's own handlers make.
+#pragma once
+
+#include <array>
+#include <optional>
+#include <set>
+#include <string>
+
+#include <coracle/raft/service/definition.h>
+#include <coracle/raft/service_server.h>
+#include <coracle/runtime/log_throttle.h>
+
+namespace coracle::service_detail {
+
+// RPC has an error code of its own for this refusal.
+class Forbidden final : public raft::Refused {
+ public:
+  explicit Forbidden(std::string_view why) : Refused(kForbidden, why, 403) {}
+};
+
+class AccessControl {
+ public:
+  //   Borrows    both for its lifetime.
+  AccessControl(const Definition& service, raft::ServiceServer& server);
+
+  // Identifies the caller of each call and request, and asks Program::authorize().
+  void guard_ports(const raft::ServerSetup& setup);
+
+  // As in ServiceServer.
+  [[nodiscard]] static raft::Caller caller();
+  static void set_caller(raft::Caller caller);
+  void allow_anonymous(std::string_view route) { open_routes_.emplace(route); }
+
+  // Return     the running task's caller.
+  //   Throw      Forbidden; Refused for what a rule throws.
+  raft::Caller check(const Method& method, const void* request);
+  raft::Caller check_packed(const Method& method, std::span<const std::byte> request);
+  raft::Caller check_watch(std::string_view prefix);
+
+ private:
+  enum Reason : std::uint8_t { forbidden, no_token, invalid_token, unverified_token };
+  struct Denials {
+    const char* reason;
+    std::uint64_t count = 0;
+    LogThrottle logged{};
+  };
+
+  void admit(const net::RpcPeer& peer, std::string_view method);
+  Task<std::optional<net::HttpResponse>> admit(net::HttpRequest& request);
+  Task<std::optional<net::HttpResponse>> admit_token(net::HttpRequest& request, std::string token);
+  void authorize(std::string_view method);
+  [[noreturn]] void forbid(std::string_view method, const std::string& action);
+  void report(Reason reason, std::string_view method, std::string_view why);
+  net::HttpResponse demand_token(Reason reason, const net::HttpRequest& request,
+                                 std::string_view why);
+  // Returns    the name by which Program::authorize() knows its route.
+  [[nodiscard]] std::string method_of(const net::HttpRequest& request) const;
+
+  const Definition& service_;
+  raft::ServiceServer& server_;
+  bool has_tls_ = false;
+  bool has_rules_ = false;
+  std::set<std::string, std::less<>> open_routes_{"GET /healthz", "GET /readyz",
+                                                  "POST /grpc.health.v1.Health/Check"};
+  std::array<Denials, 4> denials_{
+      {{"forbidden"}, {"no_token"}, {"invalid_token"}, {"unverified_token"}}};
+};
+
+}  // namespace coracle::service_detail
