@@ -23,26 +23,29 @@ namespace coracle {
 //
 // It must outlive the tasks that use it, and may be used by any number of loops.
 template <class T>
-class TaskLocal : private local_detail::Key {
+class TaskLocal {
  public:
-  constexpr TaskLocal() : Key{} {}
+  constexpr TaskLocal() = default;
   // Each log line of a task with a value shows `log_name="value"`: escaped, and cut after about 128
   // bytes.
   //   Requires   a literal; a T that fmt can format.
   constexpr explicit TaskLocal(const char* log_name)
-      : Key{log_name,
-            [](const void* value) { return fmt::to_string(*static_cast<const T*>(value)); }} {}
+      : key_{log_name,
+             [](const void* value) { return fmt::to_string(*static_cast<const T*>(value)); }} {}
   TaskLocal(const TaskLocal&) = delete;
   TaskLocal& operator=(const TaskLocal&) = delete;
 
   // Gives the running task this value, until that task or its innermost TaskLocalScope ends. HTTP,
   // gRPC and RPC servers have such a scope around each request, with its middleware.
   //   Requires   a running task.
-  void set(T value) const { bind(std::make_shared<const T>(std::move(value))); }
+  void set(T value) const { key_.bind(std::make_shared<const T>(std::move(value))); }
 
   // Returns    the running task's value, which stays valid as long as it is that; nullptr if there
   //            is no value, or no running task.
-  [[nodiscard]] const T* get() const { return static_cast<const T*>(find()); }
+  [[nodiscard]] const T* get() const { return static_cast<const T*>(key_.find()); }
+
+ private:
+  local_detail::Key key_{};
 };
 
 // A local variable. At its end, the running task gets back the values that it had at its beginning.
