@@ -109,6 +109,7 @@ coracle_library(runtime
     core/time_slice.h
     core/timer_heap.h
     core/wait_list.h
+    core/waiting_for.h
     core/watched_descriptor.h
     descriptor.h
     directory_lock.h

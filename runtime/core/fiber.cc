@@ -18,7 +18,10 @@ Fiber::Fiber(Loop& loop, FiberGroup* group, Scope* parent_scope, std::string_vie
       group_(group),
       root_(&root),
       name_(name) {
-  if (const Fiber* const spawner = loop_.running_fiber()) locals_ = spawner->locals_;
+  if (const Fiber* const spawner = loop_.running_fiber()) {
+    locals_ = spawner->locals_;
+    works_for_client_ = spawner->works_for_client_;
+  }
   loop_.ready_.reserve(loop_.live_fibers_ + 1);
   ++loop_.live_fibers_;
 }

@@ -51,6 +51,9 @@ class Fiber {
   [[nodiscard]] FiberGroup* group() const { return group_; }
   [[nodiscard]] local_detail::Values& locals() { return locals_; }
   [[nodiscard]] const local_detail::Values& locals() const { return locals_; }
+  // Whether it serves a connection, or descends by spawn() from a fiber that does.
+  [[nodiscard]] bool works_for_client() const { return works_for_client_; }
+  void set_works_for_client() { works_for_client_ = true; }
   // The innermost scope.
   [[nodiscard]] Scope& scope() const { return *scope_; }
   // The outermost scope: that of the whole fiber.
@@ -60,6 +63,8 @@ class Fiber {
   void set_innermost(FrameLink* frame) { innermost_ = frame; }
   // The operation in which it is suspended, or whose result it has not taken yet.
   [[nodiscard]] Leaf* pending() const { return pending_; }
+  // What the innermost WaitingFor says; nullptr without one.
+  [[nodiscard]] const char* step() const { return step_; }
   // When it began to wait, to within the time that the loop worked then.
   [[nodiscard]] TimePoint waits_since() const { return waits_since_; }
   // The innermost group that this fiber has opened and not closed.
@@ -104,6 +109,7 @@ class Fiber {
   friend class Loop;
   friend class Scope;
   friend class FiberGroup;
+  friend class WaitingFor;
 
   static constexpr std::uint8_t kTurn = 128;
 
@@ -121,12 +127,14 @@ class Fiber {
   bool is_interrupted_ = false;  // its turn goes on when it is resumed
   bool looks_first_ = false;
   bool was_canceled_ = false;
+  bool works_for_client_ = false;
   Scope root_scope_;  // begins with `canceled_`
   FiberGroup* group_;
   FrameLink* root_;
   FiberGroup* opened_group_ = nullptr;
   std::exception_ptr failure_;
   std::string name_;
+  const char* step_ = nullptr;
   local_detail::Values locals_;
 };
 

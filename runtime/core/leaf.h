@@ -36,6 +36,8 @@ class Leaf {
   virtual void on_cancel() = 0;
   virtual void on_tear_down() = 0;
   [[nodiscard]] virtual const char* waits_for() const = 0;
+  // Whether those words tell a user more than a WaitingFor around it (waiting_for.h).
+  [[nodiscard]] virtual bool is_step() const { return false; }
 
   // True from the suspension until complete() or finish_canceled().
   [[nodiscard]] bool waiting() const { return phase_ == Phase::waiting; }
