@@ -51,13 +51,11 @@ class Encryption {
   //            WallTime::max() without one.
   [[nodiscard]] virtual WallTime expires() const = 0;
   // Returns    from when on it is overdue for renewal. For Tls: 14 days before a certificate
-  // expires,
-  //            or a fifth of its lifetime if that is less.
+  //            expires, or a fifth of its lifetime if that is less.
   [[nodiscard]] virtual WallTime renewal_due() const { return expires(); }
 
   // Returns    the same for a server whose clients may also come without a certificate, because
-  // they
-  //            prove who they are in another way. It lives as long as this object.
+  //            they prove who they are in another way. It lives as long as this object.
   [[nodiscard]] virtual const Encryption& with_optional_certificates() const { return *this; }
 };
 

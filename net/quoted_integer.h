@@ -3,6 +3,8 @@
 //   struct Order { net::QuotedInteger<std::uint64_t> id; };  // {"id":"9007199254740993"}
 #pragma once
 
+#include <functional>
+
 #include <coracle/net/codec.h>
 
 namespace coracle::net {
@@ -17,6 +19,16 @@ class QuotedInteger {
   // NOLINTEND(google-explicit-constructor)
 
   [[nodiscard]] constexpr Integer value() const { return value_; }
+  constexpr QuotedInteger& operator+=(Integer more) {
+    return *this = static_cast<Integer>(value_ + more);
+  }
+  constexpr QuotedInteger& operator-=(Integer less) {
+    return *this = static_cast<Integer>(value_ - less);
+  }
+  constexpr QuotedInteger& operator++() { return *this += 1; }
+  constexpr QuotedInteger& operator--() { return *this -= 1; }
+  constexpr QuotedInteger operator++(int) { return value_++; }
+  constexpr QuotedInteger operator--(int) { return value_--; }
 
  private:
   Integer value_;
@@ -34,3 +46,6 @@ struct Codec<QuotedInteger<Integer>> {
 };
 
 }  // namespace coracle::net
+
+template <class Integer>
+struct std::hash<coracle::net::QuotedInteger<Integer>> : std::hash<Integer> {};

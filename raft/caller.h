@@ -51,7 +51,7 @@ class Caller {
 struct TokenOwner {
   // 1 to 1,024 bytes, and the same for all tokens of this owner. It appears in logs.
   std::string name;
-  // From then on the token is refused, and its streams end.
+  // From then on the token is refused, and its streams end. A WallTime ends in the year 2262.
   WallTime expires = WallTime::max();
 };
 

@@ -75,15 +75,15 @@ class ServiceServer {
   //            server.
   [[nodiscard]] TaskGroup& tasks() { return *tasks_; }
 
-  // Returns    on whose behalf the running task works. In a handler of rpc() or api(), and in the
-  // tasks
-  //            that it spawns, that is the client. In a connection of your own net::serve() it is
-  //            unknown, and in any other task it is the service.
+  // Returns    on whose behalf the running task works: in a handler of rpc() or api(), the client;
+  //            in a connection of your own net::serve(), an unknown caller; elsewhere, the service.
+  //            A task inherits it from the task that has spawned it.
   [[nodiscard]] static Caller caller();
   // Replaces that caller, as TaskLocal::set() does: for middleware that identifies clients itself,
   // or for a handler that acts as Caller::service().
   static void set_caller(Caller caller);
-  // Exempts a route of api(), such as `POST /login`, from tokens and from Program::authorize().
+  // Opens a route of api(), such as `POST /login`, to clients without a token, and exempts it from
+  // Program::authorize(). A token that a client does send must be valid.
   void allow_anonymous(std::string_view route);
 
   // Node::watch() for caller().

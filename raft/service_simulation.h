@@ -96,7 +96,7 @@ class ServiceSimulation {
   }
   // Add a caller. Each call by RPC has one of the certificates, and each HTTP request has one of
   // the bearer tokens, which need not be valid. Added hosts, and HTTP, use the first certificate.
-  // With tokens alone, all clients use HTTP.
+  // With tokens alone, all clients use HTTP, and there are no bursts of commands.
   void add_certificate(std::string_view subject) { plan_.subjects.emplace_back(subject); }
   void add_token(std::string_view token) { plan_.tokens.emplace_back(token); }
 

@@ -153,6 +153,7 @@ class Server {
   }
 
   Task<> handle(Stream stream) {
+    Fiber::running().set_works_for_client();
     if (options_.encryption != nullptr) return encrypt_and_handle(std::move(stream));
     return handler_.handle(std::move(stream), accepting_ended_);
   }

@@ -48,7 +48,9 @@ int main(int argc, char** argv) {
   flags.query<List>("list");
   flags.events<Change>();
   flags.record_callers();
-  flags.authorize([](auto client, auto method) { return client == "CN=admin" || !method.starts_with("coracle."); });
+  flags.authorize([](auto client, auto method) {
+    return client == "CN=admin" || method == "set" || method == "audit" || method == "list" || method == "events";
+  });
   flags.permit<Set>([](const raft::Caller& caller, const Set& set) { return owns(caller, set.flag); });
   flags.permit<Audit>([](const raft::Caller& caller, const Audit& of) { return owns(caller, of.flag); });
   flags.permit_watch(owns);
@@ -66,8 +68,7 @@ int main(int argc, char** argv) {
   flags.random_request([](const Features&, coracle::Random& random) -> raft::ServiceRequest {
     if (random.chance(0.3)) return List{};
     const std::string team = random.chance(0.5) ? "red/" : "blue/";
-    const bool on = random.chance(0.5);
-    return Set{team + std::to_string(random.below(3)), on};
+    return Set{team + "beta", random.chance(0.5)};
   });
   flags.on_simulation([&](raft::ServiceSimulation<Features>& simulation) {
     owners = {{"r", "red/ann"}, {"b", "blue/bob"}};

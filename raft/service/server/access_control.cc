@@ -22,6 +22,9 @@ constexpr std::array<std::string_view, 8> kOpenToAll = {
     "coracle.open_session", "coracle.close_session", "coracle.cluster", "coracle.await_leader",
     "coracle.members",      "coracle.read_barrier",  "coracle.status",  "GET /openapi.json"};
 
+constexpr std::array<std::string_view, 3> kHealthChecks = {"/healthz", "/readyz",
+                                                           "/grpc.health.v1.Health/Check"};
+
 constexpr std::string_view kWatching = "events";
 constexpr Duration kTokenCheckMax = std::chrono::seconds(10);
 constexpr std::size_t kOwnerBytesMax = 1024;
@@ -29,7 +32,8 @@ constexpr std::size_t kOwnerBytesMax = 1024;
 struct Visitor {
   Caller caller;
   std::string peer{};
-  bool is_member = false;  // it has the certificate of a server
+  bool is_member = false;   // it has the certificate of a server
+  Caller before_service{};  // whom it serves while it acts as the service
 };
 const TaskLocal<Visitor> kVisitor;
 
@@ -88,11 +92,17 @@ AccessControl::AccessControl(const Definition& service, raft::ServiceServer& ser
 Caller AccessControl::caller() {
   if (const Visitor* const visitor = kVisitor.get()) return visitor->caller;
   const Fiber* const fiber = Loop::current().running_fiber();
-  return fiber != nullptr && fiber->scope().is_serving() ? Caller() : Caller::service();
+  return fiber != nullptr && fiber->works_for_client() ? Caller() : Caller::service();
 }
 
 void AccessControl::set_caller(Caller caller) {
-  kVisitor.set({.caller = std::move(caller), .peer = peer_of_visitor()});
+  kVisitor.set(
+      {.caller = std::move(caller), .peer = peer_of_visitor(), .before_service = owner_of_keys()});
+}
+
+Caller AccessControl::owner_of_keys() {
+  return caller() == Caller::service() && kVisitor.get() != nullptr ? kVisitor.get()->before_service
+                                                                    : caller();
 }
 
 void AccessControl::guard_ports(const raft::ServerSetup& setup) {
@@ -127,16 +137,18 @@ Task<std::optional<net::HttpResponse>> AccessControl::admit(net::HttpRequest& re
                 .peer = request.peer_name(),
                 .is_member = is_member});
   std::optional<net::HttpResponse> refusal;
-  if (!has_rules_ || open_routes_.contains(route_of(request))) co_return refusal;
+  if (!has_rules_ || std::ranges::count(kHealthChecks, request.route()) > 0) co_return refusal;
+  const bool is_open =
+      request.route().empty() ? is_preflight(request) : open_routes_.contains(route_of(request));
   if (service_.verify_token) {
     if (const std::optional<std::string> token = bearer_token_in(request)) {
       refusal = co_await admit_token(request, *token);
-    } else if (!has_certificate && !is_preflight(request)) {
+    } else if (!has_certificate && !is_open) {
       refusal = demand_token(no_token, request, "send the header `Authorization: Bearer TOKEN`");
     }
   }
   try {
-    if (!refusal && !request.route().empty()) authorize(method_of(request));
+    if (!refusal && !is_open && !request.route().empty()) authorize(method_of(request));
   } catch (const Forbidden& refused) {
     refusal = net::json_error(refused.status(), refused.code(), refused.message());
   }
@@ -184,11 +196,18 @@ void AccessControl::authorize(std::string_view method) {
     forbid(method, "call " + std::string(method));
 }
 
+bool AccessControl::passes(std::string_view method, const std::function<bool()>& rule) try {
+  return is_above_rules() || rule();
+} catch (const raft::Refused& refused) {
+  report(forbidden, method, refused.what());
+  throw;
+}
+
 Caller AccessControl::check(const Method& method, const void* request) {
   Caller client = caller();
   if (method.is_internal && client != Caller::service())
     forbid(method.name, "call " + method.name + ", which is for the service's own tasks");
-  if (method.permits && !is_above_rules() && !is_permitted(method, client, request))
+  if (method.permits && !passes(method.name, [&] { return is_permitted(method, client, request); }))
     forbid(method.name, "call " + method.name + " with this request");
   return client;
 }
@@ -199,7 +218,7 @@ Caller AccessControl::check_packed(const Method& method, std::span<const std::by
 
 Caller AccessControl::check_watch(std::string_view prefix) {
   Caller client = caller();
-  if (!is_above_rules() && !service_.may_watch(client, prefix))
+  if (!passes(kWatching, [&] { return service_.may_watch(client, prefix); }))
     forbid(kWatching, "watch the prefix " + quote(prefix, 100));
   return client;
 }

@@ -31,6 +31,8 @@ class AccessControl {
   [[nodiscard]] static raft::Caller caller();
   static void set_caller(raft::Caller caller);
   void allow_anonymous(std::string_view route) { open_routes_.emplace(route); }
+  // Returns    caller(); or the client, if its handler acts as the service.
+  [[nodiscard]] static raft::Caller owner_of_keys();
 
   // Return     the running task's caller.
   //   Throw      Forbidden; Refused for what a rule throws.
@@ -50,6 +52,7 @@ class AccessControl {
   Task<std::optional<net::HttpResponse>> admit(net::HttpRequest& request);
   Task<std::optional<net::HttpResponse>> admit_token(net::HttpRequest& request, std::string token);
   void authorize(std::string_view method);
+  [[nodiscard]] bool passes(std::string_view method, const std::function<bool()>& rule);
   [[noreturn]] void forbid(std::string_view method, const std::string& action);
   void report(Reason reason, std::string_view method, std::string_view why);
   net::HttpResponse demand_token(Reason reason, const net::HttpRequest& request,
@@ -61,8 +64,7 @@ class AccessControl {
   raft::ServiceServer& server_;
   bool has_tls_ = false;
   bool has_rules_ = false;
-  std::set<std::string, std::less<>> open_routes_{"GET /healthz", "GET /readyz",
-                                                  "POST /grpc.health.v1.Health/Check"};
+  std::set<std::string, std::less<>> open_routes_;
   std::array<Denials, 4> denials_{
       {{"forbidden"}, {"no_token"}, {"invalid_token"}, {"unverified_token"}}};
 };

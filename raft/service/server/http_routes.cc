@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <coracle/net/http/http_exchange.h>
+#include <coracle/raft/service/server/access_control.h>
 #include <coracle/raft/service/server/interfaces.h>
 #include <coracle/raft/service/server/status_pages.h>
 
@@ -26,7 +27,7 @@ std::optional<raft::IdempotencyKey> key_of(Duration lifetime, const HttpRequest&
     text = text->substr(1, text->size() - 2);
   if (text->empty() || text->size() > kKeyBytesMax)
     throw HttpError(400, "an Idempotency-Key must have 1 to 255 bytes");
-  const raft::Caller caller = raft::ServiceServer::caller();
+  const raft::Caller caller = AccessControl::owner_of_keys();
   raft::IdempotencyKey key(std::string(*text), lifetime);
   if (caller.kind() != raft::Caller::Kind::token)  // else ServiceServer::begin() adds the owner
     key.text.insert(0, caller.subject().value_or(request.peer_subject()) + "\n");

@@ -30,6 +30,14 @@ Task<SharedBytes> propose_if_upgraded(Node& node, std::uint64_t since, SharedByt
   co_return co_await propose_for_caller(node, std::move(command), std::move(key));
 }
 
+// The keys of other callers stay as 0.3 has stored them, unless they imitate those of a token.
+std::string with_owner(std::string key) {
+  const Caller owner = service_detail::AccessControl::owner_of_keys();
+  if (owner.token_owner()) return owner.to_string() + "\n" + key;
+  const bool imitates = Caller::parse(key).token_owner() && key.find('\n') != key.npos;
+  return imitates ? "\n" + key : key;
+}
+
 }  // namespace
 
 ServiceServer::ServiceServer(const service_detail::Definition& service, Node& node,
@@ -90,7 +98,7 @@ Task<SharedBytes> ServiceServer::begin(const service_detail::Method& method, con
   if (method.kind == service_detail::Method::Kind::query)
     return read(method, service_detail::Value(method.request, request).packed(), sender);
   SharedBytes command = service_.command_for(method, request, sender);
-  if (key && sender.kind() == Caller::Kind::token) key->text.insert(0, sender.to_string() + "\n");
+  if (key) key->text = with_owner(std::move(key->text));
   // The first attempt may be from before record_callers().
   if (key && !key->fingerprint && service_.records_callers)
     key->fingerprint =

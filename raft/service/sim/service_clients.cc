@@ -51,8 +51,7 @@ Task<> ServiceClients::run_client(std::size_t number, Duration pause) {
         [this, &subject](std::uint16_t port) { subjects_[port] = subject; });
     rpc.try_emplace(subject, servers, options);
   }
-  const bool uses_http =
-      manner == 1 || (!plan_.tokens.empty() && (manner == 0 || plan_.subjects.empty()));
+  const bool uses_http = manner == 1 || has_only_tokens() || (manner == 0 && !plan_.tokens.empty());
   net::HttpClient http(http_options());
   const int at_once = manner == 0 ? 8 : 1;
   co_await task_group([&](TaskGroup& group) -> Task<> {
@@ -139,7 +138,7 @@ Task<std::optional<Operation>> ServiceClients::draw() {
 
 Task<std::optional<raft::SharedBytes>> ServiceClients::random_command(bool in_session) {
   constexpr int kDraws = 20;
-  for (int each = 0; each < kDraws && service_.draw; ++each) {
+  for (int each = 0; each < kDraws && service_.draw && !has_only_tokens(); ++each) {
     const std::optional<Operation> drawn = co_await draw();
     if (!drawn || drawn->method->kind != Method::Kind::command || drawn->method->is_internal)
       continue;
@@ -165,6 +164,7 @@ Task<std::optional<raft::SharedBytes>> ServiceClients::random_command(bool in_se
 Task<> ServiceClients::operate(ClientsByCaller& rpc, net::HttpClient* http, Operation operation) {
   const bool writes = operation.method->kind == Method::Kind::command;
   const std::optional<std::string> json = http == nullptr ? std::nullopt : json_of(operation);
+  if (!json && has_only_tokens()) co_return;
   if (json && writes && operation.key.empty()) {
     operation.key = std::string(kSimulatedKey) + std::to_string(keyed_.size());
     keyed_.push_back(operation);

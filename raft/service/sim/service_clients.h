@@ -61,6 +61,9 @@ class ServiceClients {
   Task<> operate_until_stopped(ClientsByCaller& rpc, net::HttpClient* http, Duration pause);
   // Returns    an empty text if there are none.
   [[nodiscard]] static std::string any_of(const std::vector<std::string>& texts);
+  [[nodiscard]] bool has_only_tokens() const {
+    return !plan_.tokens.empty() && plan_.subjects.empty();
+  }
   Task<> rest(Duration mean) const;
   // Calls `use` with the state of some server; with an empty state if none can be read now.
   Task<> with_state(std::string name, const std::function<void(const raft::StateMachine&)>& use);

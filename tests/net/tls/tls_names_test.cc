@@ -40,7 +40,7 @@ TEST(TlsAuthorities, MayBeIntermediateAndHaveAnyKindOfKey) {
   in_loop([&]() -> Task<> {
     const ProcessOutput made = co_await run_process(shell);
     EXPECT_EQ(made.status.code, 0) << made.error;
-    today = wall_time_now() + 1min;
+    today = std::chrono::floor<std::chrono::seconds>(wall_time_now()) + 1min;
   });
   const IssuedCertificate team{.certificate = contents_of(folder / "ca.crt"),
                                .key = contents_of(folder / "ca.key")};

@@ -251,7 +251,7 @@ TEST_F(Callers, AreRefusedOnEachWayAndServer) {
   EXPECT_HAS(ask("bob", "POST /sign", R"({"page":"bug"})"), "500 ");
   EXPECT_HAS(logged_, R"(event=call_denied reason=forbidden caller="token:ann" peer="10.)");
   EXPECT_PRED_FORMAT2(testing::IsNotSubstring, "count=3", logged_);
-  EXPECT_HAS(ask("ann", "GET /metrics"), "coracle_service_denied_total{reason=\"forbidden\"} 30\n");
+  EXPECT_HAS(ask("ann", "GET /metrics"), "coracle_service_denied_total{reason=\"forbidden\"} 31\n");
 }
 
 TEST_F(Callers, OnlyTheServiceSendsAnInternalCommand) {
@@ -285,6 +285,12 @@ TEST_F(Callers, AreUnknownAtAPortOfTheService) {
   book_.on_start([](ServerOf<Book>& server) {
     server.tasks().spawn("port", [&]() -> Task<> {
       net::RpcServer own;
+      own.handle("later", [&] {
+        server.tasks().spawn("later", []() -> Task<> {
+          log_info("later as {}", ServiceServer::caller().to_string());
+          co_return;
+        });
+      });
       own.handle("seal", [&] { return server.call(Seal()); });
       auto listener = net::TcpListener::listen(net::Address::from("0.0.0.0:9000"));
       co_await own.serve(listener);
@@ -293,6 +299,8 @@ TEST_F(Callers, AreUnknownAtAPortOfTheService) {
   start();
   setup_.members.at(1) = net::HostPort(net::sim::Network::address_of(*hosts_[1], 9000));
   EXPECT_HAS(rpc("seal"), "unknown may not call seal");
+  rpc("later");
+  EXPECT_HAS(logged_, "later as unknown");
 }
 
 TEST_F(Callers, NeedAValidTokenWithAndWithoutTls) {
@@ -305,6 +313,7 @@ TEST_F(Callers, NeedAValidTokenWithAndWithoutTls) {
     EXPECT_EQ(last_.header("WWW-Authenticate"), "Bearer");
     EXPECT_HAS(ask("", "GET /readyz"), "200 ");
     EXPECT_HAS(ask("", "POST /who"), "200 \"anonymous\"");
+    EXPECT_HAS(ask("ann", "POST /who"), "token:ann");
     for (const char* owner : {"down", "bug", "slow"})
       EXPECT_HAS(ask(owner, "GET /who"), R"(503 {"error":"unverified_token")");
     EXPECT_HAS(ask(std::string(1025, 'x'), "GET /who"), "401 ");
@@ -346,6 +355,22 @@ TEST_F(Callers, HaveTheirOwnIdempotencyKeys) {
     }
   }
   EXPECT_EQ(rpc("peek", Peek{"open"}), "\"token:CN=a;token:b;CN=a;token:CN=a;token:b;CN=a;\"");
+}
+
+TEST_F(Callers, KeepTheirKeysInAHandlerThatActsAsTheService) {
+  book_.on_start([](ServerOf<Book>& server) {
+    server.api().post("/{key}", [&](net::HttpRequest& asked) {
+      const Sign sign{"open"};
+      ServiceServer::set_caller(Caller::service());
+      return server.call(sign, IdempotencyKey(asked.parameter("key")));
+    });
+  });
+  start();
+  subject_ = "CN=a";
+  EXPECT_EQ(ask("ann", "POST /1"), "200 service;");
+  EXPECT_EQ(ask("bob", "POST /1"), "200 service;service;");
+  EXPECT_EQ(ask("", "POST /token:ann%0A1"), "200 service;service;service;");
+  EXPECT_EQ(ask("ann", "POST /1"), "200 service;");
 }
 
 TEST_F(Callers, LoseTheirStreamsButNoReplyWhenTheTokenExpires) {
@@ -399,6 +424,8 @@ TEST_F(Callers, MayBePagesOfNamedOrigins) {
   setup_.api_origins = {"http://localhost:5173", "https://App.example:443/"};
   book_.on_start([](ServiceServer& server) {
     server.api().handle("OPTIONS", "/who", [](net::HttpRequest&) { return "its own"; });
+    server.api().handle("OPTIONS", "/peek", [](net::HttpRequest&) { return "closed"; });
+    server.allow_anonymous("OPTIONS /who");
   });
   start();
   for (const std::string origin :
@@ -416,6 +443,7 @@ TEST_F(Callers, MayBePagesOfNamedOrigins) {
     EXPECT_EQ(ask("", "OPTIONS /sign"), "204 ");
     EXPECT_EQ(last_.header("Access-Control-Allow-Headers").has_value(), is_named);
     EXPECT_EQ(ask("", "OPTIONS /who"), "200 its own");
+    EXPECT_HAS(ask("", "OPTIONS /peek"), "401 ");
     EXPECT_HAS(ask("", "GET /who"), "401 ");
   }
 }
@@ -470,6 +498,15 @@ TEST_F(Callers, TheOperatorHearsOfAnExpiringCertificate) {
   certificate.end += 1h;
   EXPECT_EQ(said_within(70s), "");
   for (const auto& host : world_.hosts()) host->end_all();
+}
+
+TEST(SimulatedCallers, WithTokensAloneAreNeverAnonymous) {
+  Service<Book> book = book_service();
+  book.random_request([](const Book&, Random&) { return Sign{"open"}; });
+  book.on_simulation([](auto& simulation) { simulation.add_token("secret-ann"); });
+  book.invariant("all are known",
+                 [](const Book& now) { return now.query(Peek{"open"}).ends_with("token:ann;"); });
+  EXPECT_EQ(book.simulate({.seeds = 4, .time = 20s, .operations = 2}), "");
 }
 
 TEST(SimulatedCallers, AllSendRequestsAndShowALaxRule) {
