@@ -6,6 +6,7 @@ coracle_library(net
     core/buffered_reader.cc
     core/buffered_writer.cc
     core/datagram.cc
+    core/connector.cc
     core/held_bytes.cc
     core/host_port.cc
     core/listener_core.cc
@@ -67,7 +68,10 @@ coracle_library(net
     buffered_reader.h
     buffered_writer.h
     codec.h
+    connection_lifetime.h
     core/back_end.h
+    core/connector.h
+    core/database_values.h
     core/held_bytes.h
     core/listener_core.h
     core/handshake_turns.h
@@ -88,6 +92,7 @@ coracle_library(net
     msgpack/outline.h
     msgpack/value_header.h
     packer.h
+    percent_encode.h
     reserved_method.h
     resolve.h
     rpc.h

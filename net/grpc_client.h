@@ -14,6 +14,7 @@
 #include <optional>
 #include <string>
 
+#include <coracle/net/core/connector.h>
 #include <coracle/net/grpc_status.h>
 #include <coracle/net/host_port.h>
 #include <coracle/net/http2.h>
@@ -39,7 +40,7 @@ struct GrpcChannelOptions {
   Backoff backoff{std::chrono::milliseconds(100), std::chrono::seconds(5)};
   // The host that calls name, for proxies that route by it. It is copied. Empty: the address.
   std::string_view authority{};
-  // Keepalive.
+  // Keepalive, and the maximum age of connections.
   Http2Options http2{};
 };
 
@@ -114,7 +115,9 @@ class GrpcStream {
 // loop, and must outlive its calls.
 class GrpcChannel {
  public:
-  // `addresses`: `HOST:PORT` or `unix:PATH`, or several with commas between them.
+  // `addresses`: `HOST:PORT` or `unix:PATH`, or several with commas between them. Also the targets
+  // of other libraries: `dns:///HOST:PORT`, `ipv4:`, `ipv6:`, `passthrough:///` and
+  // `unix-abstract:`.
   //   Throws     Error if they are malformed.
   explicit GrpcChannel(std::string_view addresses, const GrpcChannelOptions& options = {});
 
@@ -178,13 +181,15 @@ class GrpcChannel {
   [[nodiscard]] Task<Server*> find_server(bool waits);
   [[nodiscard]] Task<> connect(Server& server);
   [[nodiscard]] static std::shared_ptr<Http2ClientSession> session_of(Server& server);
+  void ping_less_often_than(Duration refused);
   void move_to_end(const Server& server);
 
   const GrpcChannelOptions options_;
   std::list<Server> servers_;  // in the order in which they are tried
   std::string trouble_;
   const std::string authority_;
-  TaskGroup* background_ = nullptr;
+  Http2Options http2_ = options_.http2;  // for new connections
+  Connector connector_;
   Condition attempt_ended_;
 };
 

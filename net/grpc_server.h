@@ -166,7 +166,7 @@ struct GrpcServerOptions {
   bool has_reflection = true;
   // The limits of headers, of memory, and of idle connections.
   HttpServerOptions http{};
-  // The number of calls on a connection, and keepalive.
+  // The number of calls on a connection, its maximum age, and keepalive.
   Http2Options http2{};
 };
 

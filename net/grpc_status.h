@@ -58,11 +58,12 @@ class GrpcError : public Error {
 };
 
 // Keys and values that go with a call. Letter case does not count in keys. A key that ends with
-// `-bin` takes any bytes; any other, printable ASCII.
+// `-bin` takes any bytes; any other, text.
 class GrpcMetadata {
  public:
   GrpcMetadata() = default;
 
+  // It takes whatever all() returns. Some libraries drop a value that is not ASCII, such as `José`.
   //   Throws     Error if the key or the value is not valid, or gRPC itself sets that key.
   void add(std::string_view key, std::string_view value);
   // Returns    the first value of that key.

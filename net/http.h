@@ -13,4 +13,5 @@
 #include <coracle/net/http_message.h>
 #include <coracle/net/http_request.h>
 #include <coracle/net/http_server.h>
+#include <coracle/net/percent_encode.h>
 #include <coracle/net/websocket.h>

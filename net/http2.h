@@ -19,10 +19,15 @@ struct Http2Options {
   // Whether a client also uses it for `http://` URLs, where it cannot ask (prior knowledge).
   bool without_tls = false;
   // While requests are open, a peer that has been silent for this long gets a ping. Servers of gRPC
-  // disconnect clients that ping more often than the default, unless they are told otherwise.
+  // disconnect clients that ping more often than the default, unless they are told otherwise; a
+  // GrpcChannel then doubles this time.
   TimeSpan ping_after = std::chrono::minutes(5);
   // The connection is broken if the peer then stays silent for this long.
   TimeSpan ping_timeout = std::chrono::seconds(20);
+  // An older connection gets no further request, so that clients reach new servers; a server says
+  // so with GOAWAY. Requests in progress continue. Each connection draws its own limit, up to a
+  // tenth lower.
+  TimeSpan age_max = Duration::max();
 };
 
 // With TLS, both sides agree on the version (ALPN). Without, a server recognizes it by the first

@@ -18,6 +18,7 @@
 #include <utility>
 #include <vector>
 
+#include <coracle/net/core/connector.h>
 #include <coracle/net/encryption.h>
 #include <coracle/net/http_message.h>
 #include <coracle/net/websocket.h>
@@ -32,6 +33,7 @@ class HttpClient;
 class HttpClientConnection;
 class HttpProxies;
 class HttpResponseSource;
+class HttpSharedConnection;
 class HttpSharedConnections;
 class HttpVersion;
 struct HttpUrl;
@@ -49,7 +51,7 @@ struct HttpClientOptions {
   // How many unused connections to keep for the next requests, to all servers together.
   std::size_t idle_connections_max = 1024;
   // How long to keep an unused connection. A shorter `Keep-Alive: timeout` of the server comes
-  // first.
+  // first. It is closed within a second after that, or after the server has closed it.
   TimeSpan idle_max = std::chrono::seconds(30);
   // A connection older than this gets no further request. A new connection looks up the name again.
   TimeSpan age_max = std::chrono::minutes(1);
@@ -247,6 +249,12 @@ class HttpClient {
     return run_websocket(std::move(request), keep_handler(std::forward<Handler>(handler)), options);
   }
 
+  // While this runs, an attempt to connect outlives a request that is canceled, and a later request
+  // gets that connection. Spawn it if your timeouts may be shorter than a TLS handshake.
+  //   Returns    never.
+  //   Requires   that it does not run yet.
+  [[nodiscard]] Task<> connect_in_background() { return connector_.run(); }
+
  private:
   friend class HttpDownload;
 
@@ -262,9 +270,14 @@ class HttpClient {
   [[nodiscard]] Task<Stream> open_stream(const HttpUrl& url, bool needs_tunnel, bool offers_http2);
   [[nodiscard]] Task<std::unique_ptr<HttpResponseSource>> begin_shared(
       std::shared_ptr<const HttpClientRequest> request, const HttpUrl& url, bool may_repeat);
+  [[nodiscard]] Task<std::unique_ptr<HttpClientConnection>> take_new(const HttpUrl& url);
+  [[nodiscard]] Task<std::shared_ptr<HttpSharedConnection>> take_shared(const HttpUrl& url,
+                                                                        bool& was_used);
+  [[nodiscard]] Task<std::shared_ptr<HttpSharedConnection>> connect_shared(const HttpUrl& url);
   void keep(std::unique_ptr<HttpClientConnection> connection);
 
   HttpClientOptions options_;
+  Connector connector_;
   std::unique_ptr<const HttpProxies> proxies_;
   std::unique_ptr<HttpSharedConnections> shared_;
   std::map<std::string, std::weak_ptr<Mutex>> handshakes_;   // by server

@@ -53,6 +53,7 @@ class [[nodiscard]] ResolveOperation final : public Leaf {
   void on_cancel() override;
   void on_tear_down() override;
   [[nodiscard]] const char* waits_for() const override { return "the addresses of a name"; }
+  [[nodiscard]] bool is_step() const override { return true; }
 
   // The back end reports the addresses (with port 0) in the order to try them, or the error.
   void done(std::error_code error, std::vector<Address> addresses);

@@ -46,10 +46,10 @@ struct RpcClientOptions {
 
 // One connection to a server, or a UDP socket connected to it; any number of fibers may call at the
 // same time. Belongs to one loop. It has no fiber of its own: one of the waiting fibers reads for
-// all. So an idle client notices only in the next call, or in closed(), that its connection has
-// ended. A closed client stays closed: connect a new one. In a process that was forked later, it is
-// closed, too. It may be moved while calls are in progress; destroying it then fails a check.
-// Destroying it later cancels the calls that it has given up, if the server is an RpcServer.
+// all. Ask is_open() before you use a client that was idle. A closed client stays closed: connect a
+// new one. In a process that was forked later, it is closed, too. It may be moved while calls are
+// in progress; destroying it then fails a check. Destroying it later cancels the calls that it has
+// given up, if the server is an RpcServer.
 class RpcClient {
  public:
   // Takes over a connected stream.
@@ -148,7 +148,8 @@ class RpcClient {
   // large call has arrived (RpcPeer::report_progress()). It must not use this client.
   void on_progress(std::function<void()> observer);
 
-  // Returns    false once the connection is known to have ended.
+  // Returns    false once the connection is known to have ended, also if no call was in progress
+  // then.
   [[nodiscard]] bool is_open() const;
   // Returns    the server's address, for logs: `10.0.0.7:7000`.
   [[nodiscard]] const std::string& peer_name() const;

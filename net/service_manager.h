@@ -27,8 +27,9 @@ struct PassedSocket {
 [[nodiscard]] std::vector<PassedSocket> passed_sockets();
 
 // Tells the manager about this service, as sd_notify() does: `READY=1` once it listens, for
-// Type=notify; `STOPPING=1`, `WATCHDOG=1`, `STATUS=text`. Does not wait. Has no effect without a
-// manager that asks for it (NOTIFY_SOCKET), and in a simulation. A failure is logged.
+// Type=notify; `STOPPING=1`, `WATCHDOG=1`, `STATUS=text`. Does not wait: while the manager's queue
+// is full, the loop keeps trying. Has no effect without a manager that asks for it (NOTIFY_SOCKET),
+// and in a simulation. A failure is logged.
 //   Requires   a current loop.
 void notify_service_manager(std::string_view state);
 

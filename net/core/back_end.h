@@ -67,7 +67,7 @@ class BackEnd : public LoopExtension {
 
   // As in service_manager.h.
   [[nodiscard]] virtual std::vector<PassedSocket> passed_sockets() const { return {}; }
-  virtual void notify_service_manager(std::string_view /*state*/) const {}
+  virtual void notify_service_manager(std::string_view /*state*/) {}
 
   // Begins to look up a name; the result goes to `operation.done()`.
   //   Returns    the lookup; nullptr if done() has been called already, with an error.

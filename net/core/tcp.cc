@@ -11,6 +11,7 @@
 #include <coracle/net/resolve.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/condition.h>
+#include <coracle/runtime/core/waiting_for.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/task_group.h>
 
@@ -41,6 +42,7 @@ std::vector<Address> in_turns(const std::vector<Address>& addresses) {
 class Attempts {
  public:
   Task<TcpStream> run(std::vector<Address> addresses) {
+    const WaitingFor step("a connection");
     co_await task_group([&](TaskGroup& group) { return begin_each(group, addresses); });
     if (!connected_) std::rethrow_exception(failure_);
     co_return *std::move(connected_);

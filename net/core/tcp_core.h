@@ -55,6 +55,7 @@ class [[nodiscard]] ConnectOperation final : public Leaf {
   void on_cancel() override;
   void on_tear_down() override;
   [[nodiscard]] const char* waits_for() const override { return "a connection"; }
+  [[nodiscard]] bool is_step() const override { return true; }
 
   // The back end reports the result: passes ownership of `core`, which must be a TcpSocket, or
   // nullptr and an errno value.

@@ -133,6 +133,7 @@ Task<> GrpcServer::report_health(GrpcContext& call, bool watches) {
   constexpr std::uint64_t kServing = 1;
   constexpr std::uint64_t kNotServing = 2;
   constexpr std::uint64_t kServiceUnknown = 3;
+  call.set_streams(watches);
   pb::Empty request;
   co_await call.receive(request, /*is_due=*/true);
   const std::string service = text_field(request, 1).value_or("");

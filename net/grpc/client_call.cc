@@ -5,6 +5,7 @@
 #include <coracle/net/grpc/messages.h>
 #include <coracle/net/http/wire/http_grammar.h>
 #include <coracle/runtime/combinators.h>
+#include <coracle/runtime/core/waiting_for.h>
 #include <coracle/runtime/timeout.h>
 
 namespace coracle::net {
@@ -50,6 +51,7 @@ bool GrpcClientCall::must_repeat() const {
 }
 
 Task<> GrpcClientCall::await_change() {
+  const WaitingFor step("the gRPC server to answer");
   if (!must_repeat()) {
     const auto awaited = stream_;  // another task may replace it
     co_await awaited->changed.wait_until(deadline());

@@ -4,15 +4,41 @@
 #include <coracle/net/grpc/client_call.h>
 #include <coracle/net/grpc/messages.h>
 #include <coracle/net/http/wire/http_fields.h>
+#include <coracle/net/http/wire/http_grammar.h>
 #include <coracle/net/tcp.h>
 #include <coracle/net/unix.h>
 #include <coracle/runtime/core/scope_guard.h>
+#include <coracle/runtime/core/waiting_for.h>
+#include <coracle/runtime/duration_text.h>
+#include <coracle/runtime/log.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/random.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/timeout.h>
 
 namespace coracle::net {
+namespace {
+
+// As in doc/naming.md of gRPC.
+//   Returns    `HOST:PORT` or `unix:PATH`, unless it is malformed.
+std::string without_scheme(std::string_view target) {
+  if (HostPort::parse(target)) return std::string(target);
+  if (target.starts_with("unix-abstract:"))
+    return "unix:@" + std::string(target.substr(target.find(':') + 1));
+  for (const std::string_view scheme : {"dns:", "ipv4:", "ipv6:", "passthrough:"}) {
+    if (!equals_ignoring_case(target.substr(0, scheme.size()), scheme)) continue;
+    target.remove_prefix(scheme.size());
+    target.remove_prefix(target.starts_with("///") ? 3 : target.starts_with('/') ? 1 : 0);
+    const std::string host(target);
+    for (const std::string& name : {host, host + ":443", "[" + host + "]:443"}) {
+      if (HostPort::parse(name)) return name;
+    }
+    break;
+  }
+  return std::string(target);
+}
+
+}  // namespace
 
 GrpcChannel::GrpcChannel(std::string_view addresses, const GrpcChannelOptions& options)
     : options_(options), authority_(options.authority) {
@@ -21,11 +47,10 @@ GrpcChannel::GrpcChannel(std::string_view addresses, const GrpcChannelOptions& o
 }
 
 GrpcChannel::Server::Server(GrpcChannel& of, std::string_view given)
-    : channel(of),
-      name(given.substr(given.starts_with("dns:///") ? 7 : 0)),
-      address(HostPort::parse(name)) {
-  if (!address && !name.starts_with("unix:"))
-    throw Error(EINVAL, "use the address", quote(given) + " (it must be HOST:PORT or unix:PATH)");
+    : channel(of), name(without_scheme(given)), address(HostPort::parse(name)) {
+  if ((address && name.find('/') == name.npos) || name.starts_with("unix:")) return;
+  given.remove_prefix(given.find('@') == given.npos ? 0 : given.rfind('@'));  // a password
+  throw Error(EINVAL, "use the address", quote(given) + " (it must be HOST:PORT or unix:PATH)");
 }
 
 std::string GrpcChannel::frame_of(const google::protobuf::MessageLite* request) {
@@ -43,11 +68,12 @@ Task<GrpcChannel::Server*> GrpcChannel::choose_server(TimePoint deadline, bool w
   Server* server = &servers_.front();
   try {
     while (server == nullptr || session_of(*server) == nullptr) {
-      Task<Server*> search = background_ != nullptr ? await_background(waits) : find_server(waits);
+      const WaitingFor step("a connection");
+      Task<Server*> search = connector_.runs() ? await_background(waits) : find_server(waits);
       server = co_await with_deadline(deadline, std::move(search));
     }
   } catch (const TimedOut&) {
-    const char* const hint = background_ == nullptr ? " (see connect_in_background())" : "";
+    const char* const hint = !connector_.runs() ? " (see connect_in_background())" : "";
     throw GrpcError(GrpcCode::deadline_exceeded,
                     "no server was reached in time" + (trouble_.empty() ? hint : ": " + trouble_));
   }
@@ -57,17 +83,12 @@ Task<GrpcChannel::Server*> GrpcChannel::choose_server(TimePoint deadline, bool w
 }
 
 Task<> GrpcChannel::connect_in_background() {
-  CORACLE_CHECK(background_ == nullptr, "a channel must have only one task that connects");
   const ScopeGuard at_end([this] {
     for (Server& each : servers_) each.has_task = false;
     if (!Loop::current().tearing_down()) attempt_ended_.notify_all();
   });
-  co_await task_group([this](TaskGroup& group) -> Task<> {
-    const ScopeGuard when_canceled([this] { background_ = nullptr; });
-    background_ = &group;
-    spawn_connections();
-    co_await sleep_until(kNever);
-  });
+  const std::function<void()> begin_all = [this] { spawn_connections(); };
+  co_await connector_.run(begin_all);
 }
 
 void GrpcChannel::spawn_connections() {
@@ -75,11 +96,10 @@ void GrpcChannel::spawn_connections() {
     if (session_of(each) != nullptr || now() < each.rests_until ||
         std::exchange(each.has_task, true))
       continue;
-    // Not `this`: the channel outlives the group, but the checks of spawn() cannot know that.
-    background_->spawn("connect", [server = &each]() -> Task<> {
-      co_await server->channel.connect(*server);
-      server->has_task = false;
-      server->channel.attempt_ended_.notify_all();
+    connector_.start([this, &each]() -> Task<> {
+      co_await connect(each);
+      each.has_task = false;
+      attempt_ended_.notify_all();
     });
   }
 }
@@ -87,7 +107,7 @@ void GrpcChannel::spawn_connections() {
 // Returns    nullptr if that task has ended.
 Task<GrpcChannel::Server*> GrpcChannel::await_background(bool waits) {
   const TimePoint patience = deadline_after(now(), options_.connect_timeout);
-  while (background_ != nullptr) {
+  while (connector_.runs()) {
     spawn_connections();
     TimePoint next = kNever;
     bool has_hope = waits;
@@ -105,9 +125,19 @@ Task<GrpcChannel::Server*> GrpcChannel::await_background(bool waits) {
 // Returns    nullptr if none has room: then there will be one more, so that long calls block no
 // others.
 std::shared_ptr<Http2ClientSession> GrpcChannel::session_of(Server& server) {
-  std::erase_if(server.sessions, [](const auto& each) { return !each->is_open(); });
+  std::erase_if(server.sessions, [&server](const auto& each) {
+    server.channel.ping_less_often_than(each->refused_ping_after());
+    return !each->is_open();
+  });
   const auto found = std::ranges::find_if(server.sessions, &Http2ClientSession::has_room);
   return found == server.sessions.end() ? nullptr : *found;
+}
+
+// gRFC A8. Several connections may have been refused for the same interval.
+void GrpcChannel::ping_less_often_than(Duration refused) {
+  if (refused < Duration(http2_.ping_after) || refused > Duration::max() / 2) return;
+  http2_.ping_after = 2 * refused;
+  log_warn("grpc_too_many_pings ping_after={}", print_duration(2 * refused));
 }
 
 void GrpcChannel::move_to_end(const Server& server) {
@@ -162,7 +192,7 @@ Task<> GrpcChannel::connect(Server& server) {
       if (options_.encryption != nullptr)
         stream = co_await options_.encryption->with_http2().connect(std::move(stream), host);
       auto session =
-          co_await Http2ClientSession::open(std::move(stream), options_.http2, kMetadataBytesMax);
+          co_await Http2ClientSession::open(std::move(stream), http2_, kMetadataBytesMax);
       if (!session->is_open()) throw Error(ECONNREFUSED, "call", "a server that is stopping");
       server.sessions.push_back(std::move(session));
     });

@@ -27,6 +27,11 @@ bool is_set_by_grpc(std::string_view key) {
   return std::ranges::find(kKeys, key) != kKeys.end();
 }
 
+bool is_key_of_user(std::string_view key) {
+  return !key.empty() && !is_set_by_grpc(key) &&
+         key.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_.") == key.npos;
+}
+
 }  // namespace
 
 std::string_view to_string(GrpcCode code) {
@@ -60,7 +65,7 @@ GrpcError::GrpcError(GrpcCode status, std::string message)
 
 GrpcMetadata::GrpcMetadata(HttpHeaders received) {
   for (const auto& [key, value] : received) {
-    if (!is_set_by_grpc(key) && is_token(key) && is_header_value(value)) list_.add(key, value);
+    if (is_key_of_user(key) && is_header_value(value)) list_.add(key, value);
   }
 }
 
@@ -69,12 +74,10 @@ void GrpcMetadata::add(std::string_view key, std::string_view value) {
   std::ranges::transform(name, name.begin(), to_lower);
   std::string text = name.ends_with("-bin") ? encode_base64(value) : std::string(value);
   if (name.ends_with("-bin")) std::erase(text, '=');
-  if (is_set_by_grpc(name) ||
-      name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_.") != std::string::npos)
-    throw Error(EINVAL, "use the key", quote(key) + " for metadata");
-  if (std::ranges::any_of(text, [](char c) { return c < ' ' || c > '~'; }))
+  if (!is_key_of_user(name)) throw Error(EINVAL, "use the key", quote(key) + " for metadata");
+  if (!is_header_value(text))
     throw Error(EINVAL, "add metadata",
-                quote(key) + " (only a key that ends with -bin takes more than printable ASCII)");
+                quote(key) + " (only a key that ends with -bin takes control characters)");
   list_.add(name, text);
 }
 

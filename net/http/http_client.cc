@@ -15,6 +15,7 @@
 #include <coracle/net/tcp.h>
 #include <coracle/net/unix.h>
 #include <coracle/runtime/check.h>
+#include <coracle/runtime/core/waiting_for.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/timeout.h>
@@ -167,7 +168,7 @@ Task<HttpDownload> HttpClient::begin(std::shared_ptr<const HttpClientRequest> re
   }
   for (connection.reset(); connection == nullptr;) {
     try {
-      connection = co_await connect(url, /*needs_tunnel=*/url.is_secure);
+      connection = co_await take_new(url);
     } catch (const Error& error) {
       if (error.code() != std::errc::too_many_files_open || idle_.empty()) throw;
       idle_.clear();
@@ -183,23 +184,10 @@ Task<std::unique_ptr<HttpResponseSource>> HttpClient::begin_shared(
     std::shared_ptr<const HttpClientRequest> request, const HttpUrl& url, bool may_repeat) {
   constexpr int kAttempts = 4;
   for (int attempt = 1;;) {
-    const std::shared_ptr<Mutex> turns = turns_for(url);
-    std::optional<Mutex::Guard> turn;
-    if (shared_->find(url) == nullptr) turn.emplace(co_await turns->lock());
     std::shared_ptr<HttpSharedConnection> connection = shared_->find(url);
-    const bool was_used = connection != nullptr;
-    if (!was_used) {
-      if (shared_->has_declined(url)) co_return nullptr;
-      Stream stream = co_await open_stream(url, /*needs_tunnel=*/true, /*offers_http2=*/true);
-      if (url.is_secure && stream.protocol() != "h2") {
-        shared_->add(url, nullptr);
-        keep(std::make_unique<HttpClientConnection>(url, std::move(stream), options_));
-        co_return nullptr;
-      }
-      connection = co_await options_.http2->connect(std::move(stream), options_.head_bytes_max);
-      shared_->add(url, connection);
-    }
-    turn.reset();
+    bool was_used = true;
+    if (connection == nullptr) connection = co_await take_shared(url, was_used);
+    if (connection == nullptr) co_return nullptr;
     try {
       co_return co_await connection->exchange(request, url);
     } catch (const Error& error) {
@@ -210,6 +198,52 @@ Task<std::unique_ptr<HttpResponseSource>> HttpClient::begin_shared(
       if (attempt++ == kAttempts || !(was_refused || was_stale)) throw;
     }
   }
+}
+
+Task<std::shared_ptr<HttpSharedConnection>> HttpClient::take_shared(const HttpUrl& url,
+                                                                    bool& was_used) {
+  struct Turn {
+    std::shared_ptr<Mutex> turns;
+    std::optional<Mutex::Guard> held;
+    std::shared_ptr<HttpSharedConnection> made;
+  };
+  const WaitingFor step("a connection");
+  const auto turn = std::make_shared<Turn>();
+  turn->turns = turns_for(url);
+  turn->held.emplace(co_await turn->turns->lock());
+  std::shared_ptr<HttpSharedConnection> found = shared_->find(url);
+  if (found != nullptr || shared_->has_declined(url)) co_return found;
+  was_used = false;
+  const Connector::Attempt attempt = [this, url, turn]() -> Task<> {
+    turn->made = co_await with_timeout(options_.timeout, connect_shared(url));
+  };
+  co_await connector_.carry_out(attempt);
+  co_return turn->made;
+}
+
+Task<std::shared_ptr<HttpSharedConnection>> HttpClient::connect_shared(const HttpUrl& url) {
+  Stream stream = co_await open_stream(url, /*needs_tunnel=*/true, /*offers_http2=*/true);
+  std::shared_ptr<HttpSharedConnection> connection;
+  if (url.is_secure && stream.protocol() != "h2") {
+    keep(std::make_unique<HttpClientConnection>(url, std::move(stream), options_));
+  } else {
+    connection = co_await options_.http2->connect(std::move(stream), options_.head_bytes_max);
+  }
+  shared_->add(url, connection);
+  co_return connection;
+}
+
+Task<std::unique_ptr<HttpClientConnection>> HttpClient::take_new(const HttpUrl& url) {
+  const WaitingFor step("a connection");
+  const auto made = std::make_shared<std::unique_ptr<HttpClientConnection>>();
+  const Connector::Attempt attempt = [this, url, wanted = std::weak_ptr(made)]() -> Task<> {
+    auto connection =
+        co_await with_timeout(options_.timeout, connect(url, /*needs_tunnel=*/url.is_secure));
+    if (wanted.expired()) co_return keep(std::move(connection));
+    *wanted.lock() = std::move(connection);
+  };
+  co_await connector_.carry_out(attempt);
+  co_return std::move(*made);
 }
 
 Task<Stream> HttpClient::open_stream(const HttpUrl& url, bool needs_tunnel, bool offers_http2) {
@@ -264,6 +298,7 @@ Task<std::unique_ptr<HttpClientConnection>> HttpClient::take_idle(const HttpUrl&
     if (found == idle_.rend()) co_return nullptr;
     std::unique_ptr<HttpClientConnection> connection = std::move(*found);
     idle_.erase(std::next(found).base());
+    connection->set_busy();
     const bool is_stale = co_await connection->is_stale();
     if (!is_stale) co_return connection;
   }

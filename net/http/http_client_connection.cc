@@ -11,6 +11,7 @@
 
 #include <coracle/net/buffered_reader.h>
 #include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/runtime/core/waiting_for.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/timeout.h>
 
@@ -48,11 +49,14 @@ HttpClientConnection::HttpClientConnection(HttpUrl url, Stream stream,
   stream_.report_end_to(&server_finished_);
 }
 
-HttpClientConnection::~HttpClientConnection() {
+HttpClientConnection::~HttpClientConnection() { close(); }
+
+void HttpClientConnection::close() {
   if (!stream_.connected()) return;
   stream_.report_end_to(nullptr);
   if (sending_ != Sending::done) stream_.set_linger(Duration::zero());  // nobody needs the rest
   if (forks_ != forks()) stream_.reset();  // an end mark of TLS would end it for the parent, too
+  stream_ = Stream();
 }
 
 void HttpClientConnection::talk_to_proxy(const HttpUrl& proxy) {
@@ -82,6 +86,13 @@ void HttpClientConnection::set_idle(const HttpClientOptions& options) {
   upload_.reset();
   early_ = std::vector<std::byte>();
   early_read_ = 0;
+  close_unless_usable();
+}
+
+void HttpClientConnection::close_unless_usable() {
+  const TimePoint time = now();
+  is_usable(time) ? idle_check_.set(std::min(usable_until_, time + std::chrono::seconds(1)))
+                  : close();
 }
 
 // --- sending -----------------------------------------------------------------------------------
@@ -131,6 +142,7 @@ Task<> HttpClientConnection::send_piece() {
 
 // A server that has agreed at once still gets the whole body, unless it closes the connection.
 Task<> HttpClientConnection::listen(TaskGroup& both, std::size_t enough) {
+  const WaitingFor step("the response");
   co_await read_head();
   std::vector<std::byte> part(StreamCore::kReadBufferBytes);
   while (early_.size() < enough) {
@@ -200,6 +212,7 @@ Task<std::size_t> HttpClientConnection::read_body(std::span<std::byte> into) {
 
 // Returns false at the end of the stream.
 Task<bool> HttpClientConnection::receive() {
+  const WaitingFor step("the response");
   const std::size_t bytes = co_await stream_.read(reader_.room());
   reader_.received(bytes);
   received_at_ = now();
@@ -209,6 +222,7 @@ Task<bool> HttpClientConnection::receive() {
 
 // Waits only for what has already arrived.
 Task<bool> HttpClientConnection::is_stale() {
+  if (!stream_.connected()) co_return true;
   std::array<std::byte, 1> unasked;
   try {
     const auto bytes = co_await try_for(Duration::zero(), stream_.read(unasked));

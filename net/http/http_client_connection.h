@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include <coracle/net/core/alarm.h>
 #include <coracle/net/http/http_reader.h>
 #include <coracle/net/http/http_response_source.h>
 #include <coracle/net/http/http_upload.h>
@@ -54,6 +55,7 @@ class HttpClientConnection final : public HttpResponseSource {
   [[nodiscard]] HttpHeaders trailers() const override { return reader_.trailers(); }
   // It has no request any more; and whether it may get the next one.
   void set_idle(const HttpClientOptions& options);
+  void set_busy() { idle_check_.set(kNever); }
   [[nodiscard]] bool is_usable(TimePoint time) const {
     return time < usable_until_ && !server_finished_.is_set() && forks_ == forks();
   }
@@ -75,6 +77,8 @@ class HttpClientConnection final : public HttpResponseSource {
   [[nodiscard]] Task<> read_head();
   [[nodiscard]] Task<std::size_t> read_body(std::span<std::byte> into);
   [[nodiscard]] Task<bool> receive();
+  void close();
+  void close_unless_usable();
   [[noreturn]] void throw_malformed() const;
 
   HttpUrl url_;  // of the first request
@@ -86,6 +90,7 @@ class HttpClientConnection final : public HttpResponseSource {
   const unsigned forks_ = forks();
   TimePoint received_at_ = now();  // the last bytes
   TimePoint usable_until_{};
+  Alarm idle_check_{[this] { close_unless_usable(); }};
   HttpHeaderList hop_headers_;  // for the peer itself
   bool talks_to_proxy_ = false;
   bool expects_upgrade_ = false;

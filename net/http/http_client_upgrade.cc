@@ -6,6 +6,7 @@
 #include <coracle/net/http/wire/http_grammar.h>
 #include <coracle/net/json/base64.h>
 #include <coracle/net/websocket/websocket_core.h>
+#include <coracle/runtime/core/waiting_for.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/timeout.h>
 
@@ -56,12 +57,15 @@ Task<> HttpClient::run_websocket(HttpClientRequest given, WebSocketHandler handl
   std::string key(16, '\0');
   BackEnd::current().fill_unpredictably(std::as_writable_bytes(std::span(key)));
   key = encode_base64(key);
+  const std::string own(given.headers().find("Sec-WebSocket-Protocol").value_or(""));
+  if (options.subprotocols.empty()) options.subprotocols = own;
   const HttpHeaderList offer = offer_handshake(key, options);
   for (const HttpHeader& header : offer.view()) given.set_header(header.name, header.value);
   const auto request = std::make_shared<const HttpClientRequest>(std::move(given));
 
   std::unique_ptr<HttpClientConnection> connection;
   co_await with_timeout(options_.timeout, [&]() -> Task<> {
+    const WaitingFor step("the WebSocket handshake");
     const std::shared_ptr<Mutex> turns = turns_for(url);
     const Mutex::Guard turn = co_await turns->lock();
     connection = co_await connect(url, /*needs_tunnel=*/true);

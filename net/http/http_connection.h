@@ -68,7 +68,8 @@ class HttpConnection final : public HttpExchange {
   std::uint64_t writes_ = 0;
   bool has_unsent_head_ = false;
   bool offers_upgrade_ = false;
-  bool may_be_http2_ = options_.http2 != nullptr;
+  bool may_be_http2_ = options_.http2 != nullptr && !stream_.protocol().starts_with("http/1");
+  const bool must_be_http2_ = may_be_http2_ && stream_.protocol() == "h2";  // RFC 9113, section 3.4
 };
 
 }  // namespace coracle::net

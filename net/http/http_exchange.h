@@ -73,6 +73,7 @@ class HttpExchange {
   void expire_at(TimePoint time) { expiry_ = time; }
   // For gRPC, where the length of a response does not tell that.
   void set_streams(bool streams) { streams_ = streams; }
+  [[nodiscard]] bool is_known_to_stream() const { return streams_.value_or(false); }
   [[nodiscard]] bool has_expired() const { return has_expired_; }
   static constexpr const char* kExpired = "the token has expired";
 

@@ -27,7 +27,11 @@ std::string as_code(std::string_view words) {
 
 void check_is_json(const HttpRequest& request) {
   const std::string type = as_code(request.header("Content-Type").value_or(""));
-  if (request.header("Origin") && !type.starts_with("application/json")) {
+  // A browser asks the server before it sends any of these types.
+  const bool is_json = type.starts_with("application/json") ||
+                       (type.starts_with("application/") &&
+                        type.substr(0, type.find(';')).find("+json") != type.npos);
+  if (request.header("Origin") && !is_json) {
     throw HttpError(415, "a web page must send Content-Type: application/json");
   }
   if (as_code(request.header("Content-Encoding").value_or("identity")) != "identity") {

@@ -23,13 +23,28 @@ std::string without_dot_segments(std::string_view path) {
   return clean;
 }
 
-// Any other header may be a credential, such as X-Api-Key.
-bool is_for_any_host(std::string_view name) {
-  constexpr std::array<std::string_view, 9> kHarmless = {
-      "Accept",       "Accept-Encoding", "Accept-Language", "Cache-Control", "Content-Encoding",
-      "Content-Type", "If-Range",        "Range",           "User-Agent"};
-  return std::ranges::any_of(
-      kHarmless, [name](std::string_view each) { return equals_ignoring_case(each, name); });
+// Also `If` of WebDAV, `x-goog-if-generation-match` and the like.
+bool is_condition(const std::string& name) { return ("-" + name + "-").find("-if-") != name.npos; }
+
+// Without one of these, the request would mean something else. Any other header may be a
+// credential, such as X-Api-Key.
+bool is_for_any_host(const std::string& name) {
+  constexpr std::array<std::string_view, 13> kNames = {"accept",
+                                                       "accept-encoding",
+                                                       "accept-language",
+                                                       "cache-control",
+                                                       "depth",
+                                                       "fencing-token",
+                                                       "last-event-id",
+                                                       "overwrite",
+                                                       "prefer",
+                                                       "range",
+                                                       "upload-offset",
+                                                       "user-agent",
+                                                       "x-http-method-override"};
+  return std::ranges::count(kNames, name) > 0 || is_condition(name) ||
+         name.starts_with("content-") || name.find("idempoten") != name.npos ||
+         name.starts_with("repeatability-") || name.ends_with("request-id");
 }
 
 }  // namespace
@@ -78,9 +93,11 @@ std::optional<HttpClientRequest> redirected(const HttpClientRequest& request, in
   if (is_same_host && to.authorization.empty() && !from.authorization.empty())
     next.set_header("Authorization", from.authorization);
   for (const HttpHeader& header : request.headers()) {
-    const bool is_of_lost_body =
-        becomes_get && equals_ignoring_case(header.name.substr(0, 8), "Content-");
-    if (!is_of_lost_body && (is_same_host || is_for_any_host(header.name)))
+    std::string name(header.name);
+    std::ranges::transform(name, name.begin(), to_lower);
+    const bool is_of_old_method = (becomes_get && name.starts_with("content-")) ||
+                                  (next.method() != request.method() && is_condition(name));
+    if (!is_of_old_method && (is_same_host || is_for_any_host(name)))
       next.set_header(header.name, header.value);
   }
   return next;

@@ -22,6 +22,8 @@ class HttpSharedConnection {
   // Returns    whether it has refused requests only because it has served enough others, as nginx
   // does after 1,000. Repeating those is progress, however often it is needed.
   [[nodiscard]] virtual bool is_used_up() const = 0;
+  // From then on it takes no request, and it closes after the last one. Replaces an earlier time.
+  virtual void retire_at(TimePoint time) = 0;
 
   //   Throws     Error; ECONNREFUSED if the server has not processed the request.
   [[nodiscard]] virtual Task<std::unique_ptr<HttpResponseSource>> exchange(
@@ -36,6 +38,7 @@ class HttpSharedConnections {
   void add(const HttpUrl& url, std::shared_ptr<HttpSharedConnection> connection) {
     if (all_.size() > options_.idle_connections_max) all_.erase(all_.begin());
     all_.push_back({url, std::move(connection)});
+    plan_end_of(all_.back());
   }
 
   // Returns    one that has room, or nullptr.
@@ -50,6 +53,7 @@ class HttpSharedConnections {
       if (!each.url.has_same_origin(url) || !each.connection || !each.connection->has_room())
         continue;
       each.used = time;
+      plan_end_of(each);
       return each.connection;
     }
     return nullptr;
@@ -67,6 +71,14 @@ class HttpSharedConnections {
     TimePoint made = now();
     TimePoint used = made;
   };
+
+  // find() keeps to the exact time. The second is for the request that has made the connection.
+  void plan_end_of(const Known& known) const {
+    const TimePoint end = std::min(deadline_after(known.made, options_.age_max),
+                                   deadline_after(known.used, options_.idle_max));
+    if (known.connection)
+      known.connection->retire_at(std::max(end, known.made + std::chrono::seconds(1)));
+  }
 
   const HttpClientOptions& options_;
   std::vector<Known> all_;

@@ -4,6 +4,7 @@
 #include <cerrno>
 
 #include <coracle/net/http/http_upload.h>
+#include <coracle/runtime/core/waiting_for.h>
 
 namespace coracle::net {
 namespace {
@@ -56,8 +57,10 @@ class Http2Download final : public HttpResponseSource {
   // Sends the next piece of the request, or waits for news.
   Task<> advance() {
     if (stream_.is_closed()) throw stream_.failure();
-    if (!uploads_ || stream_.unsent_bytes() >= Http2Stream::kUnsentBytesMax)
+    if (!uploads_ || stream_.unsent_bytes() >= Http2Stream::kUnsentBytesMax) {
+      const WaitingFor step("the response");
       co_return co_await stream_.changed.wait();
+    }
     std::string piece(Http2Stream::kUnsentBytesMax, '\0');
     piece.resize(co_await request_->body_source()(std::as_writable_bytes(std::span(piece))));
     uploads_ = !piece.empty();
@@ -83,7 +86,7 @@ class Http2Download final : public HttpResponseSource {
 
 class Http2ClientSession::Layer final : public StreamLayer {
  public:
-  explicit Layer(Http2ClientSession& above) : StreamLayer(above.core_), session(&above) {
+  explicit Layer(Http2ClientSession& above) : StreamLayer(*above.core_), session(&above) {
     take_over();
   }
 
@@ -124,6 +127,7 @@ Task<std::shared_ptr<Http2ClientSession>> Http2ClientSession::open(Stream stream
   stream.set_linger(Duration::zero());  // no request is left by then
   const auto session =
       std::make_shared<Http2ClientSession>(stream.give_core(), options, head_bytes_max);
+  const WaitingFor step("the server to begin HTTP/2");
   session->flush();
   session->layer_->begin();
   while (!session->has_settings() && !session->has_ended()) co_await session->changed_.wait();
@@ -131,28 +135,40 @@ Task<std::shared_ptr<Http2ClientSession>> Http2ClientSession::open(Stream stream
     throw Error(
         session->failure().code(), "begin HTTP/2 with",
         session->peer_name() + " (does it speak only HTTP/1.1, or need TLS or a certificate?)");
+  session->too_old_at_ = end_of_age(options.age_max);
+  session->retire_at(kNever);
   co_return session;
 }
 
 Http2ClientSession::Http2ClientSession(StreamCore& core, const Http2Options& options,
                                        std::size_t head_bytes_max)
     : Http2Session(HttpSide::client, options, head_bytes_max),
-      core_(core),
+      core_(&core),
       layer_(new Layer(*this)) {}
 
-Http2ClientSession::~Http2ClientSession() {
-  timers_.disarm(flush_);
+Http2ClientSession::~Http2ClientSession() { close(); }
+
+void Http2ClientSession::close() {
+  if (core_ == nullptr) return;
+  retirement_.set(kNever);
   layer_->session = nullptr;
-  core_.release();
+  std::exchange(core_, nullptr)->release();
+}
+
+// Its owner may not look at it again for long.
+void Http2ClientSession::flush_or_close() {
+  flush();
+  if (is_retired_ && open_streams() == 0) end(ECONNRESET);
+  if (has_ended()) close();
 }
 
 void Http2ClientSession::flush_soon() {
-  if (!flush_.armed() && !Loop::current().tearing_down()) timers_.arm(flush_, now());
+  if (!flush_.is_set()) flush_.set(now());
 }
 
 void Http2ClientSession::flush() {
-  if (Loop::current().tearing_down()) return;
-  if (core_.is_inherited()) return end(ECANCELED, "connected before fork()");
+  if (Loop::current().tearing_down() || core_ == nullptr) return;
+  if (core_->is_inherited()) return end(ECANCELED, "connected before fork()");
   while (!layer_->is_full_below()) {
     produce(out_);
     if (out_.empty()) return;

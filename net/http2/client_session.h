@@ -2,6 +2,8 @@
 // stream, as TLS is: pings and GOAWAY are handled whatever its users do.
 #pragma once
 
+#include <coracle/net/core/alarm.h>
+#include <coracle/net/core/connector.h>
 #include <coracle/net/http/http_shared_connections.h>
 #include <coracle/net/http2/session.h>
 
@@ -23,8 +25,11 @@ class Http2ClientSession final : public Http2Session,
   // Sends after the tasks that are ready, so that their requests share a write.
   void flush_soon();
   void flush() override;
-  [[nodiscard]] const std::string& peer_name() const override { return core_.name(); }
-  [[nodiscard]] bool is_open() const override { return takes_requests() && !core_.is_inherited(); }
+  [[nodiscard]] const std::string& peer_name() const override { return name_; }
+  [[nodiscard]] bool is_open() const override {
+    return takes_requests() && !is_retired_ && !core_->is_inherited();
+  }
+  void retire_at(TimePoint time) override { retirement_.set(std::min(time, too_old_at_)); }
   [[nodiscard]] bool has_room() const override {
     return open_streams() < std::max<std::size_t>(peer_streams_max(), 1);
   }
@@ -34,20 +39,24 @@ class Http2ClientSession final : public Http2Session,
 
  private:
   class Layer;
-  struct Flush final : coracle::TimerNode {
-    explicit Flush(Http2ClientSession& of) : session(of) {}
-    void expired() override { session.flush(); }
 
-    Http2ClientSession& session;
-  };
+  std::uint32_t traffic() override { return core_->transport().traffic(); }
+  std::size_t unacknowledged_bytes() override { return core_->unacknowledged_bytes(); }
+  void on_end() override { flush_soon(); }
+  void flush_or_close();
+  void close();
 
-  std::uint32_t traffic() override { return core_.transport().traffic(); }
-  std::size_t unacknowledged_bytes() override { return core_.unacknowledged_bytes(); }
-
-  StreamCore& core_;
-  Layer* layer_;  // belongs to the core
+  StreamCore* core_;  // nullptr once it is closed
+  Layer* layer_;      // belongs to the core
+  const std::string name_ = core_->name();
+  TimePoint too_old_at_ = kNever;
   std::string out_;
-  Flush flush_{*this};
+  bool is_retired_ = false;
+  Alarm flush_{[this] { flush_or_close(); }};
+  Alarm retirement_{[this] {
+    is_retired_ = true;
+    flush_or_close();
+  }};
 };
 
 // A stream that keeps its connection, and tells the server when it is given up.
@@ -66,6 +75,11 @@ class Http2ClientStream : private std::shared_ptr<Http2ClientSession>, public Ht
     session.flush();
     Http2Stream::reset(Http2Code::cancel);
     session.flush();
+  }
+
+ private:
+  void on_close() override {
+    if (!connection().is_open()) (*this)->flush_soon();  // which closes it after its last stream
   }
 };
 

@@ -6,9 +6,10 @@
 namespace coracle::net {
 
 Http2::Http2(const Http2Options& options) : options_(options) {
-  CORACLE_CHECK(options.streams_max > 0 &&
-                    std::min<Duration>(options.ping_after, options.ping_timeout) > Duration::zero(),
-                "HTTP/2 must have a stream, and times above 0");
+  CORACLE_CHECK(
+      options.streams_max > 0 && std::min<Duration>({options.ping_after, options.ping_timeout,
+                                                     options.age_max}) > Duration::zero(),
+      "HTTP/2 must have a stream, and times above 0");
 }
 
 Task<> Http2::serve(HttpServer& server, Stream& stream, std::string early, Event& stopping) const {

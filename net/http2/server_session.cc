@@ -2,6 +2,7 @@
 
 #include <cerrno>
 
+#include <coracle/net/core/connector.h>
 #include <coracle/runtime/run/limit_reports.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/timeout.h>
@@ -26,6 +27,7 @@ Http2ServerSession::Http2ServerSession(HttpServer& server, Stream& stream, Event
 Task<> Http2ServerSession::run(std::string early) {
   co_await task_group([&](TaskGroup& group) -> Task<> {
     group_ = &group;
+    too_old_.set(end_of_age(options_.age_max));
     group.spawn("read frames", &Http2ServerSession::read_all, this, std::move(early));
     group.spawn("write frames", &Http2ServerSession::write_all, this);
     group.spawn("watch the server", &Http2ServerSession::await_stop, this);
@@ -64,11 +66,33 @@ Task<> Http2ServerSession::answer(std::unique_ptr<Http2Exchange> exchange) {
   }
   if (!exchange->may_last()) take_no_more();
   ++running_;
+  note_fullness();
   if (!exchange->is_closed()) co_await exchange->run();
   --running_;
   if (has_ended()) changed_.notify_all();
   exchange.reset();
+  note_fullness();
   if (streams().empty()) idle_since_ = now();
+}
+
+void Http2ServerSession::retire() {
+  announce_end();
+  flush();
+}
+
+// A client holds back further requests, so the server never sees them wait.
+void Http2ServerSession::note_fullness() {
+  full_.reset();
+  if (open_streams() >= options_.streams_max) full_.emplace("streams_max", peer_name());
+  still_full_.set(full_ ? now() + std::chrono::seconds(1) : kNever);
+}
+
+// Subscriptions never end, and a channel of gRPC opens another connection only after a GOAWAY.
+void Http2ServerSession::retire_if_blocked() {
+  const auto may_last = [](const Http2Stream* each) {
+    return static_cast<const Http2Exchange*>(each)->is_known_to_stream();
+  };
+  if (std::ranges::all_of(streams(), may_last)) retire();
 }
 
 Task<> Http2ServerSession::read_all(std::string buffer) {
@@ -115,8 +139,7 @@ Task<> Http2ServerSession::await_stop() {
   const Duration moment =
       std::max<Duration>(limits_.after_stopping_max, std::chrono::milliseconds(10));
   co_await stopping_.wait();
-  announce_end();
-  flush();
+  retire();
   co_await sleep_for(moment);
   take_no_more();
   flush();

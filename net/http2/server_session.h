@@ -1,7 +1,9 @@
 // The server's side of a connection: one task reads, one writes, and each request has its own.
 #pragma once
 
+#include <coracle/net/core/alarm.h>
 #include <coracle/net/http2/server_exchange.h>
+#include <coracle/runtime/run/limit_reports.h>
 
 namespace coracle::net {
 
@@ -21,6 +23,9 @@ class Http2ServerSession final : public Http2Session {
   std::uint32_t traffic() override { return stream_.traffic(); }
   std::size_t unacknowledged_bytes() override { return stream_.unacknowledged_bytes(); }
   void on_request(std::int32_t id) override;
+  void retire();
+  void note_fullness();
+  void retire_if_blocked();
   [[nodiscard]] Task<> read_all(std::string buffer);
   [[nodiscard]] Task<> write_all();
   [[nodiscard]] Task<> await_stop();
@@ -36,6 +41,10 @@ class Http2ServerSession final : public Http2Session {
   Condition has_output_;
   Condition has_written_;
   TimePoint idle_since_ = now();
+  Alarm too_old_{[this] { retire(); }};
+  // While it has `streams_max` requests, and none of them ends.
+  std::optional<LimitWait> full_;
+  Alarm still_full_{[this] { retire_if_blocked(); }};
 };
 
 }  // namespace coracle::net

@@ -65,7 +65,7 @@ struct Http2Session::Callbacks {
   }
 
   // One byte can stand for a header of 4 KB, so long headers count as overhead.
-  static int header(Raw /*raw*/, Frame frame, Bytes name, std::size_t name_size, Bytes value,
+  static int header(Raw raw, Frame frame, Bytes name, std::size_t name_size, Bytes value,
                     std::size_t value_size, std::uint8_t /*flags*/, void* own) {
     Http2Stream* const to = stream(own, frame->hd.stream_id);
     if (to == nullptr) return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
@@ -76,9 +76,15 @@ struct Http2Session::Callbacks {
     }
     ++session(own).overhead_;
     to->received_.is_too_long = true;
-    return to->received_.has_head || to->received_.bytes / 4 > session(own).head_bytes_max_
-               ? NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE
-               : 0;
+    if (to->received_.has_head || to->received_.bytes / 4 > session(own).head_bytes_max_) {
+      // For gRPC, that means RESOURCE_EXHAUSTED.
+      nghttp2_submit_rst_stream(raw, 0, frame->hd.stream_id, NGHTTP2_ENHANCE_YOUR_CALM);
+      return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+    }
+    // It decides about the form of the refusal.
+    if (view_of(name, name_size) == "content-type")
+      to->add_header("content-type", view_of(value, value_size));
+    return 0;
   }
 
   static int data(Raw raw, std::uint8_t /*flags*/, std::int32_t id, Bytes bytes, std::size_t size,
@@ -109,6 +115,8 @@ struct Http2Session::Callbacks {
       self.changed_.notify_all();
     } else if (frame->hd.type == NGHTTP2_GOAWAY) {
       note_goaway(self, frame->goaway, "it says ");
+      self.pings_too_often_ |=
+          view_of(frame->goaway.opaque_data, frame->goaway.opaque_data_len) == "too_many_pings";
       const auto last = static_cast<std::uint32_t>(frame->goaway.last_stream_id);
       self.has_taken_some_ = last > 0 && last < nghttp2_session_get_next_stream_id(raw);
     } else if (frame->hd.type == NGHTTP2_RST_STREAM) {
@@ -168,7 +176,7 @@ struct Http2Session::Callbacks {
 };
 
 Http2Session::Http2Session(HttpSide side, const Http2Options& options, std::size_t head_bytes_max)
-    : options_(options), head_bytes_max_(head_bytes_max) {
+    : options_(options), head_bytes_max_(head_bytes_max), side_(side) {
   constexpr std::uint64_t kUnlimited = std::numeric_limits<std::uint64_t>::max();
   const auto callbacks = Callbacks::make();
   nghttp2_option* chosen = nullptr;
@@ -211,7 +219,10 @@ Http2Stream* Http2Session::find(std::int32_t id) {
 void Http2Session::receive(std::string_view bytes) {
   if (has_ended()) return;
   heard_at_ = now();
-  awaits_pong_ = false;
+  if (std::exchange(awaits_pong_, false)) {
+    timers_.disarm(*this);
+    watch();
+  }
   const auto result = nghttp2_session_mem_recv(
       raw_, reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size());
   has_given_up_ = result < 0;
@@ -240,6 +251,7 @@ void Http2Session::end(int error, std::string_view why) {
   timers_.disarm(*this);
   for (Http2Stream* stream : streams_) stream->close(std::nullopt);
   changed_.notify_all();
+  on_end();
 }
 
 Error Http2Session::failure() const {

@@ -101,13 +101,14 @@ class Http2Stream {
   void end_headers();
   std::ptrdiff_t provide(std::span<char> into, std::uint32_t& flags);
   void resume();
+  void widen_if_fast();
 
   std::int32_t id_;
   std::size_t place_;  // among the streams of its session
   Received received_;
   std::string input_;
   std::size_t consumed_ = 0;
-  std::uint64_t consumed_ever_ = 0;
+  std::size_t consumed_since_bulk_ = 0;
   std::string output_;
   std::size_t sent_ = 0;
   std::list<std::string> later_;  // to join large messages would block the loop
@@ -115,6 +116,7 @@ class Http2Stream {
   std::uint64_t sent_ever_ = 0;
   std::optional<HttpHeaders> end_;
   std::optional<Http2Code> reset_code_;
+  TimePoint bulk_at_ = Loop::current().work_began();  // when another 32 KiB were consumed
   bool has_wide_window_ = false;
   bool is_deferred_ = false;
   bool has_sent_end_ = false;
@@ -129,6 +131,11 @@ class Http2Session : private TimerNode {
   // Return     how many bytes of bodies have been sent, and received.
   [[nodiscard]] std::uint64_t sent_bytes() const { return sent_bytes_; }
   [[nodiscard]] std::uint64_t received_bytes() const { return received_bytes_; }
+
+  // Returns    the `ping_after` that the peer has complained about; 0 if it has not.
+  [[nodiscard]] Duration refused_ping_after() const {
+    return pings_too_often_ ? Duration(options_.ping_after) : Duration();
+  }
 
   // For work that costs far more than its bytes, so that other connections get their turn.
   Mutex heavy_work;
@@ -179,6 +186,7 @@ class Http2Session : private TimerNode {
   [[nodiscard]] virtual std::uint32_t traffic() = 0;
   [[nodiscard]] virtual std::size_t unacknowledged_bytes() = 0;
   virtual void on_request(std::int32_t /*id*/) {}
+  virtual void on_end() {}
   [[nodiscard]] Http2Stream* find(std::int32_t id);
   void watch();
   void expired() override;
@@ -188,7 +196,8 @@ class Http2Session : private TimerNode {
   std::vector<Http2Stream*> streams_;
   Http2Stream* latest_ = nullptr;  // that was found
   std::size_t open_streams_ = 0;
-  std::size_t wide_windows_ = 0;
+  std::vector<const Http2Stream*> wide_;
+  const HttpSide side_;
   std::uint64_t sent_bytes_ = 0;
   std::uint64_t received_bytes_ = 0;
   std::int64_t overhead_ = 0;
@@ -201,6 +210,7 @@ class Http2Session : private TimerNode {
   bool has_given_up_ = false;
   bool has_taken_some_ = false;
   bool has_refused_ = false;
+  bool pings_too_often_ = false;
   int error_ = 0;
   std::string why_;
 };

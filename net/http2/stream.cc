@@ -11,7 +11,10 @@ namespace {
 
 // A stream that is read may have more in flight, or a long link would be slow.
 constexpr std::int32_t kWideWindow = 1 << 20;
-constexpr std::size_t kWideWindowsMax = 8;
+constexpr std::ptrdiff_t kBusyWindowsMax = 8;
+// No window can be taken back, so a client could fill all of them at once.
+constexpr std::size_t kWideWindowsOfServerMax = 32;
+constexpr Duration kQuietAfter = std::chrono::seconds(1);
 
 // RFC 9113, section 8.2.2
 bool is_only_for_http1(std::string_view name) {
@@ -63,7 +66,7 @@ Http2Stream::Http2Stream(Http2Session& of, std::int32_t id)
 
 Http2Stream::~Http2Stream() {
   reset(Http2Code::cancel);
-  if (has_wide_window_) --session.wide_windows_;
+  if (has_wide_window_) std::erase(session.wide_, this);
   (session.streams_[place_] = session.streams_.back())->place_ = place_;
   session.streams_.pop_back();
 }
@@ -131,15 +134,24 @@ void Http2Stream::consume(std::size_t bytes) {
   consumed_ += bytes;
   compact(input_, consumed_);
   if (bytes == 0 || received_.has_ended || is_closed_) return;
-  consumed_ever_ += bytes;
-  if (!has_wide_window_ && consumed_ever_ >= kUnsentBytesMax &&
-      session.wide_windows_ < kWideWindowsMax) {
-    has_wide_window_ = true;
-    ++session.wide_windows_;
-    nghttp2_session_set_local_window_size(session.raw_, 0, id_, kWideWindow);
-  }
+  for (consumed_since_bulk_ += bytes; consumed_since_bulk_ >= kUnsentBytesMax;
+       consumed_since_bulk_ -= kUnsentBytesMax)
+    widen_if_fast();
   nghttp2_session_consume_stream(session.raw_, id_, bytes);
   if (session.queued_frames() > 0) session.flush();
+}
+
+void Http2Stream::widen_if_fast() {
+  const TimePoint time = now();
+  if (time - std::exchange(bulk_at_, time) > kQuietAfter || has_wide_window_) return;
+  if (session.side_ == HttpSide::server && session.wide_.size() >= kWideWindowsOfServerMax) return;
+  const auto is_busy = [time](const Http2Stream* each) {
+    return time - each->bulk_at_ <= kQuietAfter || each->input().size() > kUnsentBytesMax;
+  };
+  if (std::ranges::count_if(session.wide_, is_busy) >= kBusyWindowsMax) return;
+  has_wide_window_ = true;
+  session.wide_.push_back(this);
+  nghttp2_session_set_local_window_size(session.raw_, 0, id_, kWideWindow);
 }
 
 std::size_t Http2Stream::take(std::span<std::byte> into) {

@@ -101,6 +101,11 @@ class JsonReader final : public nlohmann::json_sax<nlohmann::json> {
   bool parse_error(std::size_t /*offset*/, const std::string& /*token*/,
                    const nlohmann::json::exception& error) override {
     const std::string_view why = error.what();  // begins with the library's [id]
+    if (why.find("invalid string: surrogate") < why.find("last read")) {
+      const Container& in = open_.back();
+      if (in.form == Form::object && in.starts.size() == in.count) open_.pop_back();  // in a key
+      fail("a string has a lone surrogate, as when a text is cut inside an emoji");
+    }
     std::string message = "not JSON: ";
     append_printable(message, why.substr(why.find(']') + 2), 300);
     throw JsonError(message);

@@ -65,7 +65,7 @@ void RpcClient::on_progress(std::function<void()> observer) {
   core_->on_progress(std::move(observer));
 }
 
-bool RpcClient::is_open() const { return core_->is_open(); }
+bool RpcClient::is_open() const { return core_->is_open() && !core_->has_ended_unseen(); }
 
 const std::string& RpcClient::peer_name() const { return core_->peer_name(); }
 

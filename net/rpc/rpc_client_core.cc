@@ -7,6 +7,7 @@
 
 #include <coracle/runtime/backoff.h>
 #include <coracle/runtime/check.h>
+#include <coracle/runtime/core/waiting_for.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/random.h>
@@ -97,6 +98,7 @@ RpcClientCore::~RpcClientCore() {
 }
 
 Task<> RpcClientCore::exchange(RpcCall& call, PooledBuffer& request) {
+  const WaitingFor step("the reply to a call");
   const bool in_time = co_await try_for(options_.call_timeout, send_and_wait(call, request));
   if (call.has_result()) co_return;
   if (call.answered()) call.throw_failure("call " + describe(request));
@@ -105,6 +107,7 @@ Task<> RpcClientCore::exchange(RpcCall& call, PooledBuffer& request) {
 }
 
 Task<> RpcClientCore::send_and_wait(RpcCall& call, PooledBuffer& request) {
+  if (has_ended_unseen()) co_await closed();  // to learn why
   check_open(request);
   const Semaphore::Permit permit = co_await permits_.acquire();
   check_open(request);
@@ -146,11 +149,13 @@ Task<> RpcClientCore::wait_and_repeat(RpcCall& call, PooledBuffer& request) {
 }
 
 Task<> RpcClientCore::send(PooledBuffer notification) {
+  if (has_ended_unseen()) co_await closed();
   check_open(notification);
   co_await link_->send(notification.bytes());
 }
 
 Task<std::string> RpcClientCore::closed() {
+  const WaitingFor step("the end of the connection");
   RpcWaiter waiter;
   waiter.done = !is_open();
   co_await wait_for(waiter);

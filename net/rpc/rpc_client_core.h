@@ -34,6 +34,11 @@ class RpcClientCore {
 
   [[nodiscard]] BufferPool& buffers() { return buffers_; }
   [[nodiscard]] bool is_open() const { return !end_ && !link_->is_inherited(); }
+  // Returns    whether the server has closed it while no call was there to notice that.
+  [[nodiscard]] bool has_ended_unseen() const {
+    return !reading_ && permits_.available() == options_.calls_max &&
+           link_->has_ended(unanswered_ > 0);
+  }
   [[nodiscard]] const std::string& peer_name() const { return link_->peer_name(); }
 
  private:

@@ -8,6 +8,7 @@
 #include <coracle/net/rpc/message_reader.h>
 #include <coracle/net/rpc/message_writer.h>
 #include <coracle/runtime/check.h>
+#include <coracle/runtime/event.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/log_throttle.h>
 
@@ -20,7 +21,9 @@ class StreamLink final : public RpcLink {
       : stream_(std::move(stream)), reader_(stream_, limits), writer_(stream_), limits_(limits) {
     stream_.set_user_timeout(kRpcUserTimeout);
     stream_.leave_to_parent_after_fork();
+    stream_.report_end_to(&ended_);
   }
+  ~StreamLink() override { stream_.report_end_to(nullptr); }
 
   [[nodiscard]] Task<> send(std::span<const std::byte> message) override {
     return writer_.write(message);
@@ -33,6 +36,9 @@ class StreamLink final : public RpcLink {
     stream_.write_now(message);
   }
   [[nodiscard]] bool is_inherited() const override { return stream_.is_inherited(); }
+  [[nodiscard]] bool has_ended(bool may_have_input) override {
+    return ended_.is_set() || (may_have_input && stream_.is_end_behind_input());
+  }
   void on_progress(const std::function<void()>& observer) override {
     reader_.on_progress(observer);
   }
@@ -44,6 +50,7 @@ class StreamLink final : public RpcLink {
   [[nodiscard]] bool loses_messages() const override { return false; }
 
  private:
+  Event ended_;
   Stream stream_;
   MessageReader reader_;
   MessageWriter writer_;

@@ -48,6 +48,8 @@ class RpcLink {
   virtual void say_goodbye() {}
   // Returns    whether it belongs to the process that has forked this one.
   [[nodiscard]] virtual bool is_inherited() const = 0;
+  // Returns    whether the server has closed the connection, although nobody has read up to there.
+  [[nodiscard]] virtual bool has_ended(bool /*may_have_input*/) { return false; }
 
   // From now on calls `observer` whenever a part of a message arrives.
   virtual void on_progress(const std::function<void()>& /*observer*/) {}

@@ -14,6 +14,7 @@
 #include <coracle/net/tls/tls_files.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/core/loop.h>
+#include <coracle/runtime/core/waiting_for.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/timeout.h>
@@ -154,6 +155,7 @@ Task<Stream> Tls::shake_hands(Stream plain, std::optional<std::string> server, P
   TlsStream stream(core);
   HandshakeTurns* const admissions =
       !server && options_.clients_need_certificates ? admissions_.get() : nullptr;
+  const WaitingFor step("the TLS handshake");
   const bool is_done =
       co_await try_for(options_.handshake_timeout,
                        core.shake_hands(server.has_value(), is_urgent, admissions, stopping));

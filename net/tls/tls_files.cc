@@ -64,7 +64,10 @@ int choose_protocol(SSL* ssl, const unsigned char** chosen, unsigned char* bytes
                                              list.data(), static_cast<unsigned int>(list.size()),
                                              offered, offered_bytes) == OPENSSL_NPN_NEGOTIATED)
     return SSL_TLSEXT_ERR_OK;
-  return static_cast<List*>(ours)->empty() ? SSL_TLSEXT_ERR_NOACK : SSL_TLSEXT_ERR_ALERT_FATAL;
+  // A server of HTTP also speaks 1.0, which `curl --http1.0` offers. (RFC 7301, section 3.2)
+  const bool may_go_on = own == nullptr || names.find("\x08http/1.0") != names.npos;
+  return may_go_on && static_cast<List*>(ours)->empty() ? SSL_TLSEXT_ERR_NOACK
+                                                        : SSL_TLSEXT_ERR_ALERT_FATAL;
 }
 
 STACK_OF(X509) * chain_of(SSL_CTX* context) {

@@ -178,21 +178,36 @@ std::string path_of(int descriptor) {
 
 std::vector<PassedSocket> UvNet::passed_sockets() const { return all_passed().given; }
 
+// A message replaces a waiting one with the same variable, such as STATUS, so they cannot pile up.
+void UvNet::notify_service_manager(std::string_view state) {
+  constexpr std::size_t kWaitingMax = 1000;
+  if (variable("NOTIFY_SOCKET").empty()) return;
+  const std::string name = std::string(state.substr(0, state.find('='))) + '=';
+  std::erase_if(notifications_, [&](const std::string& each) {
+    return each.starts_with(name) && each.find('\n') == each.npos;
+  });
+  if (notifications_.size() == kWaitingMax) notifications_.pop_back();
+  notifications_.emplace_back(state);
+  send_notifications();
+}
+
 // As in sd_notify(3), which recommends this to programs that do not link libsystemd.
-void UvNet::notify_service_manager(std::string_view state) const {
+void UvNet::send_notifications() {
   const std::string path(variable("NOTIFY_SOCKET"));
-  if (path.empty()) return;
-  int error = unix_path_error(path);
-  if (error == 0) {
-    const SocketAddress manager = to_system(path);
-    const int own = socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (own < 0 || sendto(own, state.data(), state.size(), 0, manager.get(), manager.bytes) < 0) {
-      error = errno;
+  for (; !notifications_.empty(); notifications_.erase(notifications_.begin())) {
+    const std::string& state = notifications_.front();
+    int error = unix_path_error(path);
+    if (error == 0) {
+      const SocketAddress manager = to_system(path);
+      const int own = socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+      if (own < 0 || sendto(own, state.data(), state.size(), 0, manager.get(), manager.bytes) < 0)
+        error = errno;
+      if (own >= 0) close(own);
     }
-    if (own >= 0) close(own);
+    if (error == EAGAIN) return next_notification_.set(now() + std::chrono::milliseconds(20));
+    if (error != 0)
+      log_warn("cannot_notify_service_manager error={}", quote(Error(error, "write", path).what()));
   }
-  if (error == 0) return;
-  log_warn("cannot_notify_service_manager error={}", quote(Error(error, "write", path).what()));
 }
 
 StreamCore& UvNet::adopt_tcp(int descriptor) {

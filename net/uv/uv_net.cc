@@ -29,7 +29,10 @@ UvNet::~UvNet() { CORACLE_CHECK(sockets_ == 0, "a socket must be destroyed befor
 
 std::string UvNet::busy_with() const { return std::to_string(busy_) + " closing connections"; }
 
-void UvNet::forked() { LookupThreads::of_process().forked(); }
+void UvNet::forked() {
+  notifications_.clear();
+  LookupThreads::of_process().forked();
+}
 
 void UvNet::fill_unpredictably(std::span<std::byte> bytes) {
   const int result = uv_random(nullptr, nullptr, bytes.data(), bytes.size(), 0, nullptr);

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include <coracle/net/core/alarm.h>
 #include <coracle/net/core/back_end.h>
 #include <coracle/runtime/uv/poll.h>
 
@@ -39,7 +40,7 @@ class UvNet final : public BackEnd {
   [[nodiscard]] StreamCore& adopt_unix(int descriptor) override;
   void fill_unpredictably(std::span<std::byte> bytes) override;
   [[nodiscard]] std::vector<PassedSocket> passed_sockets() const override;
-  void notify_service_manager(std::string_view state) const override;
+  void notify_service_manager(std::string_view state) override;
   [[nodiscard]] Lookup* look_up(const std::string& host, ResolveOperation& operation) override;
   [[nodiscard]] bool busy() const override { return busy_ > 0; }
   [[nodiscard]] std::string busy_with() const override;
@@ -54,10 +55,14 @@ class UvNet final : public BackEnd {
   void end_busy() { --busy_; }
 
  private:
+  void send_notifications();
+
   Loop& loop_;
   coracle::uv::Polls& polls_;
   std::size_t sockets_ = 0;
   std::size_t busy_ = 0;
+  std::vector<std::string> notifications_;  // for which the service manager has had no room
+  Alarm next_notification_{[this] { send_notifications(); }};
 };
 
 // An address in the system's format.

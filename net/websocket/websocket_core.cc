@@ -4,6 +4,7 @@
 #include <cerrno>
 
 #include <coracle/runtime/core/scope_guard.h>
+#include <coracle/runtime/core/waiting_for.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/run/limit_reports.h>
 #include <coracle/runtime/shielded.h>
@@ -72,6 +73,7 @@ Task<> WebSocketCore::end_other_tasks() {
 }
 
 Task<> WebSocketCore::read_until_end() {
+  const WaitingFor step("the WebSocket to close");
   try {
     const bool is_closed = co_await read_frames();
     co_await answer_end(is_closed);

@@ -3,6 +3,7 @@
 
 #include <coracle/net/websocket/websocket_core.h>
 #include <coracle/runtime/core/scope_guard.h>
+#include <coracle/runtime/core/waiting_for.h>
 #include <coracle/runtime/run/limit_reports.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/timeout.h>
@@ -33,6 +34,7 @@ Task<std::optional<WebSocketMessage>> WebSocketCore::receive() {
       co_return std::nullopt;
     }
     changed_.notify_all();
+    const WaitingFor step("a WebSocket message");
     co_await arrived_.wait();
   }
   co_return take_from_inbox();

@@ -4,6 +4,7 @@
 #include <coracle/net/core/back_end.h>
 #include <coracle/net/websocket/websocket_core.h>
 #include <coracle/runtime/combinators.h>
+#include <coracle/runtime/core/waiting_for.h>
 #include <coracle/runtime/run/limit_reports.h>
 #include <coracle/runtime/run/run_aside.h>
 
@@ -97,6 +98,7 @@ Task<> WebSocketCore::await_closing() {
 // Small frames do not wait, so the answers to messages that have arrived together share a write.
 // Others wait before they join the backlog, or canceled ones would pile up.
 Task<> WebSocketCore::send_in_turn(Frame frame) {
+  const WaitingFor step("room to send a WebSocket message");
   const bool waits = backlog_bytes_ + frame.bytes->size() >
                      std::min(kJoinedFrameBytes, options_.backlog_bytes_max / 2);
   for (const std::uint64_t earlier = enqueued_; waits && finished_ < earlier && writes_backlog_;)

@@ -9,6 +9,7 @@
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/condition.h>
 #include <coracle/runtime/core/forks.h>
+#include <coracle/runtime/core/waiting_for.h>
 #include <coracle/runtime/mutex.h>
 #include <coracle/runtime/timeout.h>
 
@@ -126,6 +127,7 @@ class Client::Core {
         watches_(servers, dispatcher_) {}
 
   Task<> read(Call& call, std::string name) {
+    const WaitingFor step("an answer of the cluster");
     Operation operation(std::move(name), false, deadline_after(now(), options_.timeout));
     co_await dispatcher_.persist(operation, call);
   }
@@ -133,6 +135,7 @@ class Client::Core {
   // If the session has expired and every attempt was answered, the write was not applied, so it may
   // be repeated in a new session. If an attempt was not answered, the outcome is unknown.
   Task<> write(Call& call, std::string name) {
+    const WaitingFor step("an answer of the cluster");
     Operation operation(std::move(name), true, deadline_after(now(), options_.timeout));
     for (;;) {
       const std::shared_ptr<Session> session = co_await session_for(operation);
@@ -148,7 +151,10 @@ class Client::Core {
   [[nodiscard]] bool has_sent_write() const { return dispatcher_.has_sent_write(); }
   [[nodiscard]] client_detail::ClientWatches& watches() { return watches_; }
 
+  Task<> connect_in_background() { return dispatcher_.servers().connect_in_background(); }
+
   Task<> close() {
+    const WaitingFor step("an answer of the cluster");
     const std::shared_ptr<Session> session = std::exchange(session_, nullptr);
     if (!session || session->owner != lineage()) co_return;
     CORACLE_CHECK(session->open.empty(), "all writes must end before close() is called");
@@ -227,6 +233,8 @@ Task<WatchBatch> Client::watch(WatchPosition after, std::string prefix) {
 }
 
 bool Client::has_sent_write() const { return core_->has_sent_write(); }
+
+Task<> Client::connect_in_background() { return core_->connect_in_background(); }
 
 Task<> Client::close() { return core_->close(); }
 

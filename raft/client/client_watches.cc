@@ -3,6 +3,7 @@
 #include <coracle/net/rpc_fault.h>
 #include <coracle/raft/client_service.h>
 #include <coracle/runtime/core/scope_guard.h>
+#include <coracle/runtime/core/waiting_for.h>
 
 namespace coracle::raft::client_detail {
 namespace {
@@ -113,6 +114,7 @@ ClientWatches::ClientWatches(std::vector<net::HostPort> servers, Dispatcher& sha
     : given_(std::move(servers)), shared_(shared) {}
 
 Task<WatchBatch> ClientWatches::next(WatchPosition after, std::string prefix) {
+  const WaitingFor step("the next events");
   Lane& lane = lane_with_room();
   const ScopeGuard at_end([&lane] { --lane.watches; });
   ++lane.watches;

@@ -13,19 +13,14 @@ namespace coracle::raft {
 
 Task<> KnownServer::connect(const ClientOptions& options, TimePoint dial_until,
                             std::shared_ptr<net::RpcClient>& connection) {
-  const Mutex::Guard turn = co_await dialing.lock();
+  Mutex::Guard turn = co_await dialing.lock();
   if (client == nullptr || !client->is_open()) {
-    net::RpcClientOptions calls;
-    calls.call_timeout = Duration::max();  // AttemptWatch decides
-    calls.connect_timeout = dial_until - now();
-    calls.limits = options.limits;
-    calls.encryption = options.encryption;
-    net::RpcClient dialed = co_await net::RpcClient::connect(address, calls);
-    dialed.on_progress([this] { heard_at = progressed_at = now(); });
-    client = std::make_shared<net::RpcClient>(std::move(dialed));
-    cluster.emplace();
-    leads = false;
-    heard_at = now();
+    const auto held = std::make_shared<Mutex::Guard>(std::move(turn));
+    const net::Connector::Attempt attempt = [this, &options, dial_until, held] {
+      return dial(options, dial_until);
+    };
+    co_await connector.carry_out(attempt);
+    turn = std::move(*held);
   }
   connection = client;
   if (!cluster || cluster->id != 0) co_return;
@@ -41,20 +36,44 @@ Task<> KnownServer::connect(const ClientOptions& options, TimePoint dial_until,
   round_trip = heard_at - asked;
 }
 
+Task<> KnownServer::dial(const ClientOptions& options, TimePoint until) {
+  net::RpcClientOptions calls;
+  calls.call_timeout = Duration::max();  // AttemptWatch decides
+  calls.connect_timeout = until - now();
+  calls.limits = options.limits;
+  calls.encryption = options.encryption;
+  net::RpcClient dialed = co_await net::RpcClient::connect(address, calls);
+  dialed.on_progress([this] { heard_at = progressed_at = now(); });
+  client = std::make_shared<net::RpcClient>(std::move(dialed));
+  cluster.emplace();
+  leads = false;
+  heard_at = now();
+}
+
 KnownServers::KnownServers(const std::vector<net::HostPort>& listed) : listed_(listed.size()) {
   CORACLE_CHECK(!listed.empty(), "a client must know at least one server");
   for (const net::HostPort& address : listed) {
-    all_.push_back(std::make_unique<KnownServer>(address));
+    all_.push_back(std::make_unique<KnownServer>(address, connector_));
     order_.push_back(all_.back().get());
   }
   target_ = order_.front();
+}
+
+Task<> KnownServers::connect_in_background() {
+  const auto drop_ended = [this] {
+    for (const auto& each : all_) {
+      if (each->client.use_count() == 1 && !each->dialing.locked() && !each->client->is_open())
+        each->client.reset();
+    }
+  };
+  return connector_.run(drop_ended, std::chrono::seconds(1));
 }
 
 KnownServer& KnownServers::known(const net::HostPort& address) {
   const auto found =
       std::ranges::find(all_, address, [](const auto& each) -> auto& { return each->address; });
   if (found != all_.end()) return **found;
-  return *all_.emplace_back(std::make_unique<KnownServer>(address));
+  return *all_.emplace_back(std::make_unique<KnownServer>(address, connector_));
 }
 
 void KnownServers::leave(KnownServer& server) {

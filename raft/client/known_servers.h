@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include <coracle/net/core/connector.h>
 #include <coracle/net/host_port.h>
 #include <coracle/net/rpc_client.h>
 #include <coracle/net/rpc_server.h>
@@ -19,9 +20,11 @@
 namespace coracle::raft {
 
 struct KnownServer {
-  explicit KnownServer(net::HostPort at) : address(std::move(at)) {}
+  KnownServer(net::HostPort at, net::Connector& shared)
+      : address(std::move(at)), connector(shared) {}
 
   const net::HostPort address;
+  net::Connector& connector;
   Mutex dialing;
   std::shared_ptr<net::RpcClient> client;  // closed after the last call that uses it
   // What it has said on that connection; nothing if it is from before 0.3, and cannot say.
@@ -48,6 +51,9 @@ struct KnownServer {
   //   Canceled   throws.
   [[nodiscard]] Task<> connect(const ClientOptions& options, TimePoint dial_until,
                                std::shared_ptr<net::RpcClient>& connection);
+
+ private:
+  [[nodiscard]] Task<> dial(const ClientOptions& options, TimePoint until);
 };
 
 // Begins with the user's list. Servers say where the leader is, but they may name an address that
@@ -77,6 +83,9 @@ class KnownServers {
   // Returns    the servers on the list, and the other members.
   [[nodiscard]] const std::vector<KnownServer*>& in_order() const { return order_; }
 
+  // As in Client.
+  [[nodiscard]] Task<> connect_in_background();
+
   // These are the members now.
   void learn(const std::vector<net::HostPort>& members);
 
@@ -97,6 +106,7 @@ class KnownServers {
   [[nodiscard]] KnownServer& known(const net::HostPort& address);
   void go_on();
 
+  net::Connector connector_;
   std::vector<std::unique_ptr<KnownServer>> all_;
   std::vector<KnownServer*> order_;  // first those on the list, then the other members
   std::size_t listed_;

@@ -100,6 +100,22 @@ class ServiceManagerTest(unittest.TestCase):
         self.expect_hello(client, service)
         self.assertIn("cannot_notify_service_manager", service.stderr.read())
 
+    def test_ready_waits_for_room_in_the_queue(self):
+        with self.assertRaises(BlockingIOError):
+            for _ in range(100_000):
+                with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as other:
+                    other.sendto(b"STATUS=", socket.MSG_DONTWAIT, self.messages.getsockname())
+        rpc, http = self.listener(), self.listener()
+        own, pages = (f"127.0.0.1:{each.getsockname()[1]}" for each in (rpc, http))
+        self.start([CORACLE, "serve", "--id", "1", "--members", f"1={own}", "--http", pages,
+                    "--data", os.path.join(self.directory, "1")], [rpc, http])
+        client = self.enterContext(socket.create_connection(http.getsockname()))
+        client.sendall(b"GET /metrics HTTP/1.0\r\n\r\n")
+        self.assertIn(b" 200 ", client.recv(100))
+        while (message := self.messages.recv(100)) == b"STATUS=":
+            pass
+        self.assertEqual(message, b"READY=1")
+
     def test_coracle_serve(self):
         """It is ready without a majority, and answers a request from before its start."""
         rpc, http, absent = self.listener(), self.listener(), self.listener()

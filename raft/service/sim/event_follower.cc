@@ -6,6 +6,7 @@
 #include <array>
 
 #include <coracle/net/json.h>
+#include <coracle/net/percent_encode.h>
 #include <coracle/raft/service/sim/report.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/sleep.h>
@@ -25,9 +26,7 @@ std::string_view field_in(std::string_view lines, std::string_view name) {
 }  // namespace
 
 net::HttpClientRequest EventFollower::next_request() const {
-  std::string path = "/events?prefix=";
-  for (const char letter : prefix_)
-    path += fmt::format("%{:02X}", static_cast<unsigned char>(letter));
+  const std::string path = "/events?prefix=" + net::percent_encode(prefix_);
   if (id_.empty()) return {"GET", path};
   if (rng().chance(0.5)) return {"GET", path + "&after=" + id_};
   return net::HttpClientRequest("GET", path).set_header("Last-Event-ID", id_);

@@ -46,6 +46,10 @@ TEST(Json, HasLargeIntegersAsStringsToo) {
     EXPECT_EQ(json_fault<std::uint64_t>(text), "expected integer, got string");
   EXPECT_EQ(json_fault<int>(R"("1")"), "expected integer, got string");
   using Id = QuotedInteger<std::int64_t>;
+  Id id = 1;
+  id += 2;
+  EXPECT_EQ(std::hash<Id>()(id++), std::hash<std::int64_t>()(3));
+  EXPECT_EQ(--id, 3);
   using Ids = std::map<Id, std::optional<Id>>;
   EXPECT_EQ(json_fault<Ids>(R"({"1":9007199254740993,"2":"-3","3":null})"),
             R"({"1":"9007199254740993","2":"-3","3":null})");
@@ -144,6 +148,9 @@ TEST(HttpJson, ReadsBodiesAndAnswersExceptions) {
   EXPECT_EQ(status_of(post(R"({"name":"throws","age":0})")), 500);
   EXPECT_EQ(status_of(post(R"({"name":"passes","age":0})")), 500);
   EXPECT_EQ(status_of(post(R"({"name":"a"})", "Origin: http://x\r\n")), 415);
+  const std::string page = "Origin: http://x\r\nContent-Type: application/";
+  EXPECT_EQ(status_of(post(R"({"name":"a"})", page + "merge-patch+JSON; a=b\r\n")), 201);
+  EXPECT_EQ(status_of(post(R"({"name":"a"})", page + "x-www-form-urlencoded; a=+json\r\n")), 415);
   EXPECT_EQ(
       status_of(post(R"({"name":"a"})",
                      "Origin: http://x\r\nContent-Type: Application/JSON; charset=utf-8\r\n")),
@@ -154,6 +161,10 @@ enum class Shade : std::uint8_t { light = 3, dark, unlisted };
 CORACLE_ENUM(Shade, light, dark)
 
 TEST(Json, RefusesWhatAProgramDoesNotExpect) {
+  EXPECT_TRUE(json_fault<Twig>(R"({"name":"cut \ud83d"})")
+                  .starts_with(R"(field "name": a string has a lone surrogate)"));
+  EXPECT_TRUE(
+      json_fault<Twig>(R"({"name":"","\ude00":1})").starts_with("a string has a lone surrogate"));
   EXPECT_EQ(parse_json<Shade>(R"("dark")"), Shade::dark);
   EXPECT_EQ(print_json(std::vector{Shade::light, Shade::unlisted}), R"(["light",5])");
   EXPECT_EQ(json_fault<Shade>(R"("Dark")"), R"x(unknown value "Dark" (there are: light, dark))x");
