@@ -10,6 +10,7 @@
 // does.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <exception>
@@ -19,6 +20,8 @@
 #include <utility>
 #include <vector>
 
+#include <coracle/net/connection_lifetime.h>
+#include <coracle/net/core/connector.h>
 #include <coracle/net/postgres/link.h>
 #include <coracle/net/postgres/servers.h>
 #include <coracle/net/postgres/session.h>
@@ -26,6 +29,7 @@
 #include <coracle/runtime/canceled.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/core/scope_guard.h>
+#include <coracle/runtime/core/waiting_for.h>
 #include <coracle/runtime/mutex.h>
 #include <coracle/runtime/semaphore.h>
 #include <coracle/runtime/shielded.h>
@@ -38,16 +42,24 @@ namespace coracle::net {
 // simulation.
 //
 // Connects when it is first used, and again after it was lost, for example because the server was
-// restarted. What SET has changed outside of a transaction is set again then. Temporary tables,
-// prepared statements and advisory locks are gone. If a transaction was open, statements throw
-// until it is ended or another one begins.
+// restarted, or has refused a write because it is no longer the primary. A failed statement is
+// never repeated. What SET has changed outside of a transaction is set again then. Temporary
+// tables, prepared statements and advisory locks are gone. If a transaction was open, statements
+// throw until it is ended or another one begins.
 class PostgresConnection {
  public:
   // `options` are those of libpq: "host=db dbname=shop", or "postgresql://me@db/shop". Of several
   // servers, each gets `connect_timeout` (10 s by default) for each of its addresses.
-  explicit PostgresConnection(std::string options) : options_(std::move(options)) {}
+  explicit PostgresConnection(std::string options, const ConnectionLifetime& lifetime = {})
+      : options_(std::move(options)), lifetime_(lifetime) {}
 
-  // Runs one statement. `$1` in it is the first value, and so on.
+  // As in PostgresPool, for a connection that belongs to none.
+  [[nodiscard]] Task<> connect_in_background() {
+    return connector_->run([this] { close_if_spent(); }, std::chrono::seconds(1));
+  }
+
+  // Runs one statement. `$1` in it is the first value, and so on. A list of values, such as a
+  // std::vector<PostgresValue>, stands for all its elements; see also postgres_array().
   //   Returns    all rows. If they may need too much memory, declare a cursor in a transaction, and
   //              fetch some at a time.
   //   Throws     PostgresError; Error if the server's name is unknown.
@@ -57,7 +69,7 @@ class PostgresConnection {
   //   Requires   that no other task uses this connection.
   template <class... Values>
   [[nodiscard]] Task<PostgresResult> query(std::string sql, const Values&... values) {
-    return run(std::move(sql), std::vector<PostgresValue>{to_postgres(values)...});
+    return run(std::move(sql), PostgresConnection::list_of(values...));
   }
 
   // Begins a transaction, awaits `work()`, and commits, however long that takes.
@@ -99,6 +111,42 @@ class PostgresConnection {
     }
   };
 
+  template <class... Values>
+  static std::vector<PostgresValue> list_of(const Values&... values) {
+    std::vector<PostgresValue> list;
+    [[maybe_unused]] const auto take = [&list](const auto& value) {
+      list.push_back(to_postgres(value));
+    };
+    (database_detail::for_each_value(values, take), ...);
+    return list;
+  }
+
+  [[nodiscard]] bool is_pooled() const { return connector_ != &own_connector_; }
+  [[nodiscard]] bool is_too_old() const {
+    return now() >= std::min(too_old_at_, deadline_after(used_at_, lifetime_.idle_max));
+  }
+  // A user who has asked for a read-only transaction or session must not lose its advisory locks.
+  [[nodiscard]] bool has_former_primary() const {
+    const auto asks_for_it = [](const auto& each) {
+      return postgres_detail::mentions(each.sql, {"read only", "read_only"});
+    };
+    return link_.has_refused_write() && !link_.says_it_is_writable() &&
+           std::ranges::none_of(session_.settings(), asks_for_it);
+  }
+
+  void close_if_spent() {
+    if (turn_.locked() || connecting_.locked() || is_working_ || link_.is_active() ||
+        link_.is_in_transaction())
+      return;
+    if (is_too_old() || !link_.is_usable()) link_.close();
+  }
+
+  void end_lease() {
+    session_.start_over();
+    abandon_transaction();
+    if (link_.has_refused_write() && !connecting_.locked()) link_.close();
+  }
+
   [[nodiscard]] Mutex::Guard take_turn() {
     std::optional<Mutex::Guard> turn = turn_.try_lock();
     CORACLE_CHECK(turn.has_value(), "two tasks must not use one connection: use a PostgresPool");
@@ -107,13 +155,12 @@ class PostgresConnection {
 
   Task<PostgresResult> run(std::string sql, std::vector<PostgresValue> values) {
     const Mutex::Guard turn = take_turn();
-    if (!link_.is_usable()) {
-      if (is_working_) throw postgres_detail::lost_transaction();
-      session_.check_after_loss(sql);
-      if (postgres_detail::Session::resets(sql)) session_.start_over();
-      co_await connect();
-    }
+    if (!connecting_.locked() && !is_working_ && link_.is_idle() &&
+        (has_former_primary() || (!is_pooled() && is_too_old())))
+      link_.close();
+    if (connecting_.locked() || !link_.is_usable()) co_await connect_for(sql);
     const ScopeGuard at_end([&] {
+      used_at_ = now();
       if (!link_.is_idle() && !link_.is_in_transaction()) return session_.lost_during(sql);
       session_.has_transaction = !link_.is_idle();
     });
@@ -154,7 +201,18 @@ class PostgresConnection {
 
   void abandon_transaction() {
     is_working_ = session_.has_transaction = false;
-    if (!link_.is_idle()) link_.close();
+    if (!link_.is_idle() && !connecting_.locked()) link_.close();
+  }
+
+  Task<> connect_for(const std::string& sql) {
+    const WaitingFor step("a connection to PostgreSQL");
+    const auto turn = std::make_shared<Mutex::Guard>(co_await connecting_.lock());
+    if (link_.is_usable()) co_return;  // by the attempt of an earlier caller
+    if (is_working_) throw postgres_detail::lost_transaction();
+    session_.check_after_loss(sql);
+    if (postgres_detail::Session::resets(sql)) session_.start_over();
+    const Connector::Attempt attempt = [this, turn] { return connect(); };
+    co_await connector_->carry_out(attempt);
   }
 
   Task<> connect() {
@@ -192,7 +250,8 @@ class PostgresConnection {
       if (!is_set_up) link_.close();
     });
     co_await link_.open(address);
-    for (const postgres_detail::Session::Setting& setting : session_.settings()) {
+    const auto settings = session_.settings();  // the lease may end meanwhile
+    for (const postgres_detail::Session::Setting& setting : settings) {
       try {
         link_.send(setting.sql, {});
         co_await link_.receive();
@@ -203,12 +262,20 @@ class PostgresConnection {
     }
     session_.has_refused_setting = false;
     is_set_up = true;
+    used_at_ = now();
+    too_old_at_ = end_of_age(lifetime_.age_max);
   }
 
   const std::string options_;
+  const ConnectionLifetime lifetime_;
+  Connector own_connector_;
+  Connector* connector_ = &own_connector_;
+  TimePoint too_old_at_ = kNever;
+  TimePoint used_at_{};
   postgres_detail::Link link_;
   postgres_detail::Session session_;
   Mutex turn_;
+  Mutex connecting_;         // meanwhile, only that attempt may use the link
   bool is_working_ = false;  // for transaction()
 };
 
@@ -220,15 +287,12 @@ class PostgresPool {
   class Lease {
    public:
     Lease(PostgresPool& pool, Semaphore::Permit permit)
-        : permit_(std::move(permit)), pool_(&pool), connection_(std::move(pool.free_.back())) {
-      pool.free_.pop_back();
-    }
+        : permit_(std::move(permit)), pool_(&pool), connection_(pool.take_best()) {}
     Lease(Lease&&) = default;
     Lease& operator=(Lease&&) = delete;
     ~Lease() {
       if (connection_ == nullptr) return;
-      connection_->abandon_transaction();
-      connection_->session_.start_over();
+      connection_->end_lease();
       pool_->free_.push_back(std::move(connection_));
     }
 
@@ -242,17 +306,32 @@ class PostgresPool {
   };
 
   // Connects only when a connection is needed. `options`: as for PostgresConnection.
-  explicit PostgresPool(const std::string& options, std::size_t connections = 4)
+  explicit PostgresPool(const std::string& options, std::size_t connections = 4,
+                        const ConnectionLifetime& lifetime = {})
       : permits_(connections) {
     for (std::size_t i = 0; i < connections; ++i) {
-      free_.push_back(std::make_unique<PostgresConnection>(options));
+      free_.push_back(std::make_unique<PostgresConnection>(options, lifetime));
+      free_.back()->connector_ = &connector_;
     }
+  }
+
+  // While this runs, an attempt to connect outlives a caller who is canceled, so a login may take
+  // longer than any caller waits. Within a second, it also closes each unused connection that the
+  // server has ended, or whose lifetime is over.
+  //   Returns    never.
+  //   Requires   that it does not run yet.
+  [[nodiscard]] Task<> connect_in_background() {
+    const auto close_spent = [this] {
+      for (const auto& each : free_) each->close_if_spent();
+    };
+    return connector_.run(close_spent, std::chrono::seconds(1));
   }
 
   // Waits for a free connection, for a transaction or for several statements.
   //   Canceled   throws; no connection is lost.
   //   Borrows    this pool, until the lease is destroyed.
   [[nodiscard]] Task<Lease> acquire() {
+    const WaitingFor step("a free connection of the PostgreSQL pool");
     Semaphore::Permit permit = co_await permits_.acquire();
     co_return Lease(*this, std::move(permit));
   }
@@ -260,7 +339,7 @@ class PostgresPool {
   // Like PostgresConnection::query(), on a free connection.
   template <class... Values>
   [[nodiscard]] Task<PostgresResult> query(std::string sql, const Values&... values) {
-    return run(std::move(sql), std::vector<PostgresValue>{to_postgres(values)...});
+    return run(std::move(sql), PostgresConnection::list_of(values...));
   }
 
  private:
@@ -269,6 +348,22 @@ class PostgresPool {
     co_return co_await connection->run(std::move(sql), std::move(values));
   }
 
+  // The latest that is ready; else one that is connecting already.
+  std::unique_ptr<PostgresConnection> take_best() {
+    auto best = free_.rbegin();
+    for (auto each = best; each != free_.rend(); ++each) {
+      PostgresConnection& connection = **each;
+      if (connection.is_too_old()) connection.close_if_spent();
+      const bool is_ready = !connection.connecting_.locked() && connection.link_.is_idle();
+      if (is_ready || connection.connecting_.locked()) best = each;
+      if (is_ready) break;
+    }
+    std::unique_ptr<PostgresConnection> taken = std::move(*best);
+    free_.erase(std::next(best).base());
+    return taken;
+  }
+
+  Connector connector_;
   Semaphore permits_;
   std::vector<std::unique_ptr<PostgresConnection>> free_;
 };

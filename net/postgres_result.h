@@ -7,11 +7,14 @@
 #include <concepts>
 #include <cstddef>
 #include <memory>
+#include <new>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <type_traits>
+#include <vector>
 
+#include <coracle/net/core/database_values.h>
 #include <coracle/net/core/number_text.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/error.h>
@@ -38,7 +41,8 @@ class PostgresError final : public Error {
 };
 
 // A parameter of a statement, as text; nullopt and nullptr are NULL. PostgreSQL converts it to the
-// type that the statement needs, so `$1::int` and `$1::jsonb` work.
+// type that the statement needs, so `$1::int` and `$1::jsonb` work. A vector, array or span of
+// std::byte, char or unsigned char becomes the text of a `bytea`.
 using PostgresValue = std::optional<std::string>;
 
 template <class T>
@@ -49,6 +53,14 @@ PostgresValue to_postgres(const T& value) {
     return value == nullptr ? std::nullopt : PostgresValue(value);
   } else if constexpr (std::convertible_to<const T&, std::string_view>) {
     return std::string(std::string_view(value));
+  } else if constexpr (database_detail::Bytes<T>) {
+    constexpr std::string_view kHex = "0123456789abcdef";
+    std::string text = "\\x";
+    for (const auto each : value) {
+      const auto byte = static_cast<unsigned char>(each);
+      text += {kHex[byte / 16U], kHex[byte % 16U]};
+    }
+    return text;
   } else if constexpr (std::same_as<T, bool>) {
     return value ? "true" : "false";
   } else if constexpr (std::is_arithmetic_v<T>) {
@@ -56,6 +68,25 @@ PostgresValue to_postgres(const T& value) {
   } else {  // a std::optional
     return value.has_value() ? to_postgres(*value) : std::nullopt;
   }
+}
+
+// Returns    any number of values as one parameter, for `id = any($1)` or `unnest($1::text[])`.
+template <std::ranges::input_range Values>
+PostgresValue postgres_array(const Values& values) {
+  std::string text = "{";
+  for (const auto& each : values) {
+    if (text.size() > 1) text += ',';
+    const PostgresValue value = to_postgres(each);
+    if (!value) {
+      text += "NULL";
+      continue;
+    }
+    text += '"';
+    for (const char letter : *value)
+      text.append(letter == '"' || letter == '\\' ? "\\" : "") += letter;
+    text += '"';
+  }
+  return text + "}";
 }
 
 // What a statement has returned.
@@ -77,10 +108,27 @@ class PostgresResult {
   }
   // The same by the name of the column: as it is in the result, or else as SQL would spell it.
   [[nodiscard]] std::optional<std::string_view> at(int row, const char* column) const {
-    for (int each = 0; each < PQnfields(result_.get()); ++each) {
-      if (std::string_view(PQfname(result_.get(), each)) == column) return at(row, each);
-    }
-    return at(row, PQfnumber(result_.get(), column));
+    return at(row, number_of(column));
+  }
+
+  // The same for the bytes of a `bytea`.
+  //   Throws     Error for a column of another type.
+  [[nodiscard]] std::optional<std::vector<std::byte>> bytes_at(int row, int column) const {
+    constexpr Oid kBytea = 17;
+    const std::optional<std::string_view> text = at(row, column);
+    if (PQftype(raw(), column) != kBytea)
+      throw Error(EBADMSG, "read",
+                  "the column " + std::string(PQfname(raw(), column)) + " as a bytea");
+    if (!text) return std::nullopt;
+    std::size_t size = 0;
+    const std::unique_ptr<void, void (*)(void*)> bytes(
+        PQunescapeBytea(reinterpret_cast<const unsigned char*>(text->data()), &size), PQfreemem);
+    if (bytes == nullptr) throw std::bad_alloc();
+    const auto* const first = static_cast<const std::byte*>(bytes.get());
+    return std::vector<std::byte>(first, first + size);
+  }
+  [[nodiscard]] std::optional<std::vector<std::byte>> bytes_at(int row, const char* column) const {
+    return bytes_at(row, number_of(column));
   }
 
   // Returns    what was done, and to how many rows: `UPDATE 3`.
@@ -93,6 +141,13 @@ class PostgresResult {
   struct Clear {
     void operator()(PGresult* result) const { PQclear(result); }
   };
+
+  [[nodiscard]] int number_of(const char* column) const {
+    for (int each = 0; each < PQnfields(raw()); ++each) {
+      if (std::string_view(PQfname(raw(), each)) == column) return each;
+    }
+    return PQfnumber(raw(), column);
+  }
 
   std::unique_ptr<PGresult, Clear> result_;
 };

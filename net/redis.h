@@ -18,12 +18,16 @@
 #include <utility>
 #include <vector>
 
+#include <coracle/net/connection_lifetime.h>
+#include <coracle/net/core/connector.h>
+#include <coracle/net/core/database_values.h>
 #include <coracle/net/core/number_text.h>
 #include <coracle/net/host_port.h>
 #include <coracle/net/redis/link.h>
 #include <coracle/net/redis/session.h>
 #include <coracle/net/redis_reply.h>
 #include <coracle/net/resolve.h>
+#include <coracle/runtime/core/waiting_for.h>
 #include <coracle/runtime/mutex.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task.h>
@@ -44,10 +48,25 @@ class Redis {
   // A server that owes a reply and is silent for `patience` counts as lost, however long each
   // caller waits. The time for which a command asks to block is added.
   Redis(std::string host, std::uint16_t port, std::string password = "",
-        Duration patience = std::chrono::seconds(10))
-      : host_(std::move(host)), port_(port), password_(std::move(password)), patience_(patience) {}
+        Duration patience = std::chrono::seconds(10), const ConnectionLifetime& lifetime = {})
+      : host_(std::move(host)),
+        port_(port),
+        password_(std::move(password)),
+        patience_(patience),
+        lifetime_(lifetime) {}
 
-  // Sends a command: its name, and its arguments as text, bytes or numbers.
+  // While this runs, an attempt to connect outlives a caller who is canceled, so a login may take
+  // longer than any caller waits. Within a second, it also closes each unused connection that the
+  // server has ended, or whose lifetime is over.
+  //   Returns    never.
+  //   Requires   that it does not run yet.
+  [[nodiscard]] Task<> connect_in_background() {
+    return connector_.run([this] { close_spent(); }, std::chrono::seconds(1));
+  }
+
+  // Sends a command: its name, and its arguments as text, bytes or numbers. Bytes are a string, or
+  // a vector, array or span of std::byte, char or unsigned char. Any other list, or a map, stands
+  // for all its elements.
   //   Returns    its reply.
   //   Throws     RedisError, also for SUBSCRIBE and MONITOR; Error if the server's name is unknown.
   //   Canceled   throws; the server may still carry out the command. One that blocks is withdrawn,
@@ -56,7 +75,10 @@ class Redis {
   template <class... Words>
   [[nodiscard]] Task<RedisReply> command(const Words&... words) {
     static_assert(sizeof...(Words) > 0, "a command must have a name");
-    return send(redis_detail::Words{to_redis(words)...});
+    redis_detail::Words all;
+    const auto take = [&all](const auto& word) { all.push_back(to_redis(word)); };
+    (database_detail::for_each_value(words, take), ...);
+    return send(std::move(all));
   }
 
  private:
@@ -67,12 +89,16 @@ class Redis {
   static std::string to_redis(const T& value) {
     if constexpr (std::convertible_to<const T&, std::string_view>) {
       return std::string(std::string_view(value));
+    } else if constexpr (database_detail::Bytes<T>) {
+      return std::string(database_detail::view_of(value));
     } else {
       return number_as_text(value);
     }
   }
 
   Task<RedisReply> send(redis_detail::Words words) {
+    if (words.empty()) throw RedisError("a command must have a name", true);
+    const WaitingFor step("a connection to Redis");
     if (redis_detail::is_unsupported(words)) throw RedisError(words[0] + " is not supported", true);
     const std::shared_ptr<Link> link = co_await connected(words);
     // WAIT is about the writes of its own connection, and in a transaction nothing blocks. Nothing
@@ -95,20 +121,48 @@ class Redis {
     std::shared_ptr<Link> link;
     for (; link == nullptr && !spare_.empty(); spare_.pop_back()) {
       const std::shared_ptr<Link>& last = spare_.back();
-      if (last->is_usable() && last->session().settings() == settings) link = last;
+      if (!is_spent(*last) && last->session().settings() == settings) link = last;
     }
-    if (link == nullptr) link = co_await connect(std::move(settings));
+    if (link == nullptr) {
+      const auto made = std::make_shared<std::shared_ptr<Link>>();
+      const Connector::Attempt attempt = [this, settings,
+                                          wanted = std::weak_ptr(made)]() -> Task<> {
+        std::shared_ptr<Link> opened = co_await connect(settings);
+        if (wanted.expired()) co_return keep_spare(std::move(opened));
+        *wanted.lock() = std::move(opened);
+      };
+      co_await connector_.carry_out(attempt);
+      link = *made;
+    }
     RedisReply reply = co_await link->command(std::move(words));
-    if (spare_.size() < kSpareLinksMax) spare_.push_back(std::move(link));
+    keep_spare(std::move(link));
     co_return reply;
+  }
+
+  void keep_spare(std::shared_ptr<Link> link) {
+    if (spare_.size() < kSpareLinksMax) spare_.push_back(std::move(link));
+  }
+
+  static bool is_spent(Link& link) { return !link.is_usable() || link.is_too_old(); }
+
+  // A lost transaction stays, because the next command must hear of it.
+  void close_spent() {
+    std::erase_if(spare_, [](const auto& each) { return is_spent(*each); });
+    if (link_ == nullptr || connecting_.locked() || !is_spent(*link_)) return;
+    if (!link_->awaits_replies() && !link_->session().has_transaction())
+      lost_session_ = std::exchange(link_, nullptr)->session();
   }
 
   // Tasks that still use an earlier connection keep it until they have thrown. Those that wait for
   // the same attempt to connect share its failure.
   Task<std::shared_ptr<Link>> connected(const redis_detail::Words& next) {
     const std::uint64_t failures = failures_;
-    const Mutex::Guard turn = co_await connecting_.lock();
-    if (link_ != nullptr && link_->is_usable()) co_return link_;
+    Mutex::Guard turn = co_await connecting_.lock();
+    if (link_ != nullptr && link_->is_usable()) {
+      if (!link_->is_too_old() || redis_detail::has_word(next, 0, {"WAIT", "WAITAOF"}))
+        co_return link_;
+      co_await link_->drain();
+    }
     if (failures != failures_) {
       co_await yield();  // that failure may have canceled this task
       std::rethrow_exception(last_failure_);
@@ -124,18 +178,24 @@ class Redis {
     redis_detail::Session session = lost_session_;
     // The server may accept nothing else first.
     if (redis_detail::setting_of(next) == "user") session.set(next);
-    try {
-      link_ = co_await connect(session.settings());
-    } catch (const Error&) {
-      ++failures_;
-      last_failure_ = std::current_exception();
-      throw;
-    }
+    const auto held = std::make_shared<Mutex::Guard>(std::move(turn));
+    const Connector::Attempt attempt = [this, session, held]() -> Task<> {
+      try {
+        link_ = co_await connect(session.settings());
+      } catch (const Error&) {
+        ++failures_;
+        last_failure_ = std::current_exception();
+        throw;
+      }
+    };
+    co_await connector_.carry_out(attempt);
     co_return link_;
   }
 
   // hiredis would look up the server's name itself, and block the loop meanwhile.
   Task<std::shared_ptr<Link>> connect(std::vector<redis_detail::Words> commands) {
+    if (host_.find_first_of("@/=") != host_.npos)  // it may contain a password
+      throw RedisError("the host must be a name or an address, not a URL", true);
     const redis_detail::Words with_password{"AUTH", password_};
     const bool has_user = !commands.empty() && redis_detail::setting_of(commands[0]) == "user";
     if (!password_.empty() && !has_user) commands.insert(commands.begin(), with_password);
@@ -144,7 +204,7 @@ class Redis {
     std::exception_ptr failure;
     for (const Address& address : addresses) {
       try {
-        auto link = std::make_shared<Link>(HostPort(address), patience_);
+        auto link = std::make_shared<Link>(HostPort(address), patience_, lifetime_);
         for (const redis_detail::Words& words : commands) co_await link->command(words);
         co_return link;
       } catch (const RedisError& error) {
@@ -159,6 +219,8 @@ class Redis {
   const std::uint16_t port_;
   const std::string password_;
   const Duration patience_;
+  const ConnectionLifetime lifetime_;
+  Connector connector_;
   Mutex connecting_;
   std::shared_ptr<Link> link_;
   std::vector<std::shared_ptr<Link>> spare_;  // for commands that block

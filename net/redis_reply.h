@@ -4,6 +4,7 @@
 #include <hiredis/hiredis.h>
 
 #include <cerrno>
+#include <charconv>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -36,14 +37,38 @@ class RedisError final : public Error {
 // What a command has returned.
 class RedisReply {
  public:
-  explicit RedisReply(redisReply* reply = nullptr) : reply_(reply, freeReplyObject) {}
+  explicit RedisReply(redisReply* reply = nullptr) {
+    if (reply != nullptr) reply_.reset(reply, freeReplyObject);
+  }
 
+  // These four check the type of the reply.
+  //   Return     nullopt for nil: `GET` found nothing. A number may also come as a string, such as
+  //   "41".
+  //              A text lives as long as this reply. A map is a list of its keys and values.
+  //   Throw      Error for any other type; RedisError for an error among the replies of EXEC.
+  [[nodiscard]] std::optional<std::string_view> as_text() const {
+    if (!is_nil() && !text()) throw_mismatch("a text");
+    return text();
+  }
+  [[nodiscard]] std::optional<std::int64_t> as_integer() const {
+    return as_number<std::int64_t>("an integer");
+  }
+  [[nodiscard]] std::optional<double> as_double() const { return as_number<double>("a number"); }
+  [[nodiscard]] std::optional<std::vector<RedisReply>> as_list() const {
+    if (is_nil()) return std::nullopt;
+    if (!is_list()) throw_mismatch("a list");
+    std::vector<RedisReply> all(reply_->elements);
+    for (std::size_t i = 0; i < all.size(); ++i) all[i].reply_ = {reply_, reply_->element[i]};
+    return all;
+  }
+
+  // These three do not: for another type, they return nullopt, 0, or no elements.
   // Returns    the bytes of a string, nullopt if there is none: `GET` found nothing. They live as
   //            long as this reply.
   [[nodiscard]] std::optional<std::string_view> text() const { return text_of(*reply_); }
   // Returns    the number that INCR and others return.
   [[nodiscard]] std::int64_t number() const { return reply_->integer; }
-  // Returns    the elements of a list, such as that of MGET. For lists in lists, see raw().
+  // Returns    the elements of a list, such as that of MGET.
   [[nodiscard]] std::vector<std::optional<std::string_view>> list() const {
     std::vector<std::optional<std::string_view>> texts;
     for (std::size_t i = 0; i < reply_->elements; ++i)
@@ -59,7 +84,34 @@ class RedisReply {
     return std::string_view(reply.str, reply.len);
   }
 
-  std::unique_ptr<redisReply, void (*)(void*)> reply_;
+  [[nodiscard]] bool is_nil() const {
+    if (reply_->type == REDIS_REPLY_ERROR) throw RedisError(std::string(*text()), true);
+    return reply_->type == REDIS_REPLY_NIL;
+  }
+  [[nodiscard]] bool is_list() const {
+    constexpr int kMap = 9;  // hiredis has these since 1.0
+    constexpr int kSet = 10;
+    return reply_->type == REDIS_REPLY_ARRAY || reply_->type == kMap || reply_->type == kSet;
+  }
+
+  template <class Number>
+  [[nodiscard]] std::optional<Number> as_number(const char* expected) const {
+    if (is_nil()) return std::nullopt;
+    if (is_list()) throw_mismatch(expected);
+    if (!text()) return static_cast<Number>(reply_->integer);
+    Number value{};
+    const auto [end, error] = std::from_chars(reply_->str, reply_->str + reply_->len, value);
+    if (error != std::errc() || end != reply_->str + reply_->len) throw_mismatch(expected);
+    return value;
+  }
+
+  // The value may be a secret.
+  [[noreturn]] void throw_mismatch(const std::string& expected) const {
+    const char* const got = is_list() ? "a list" : text() ? "a text" : "an integer";
+    throw Error(EBADMSG, "read", "a reply of Redis (expected " + expected + ", got " + got + ")");
+  }
+
+  std::shared_ptr<const redisReply> reply_;  // an element shares its list
 };
 
 }  // namespace coracle::net

@@ -11,7 +11,7 @@ using namespace coracle;
 
 Task<> count_visit(net::Redis& redis, std::string name) {
   const net::RedisReply visits = co_await redis.command("HINCRBY", "visits", name, 1);
-  std::cout << name << " " << visits.number() << "\n";
+  std::cout << name << " " << visits.as_integer().value() << "\n";
 }
 
 Task<> count_visits(std::string host, int port, std::string password,

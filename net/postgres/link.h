@@ -6,6 +6,7 @@
 #include <libpq-fe.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -25,6 +26,7 @@
 #include <coracle/net/postgres/servers.h>
 #include <coracle/net/postgres_result.h>
 #include <coracle/runtime/combinators.h>
+#include <coracle/runtime/core/waiting_for.h>
 #include <coracle/runtime/descriptor.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/oneshot.h>
@@ -76,14 +78,25 @@ class Link {
     socket_.close();
     connection_.reset();
     last_ = PostgresResult();
+    has_refused_write_ = false;
   }
 
-  // Notices that the server has closed the connection meanwhile: first come its last words, then
-  // the end.
+  // Notices that the server has closed the connection meanwhile, however much it has said before.
   [[nodiscard]] bool is_usable() {
     if (connection_.get_deleter().opener != getpid()) return false;
-    return PQstatus(raw()) == CONNECTION_OK && PQconsumeInput(raw()) != 0 &&
-           PQconsumeInput(raw()) != 0 && PQstatus(raw()) == CONNECTION_OK && !is_active();
+    if (PQstatus(raw()) != CONNECTION_OK || PQconsumeInput(raw()) == 0) return false;
+    pollfd end{.fd = PQsocket(raw()), .events = POLLRDHUP, .revents = 0};
+    return poll(&end, 1, 0) <= 0 && PQstatus(raw()) == CONNECTION_OK && !is_active();
+  }
+  // Whether a statement has failed because its transaction, its session or the server is read-only.
+  [[nodiscard]] bool has_refused_write() const { return has_refused_write_; }
+  // Servers before version 14, and some proxies, do not say.
+  [[nodiscard]] bool says_it_is_writable() const {
+    const auto is_off = [this](const char* name) {
+      const char* const value = PQparameterStatus(raw(), name);
+      return value != nullptr && std::string_view(value) == "off";
+    };
+    return is_off("in_hot_standby") && is_off("default_transaction_read_only");
   }
   // Whether a statement has results that nobody has read.
   [[nodiscard]] bool is_active() const { return PQtransactionStatus(raw()) == PQTRANS_ACTIVE; }
@@ -117,6 +130,7 @@ class Link {
   //   Throws     PostgresError.
   //   Canceled   loses nothing: it can be called again.
   [[nodiscard]] Task<PostgresResult> receive() {
+    const WaitingFor step("a result from PostgreSQL");
     while (const int left = PQflush(raw())) {
       if (left < 0) throw last_error();
       // The server may wait until we read its notices and notifications.
@@ -144,6 +158,7 @@ class Link {
     const char* severity = PQresultErrorField(result.raw(), PG_DIAG_SEVERITY_NONLOCALIZED);
     // With FATAL, the server ends the connection, perhaps after the commit.
     const bool is_refusal = sqlstate != nullptr && (severity == nullptr || severity[0] == 'E');
+    has_refused_write_ |= is_refusal && std::string_view(sqlstate) == "25006";
     throw PostgresError(PQresultErrorMessage(result.raw()), is_refusal ? sqlstate : "");
   }
 
@@ -255,6 +270,7 @@ class Link {
   PostgresResult last_;  // of a statement whose end has not arrived
   int user_timeout_ms_ = 0;
   bool has_user_timeout_ = true;
+  bool has_refused_write_ = false;
 };
 
 }  // namespace coracle::net::postgres_detail

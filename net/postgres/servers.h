@@ -7,6 +7,7 @@
 #include <libpq-fe.h>
 
 #include <algorithm>
+#include <cctype>
 #include <charconv>
 #include <chrono>
 #include <cstdlib>
@@ -27,6 +28,44 @@ namespace coracle::net::postgres_detail {
 
 using Options = std::map<std::string, std::string>;
 
+inline std::vector<std::string> split_at_commas(const std::string& text) {
+  std::vector<std::string> parts(1);
+  for (const char each : text) {
+    if (each == ',') {
+      parts.emplace_back();
+    } else {
+      parts.back() += each;
+    }
+  }
+  return parts;
+}
+
+inline bool mentions(std::string text, std::initializer_list<const char*> any) {
+  for (char& letter : text)
+    letter = static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
+  return std::ranges::any_of(any, [&](const char* part) { return text.find(part) != text.npos; });
+}
+
+// libpq would quote the text, or the part that it does not understand.
+[[noreturn]] inline void throw_malformed(const std::string& what) {
+  throw PostgresError(what +
+                      " is malformed, and not shown because it may contain a password. Write "
+                      "`host=db user=me password='my words'`, or "
+                      "`postgresql://me:PASSWORD@db/shop` with net::percent_encode(PASSWORD)");
+}
+
+// After a missing quote or escape, the password is part of a value that errors would show.
+inline bool has_stray_password(const std::string& name, const std::string& value) {
+  if (name.ends_with("password") || name == "options") return false;
+  if (name == "port") return value.find_first_not_of("0123456789, +\t\r\n") != value.npos;
+  const auto is_odd_host = [](const std::string& host) {  // an abstract socket begins with @
+    return !host.starts_with('/') && host.find('@', 1) != host.npos;
+  };
+  if (name == "host" && std::ranges::any_of(split_at_commas(value), is_odd_host)) return true;
+  const std::size_t mark = value.find('@');
+  return mentions(value, {"password=", "pwd="}) || (mark != value.npos && value.find("://") < mark);
+}
+
 // What the text says, then the environment, then our defaults.
 inline Options parse_options(const std::string& text) {
   char* why = nullptr;
@@ -34,11 +73,16 @@ inline Options parse_options(const std::string& text) {
       PQconninfoParse(text.c_str(), &why), PQconninfoFree);
   if (parsed == nullptr) {
     const std::unique_ptr<char, void (*)(void*)> reason(why, PQfreemem);
+    if (mentions(text, {"pass", "pwd", "secret", "@", "//"}))
+      throw_malformed("the connection string");
     throw PostgresError(why == nullptr ? "out of memory" : why);
   }
   Options options;
   for (const PQconninfoOption* option = parsed.get(); option->keyword != nullptr; ++option) {
     if (option->val != nullptr) options[option->keyword] = option->val;
+  }
+  for (const auto& [name, value] : options) {
+    if (has_stray_password(name, value)) throw_malformed("`" + name + "` in the connection string");
   }
   const bool has_service = options.contains("service") || std::getenv("PGSERVICE") != nullptr;
   for (const auto& [option, variable] : {std::pair("host", "PGHOST"),
@@ -72,18 +116,6 @@ inline Duration connect_timeout_of(const Options& options) {
     throw PostgresError("connect_timeout must be a number of seconds");
   }
   return seconds > 0 ? Duration(std::chrono::seconds(seconds)) : Duration::max();
-}
-
-inline std::vector<std::string> split_at_commas(const std::string& text) {
-  std::vector<std::string> parts(1);
-  for (const char each : text) {
-    if (each == ',') {
-      parts.emplace_back();
-    } else {
-      parts.back() += each;
-    }
-  }
-  return parts;
 }
 
 // Returns    options for each server of "host=db1,db2 port=5432,5433", in the order to try them.

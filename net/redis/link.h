@@ -2,6 +2,8 @@
 #pragma once
 
 #include <hiredis/hiredis.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -14,11 +16,14 @@
 #include <utility>
 #include <vector>
 
+#include <coracle/net/connection_lifetime.h>
+#include <coracle/net/core/connector.h>
 #include <coracle/net/host_port.h>
 #include <coracle/net/redis/session.h>
 #include <coracle/net/redis_reply.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/core/scope_guard.h>
+#include <coracle/runtime/core/waiting_for.h>
 #include <coracle/runtime/descriptor.h>
 #include <coracle/runtime/mutex.h>
 #include <coracle/runtime/task.h>
@@ -31,20 +36,38 @@ class Link {
  public:
   // Begins to connect.
   //   Throws     RedisError.
-  Link(const HostPort& address, Duration patience)
+  Link(const HostPort& address, Duration patience, const ConnectionLifetime& lifetime = {})
       : context_(redisConnectNonBlock(address.host().c_str(), address.port()), redisFree),
-        patience_(patience) {
+        patience_(patience),
+        idle_max_(lifetime.idle_max),
+        too_old_at_(end_of_age(lifetime.age_max)) {
     if (context_ == nullptr) throw std::bad_alloc();
     if (context_->err != 0) throw RedisError(context_->errstr, false);
     expect(redisEnableKeepAlive(context_.get()));
+    const int on = 1;  // from 1.0 on, hiredis does not do this for such a connection
+    setsockopt(context_->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
     socket_ = Descriptor::borrow(context_->fd);
   }
 
   // Returns    false if it is lost, leads to a former primary, or was opened before a fork().
   [[nodiscard]] bool is_usable() {
     if (getpid() != opener_) return false;
-    if (!turn_.locked()) look();  // otherwise the task that waits would miss what is read here
+    // A task that waits would miss what is read here. The end may come behind late replies.
+    while (!turn_.locked() && look()) continue;
     return failure_.empty() && (!is_demoted_ || session_.has_transaction());
+  }
+
+  // Returns    whether its lifetime is over, and no transaction needs it.
+  [[nodiscard]] bool is_too_old() const {
+    const bool was_idle = waiting_.empty() && now() >= deadline_after(heard_, idle_max_);
+    return (was_idle || now() >= too_old_at_) && !session_.has_transaction() &&
+           !is_session_changing();
+  }
+  [[nodiscard]] bool awaits_replies() const { return !waiting_.empty() && failure_.empty(); }
+  // Waits for all replies, so that no command on another connection overtakes an earlier command.
+  [[nodiscard]] Task<> drain() {
+    const std::shared_ptr<Pending> last = waiting_.empty() ? nullptr : waiting_.back();
+    if (last != nullptr) co_await await_reply(*last);
   }
 
   // Sends a command, and waits for its reply.
@@ -52,20 +75,21 @@ class Link {
   //   Canceled   throws. The reply still comes, and nobody takes it; but a command that blocks can
   //              only be withdrawn by ending the connection.
   [[nodiscard]] Task<RedisReply> command(Words words) {
+    const bool is_secret = may_have_password(words);
     const std::shared_ptr<Pending> pending = send(std::move(words));
     const ScopeGuard at_end([&] {
       if (pending->blocks_for > Duration::zero() && !pending->is_answered) {
         fail("a command that blocks was canceled");
       }
     });
-    const Mutex::Guard turn = co_await turn_.lock();
-    while (pending->reply.raw() == nullptr && failure_.empty()) {
-      co_await try_for(silent_until() - now(), wait());
-      look();
-    }
+    co_await await_reply(*pending);
     if (pending->reply.raw() == nullptr) throw RedisError(failure_, false);
     if (pending->reply.raw()->type == REDIS_REPLY_ERROR) {
-      throw RedisError(std::string(*pending->reply.text()), true);
+      std::string why(*pending->reply.text());
+      const std::size_t quoted = why.starts_with("ERR unknown command") ? why.find(", with args")
+                                                                        : why.find_first_of("'`");
+      if (is_secret && quoted != why.npos) why.replace(quoted, why.npos, "...");
+      throw RedisError(why, true);
     }
     co_return std::move(pending->reply);
   }
@@ -102,6 +126,15 @@ class Link {
     return pending;
   }
 
+  Task<> await_reply(const Pending& pending) {
+    const WaitingFor step(has_answered_ ? "a reply from Redis" : "a connection to Redis");
+    const Mutex::Guard turn = co_await turn_.lock();
+    while (!pending.is_answered && failure_.empty()) {
+      co_await try_for(silent_until() - now(), wait());
+      look();
+    }
+  }
+
   // The time does not begin again for the next caller.
   [[nodiscard]] TimePoint silent_until() const {
     return deadline_after(deadline_after(heard_, waiting_.front()->blocks_for), patience_);
@@ -124,11 +157,13 @@ class Link {
   }
 
   // Takes what has arrived, and notices a silence that has lasted too long.
-  void look() {
-    if (!failure_.empty()) return;
+  //   Returns    whether anything has arrived.
+  bool look() {
+    if (!failure_.empty()) return false;
     const std::size_t before = context_->reader->len;
     expect(redisBufferRead(context_.get()));
-    if (context_->reader->len != before) heard_ = now();
+    const bool has_heard = context_->reader->len != before;
+    if (has_heard) heard_ = now();
     while (!waiting_.empty() && failure_.empty()) {
       void* reply = nullptr;
       expect(redisGetReplyFromReader(context_.get(), &reply));
@@ -136,6 +171,7 @@ class Link {
       take(RedisReply(static_cast<redisReply*>(reply)));
     }
     if (!waiting_.empty() && now() >= silent_until()) fail("the server does not answer");
+    return has_heard;
   }
 
   void take(RedisReply reply) {
@@ -147,7 +183,7 @@ class Link {
       is_demoted_ = true;
     }
     pending.reply = std::move(reply);
-    pending.is_answered = true;
+    pending.is_answered = has_answered_ = true;
     waiting_.pop_front();
   }
 
@@ -164,6 +200,8 @@ class Link {
 
   const std::unique_ptr<redisContext, void (*)(redisContext*)> context_;
   const Duration patience_;
+  const Duration idle_max_;
+  const TimePoint too_old_at_;
   Descriptor socket_;  // after context_, because it borrows its socket
   const pid_t opener_ = getpid();
   std::deque<std::shared_ptr<Pending>> waiting_;
@@ -171,6 +209,7 @@ class Link {
   Session session_;
   Mutex turn_;
   bool is_sent_ = true;
+  bool has_answered_ = false;
   bool is_demoted_ = false;
   std::string failure_;  // why the connection was lost; empty if it was not
 };

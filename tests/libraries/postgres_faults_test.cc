@@ -2,6 +2,7 @@
 #include <signal.h>
 
 #include <fstream>
+#include <set>
 #include <string>
 
 #include <coracle/runtime/combinators.h>
@@ -321,6 +322,134 @@ TEST_F(PostgresTest, LeavesThePoolWholeWhereverItIsCanceled) {
     co_await with_cleanup(use(), use_again(), 1min);
   };
   EXPECT_GT(sweep::cancel_everywhere(scenario), 10);
+}
+
+// New connections to the same server stand for the new primary.
+TEST_F(PostgresTest, LeavesAFormerPrimaryAndRepeatsNothing) {
+  run([]() -> Task<> {
+    const std::string demote = "select set_config('default_transaction_read_only', 'on', false)";
+    const std::string write = "insert into switched values (1)";
+    PostgresPool pool(options(), 1);
+    PostgresConnection own(options());
+    co_await own.query("create table switched (n int)");
+    co_await when_all(pool.query(demote), own.query(demote));
+    co_await own.query("begin");
+    const auto first = co_await when_all(error_of(pool.query(write)), error_of(own.query(write)));
+    EXPECT_NE(std::get<0>(first).find("read-only"), std::string::npos);
+    const std::string still = co_await error_of(own.query(write));
+    EXPECT_NE(still.find("transaction is aborted"), std::string::npos);
+    co_await own.query("rollback");
+    co_await when_all(pool.query(write), own.query(write));
+    const std::string rows = co_await ask_postgres(own, "select count(*) from switched");
+    EXPECT_EQ(rows, "2");
+
+    const std::string before = co_await pid_of(own);
+    const std::vector<std::string> deliberate{"begin read only", write, "rollback",
+                                              "set default_transaction_read_only = on", write};
+    for (const std::string& sql : deliberate) co_await error_of(own.query(sql));
+    const std::string after = co_await pid_of(own);
+    EXPECT_EQ(after, before);
+  }());
+}
+
+TEST_F(PostgresTest, ALoginOutlivesItsCallers) {
+  run([]() -> Task<> {
+    PostgresPool pool(options() + " application_name=patient options='-c post_auth_delay=1'", 3);
+    const auto ask = [&]() -> Task<> {
+      std::string why = co_await error_of(with_timeout(100ms, pool.query("select 1")));
+      EXPECT_EQ(why, "wait for a connection to PostgreSQL: Connection timed out");
+      while (why != "no error")
+        why = co_await error_of(with_timeout(100ms, pool.query("select 1")));
+      co_await until_postgres_says(
+          "select count(*) from pg_stat_activity where application_name = 'patient'", "1");
+    };
+    co_await with_timeout(1min, when_any(pool.connect_in_background(), ask()));
+  }());
+}
+
+TEST_F(PostgresTest, AMaximumAgeInterruptsNoLeaseOrTransaction) {
+  run([]() -> Task<> {
+    PostgresPool pool(options(), 1, {.age_max = 0s});
+    PostgresConnection own(options(), {.age_max = 0s});
+    std::set<std::string> pids;
+    for (int round = 0; round < 2; ++round) {
+      const PostgresPool::Lease lease = co_await pool.acquire();
+      co_await own.query("begin");
+      for (int i = 0; i < 2; ++i) {
+        pids.insert(co_await pid_of(*lease));
+        pids.insert(co_await pid_of(own));
+        co_await try_for(1ms, when_all(own.connect_in_background(), pool.connect_in_background()));
+      }
+      co_await own.query("commit");
+    }
+    EXPECT_EQ(pids.size(), 4);
+  }());
+}
+
+TEST_F(PostgresTest, ClosesIdleConnectionsAndKeepsTheirSettings) {
+  run([]() -> Task<> {
+    PostgresPool pool(options(), 1, {.idle_max = 10ms});
+    co_await pool.query("set application_name = idler");
+    co_await with_timeout(
+        1min, when_any(pool.connect_in_background(),
+                       until_postgres_says(
+                           "select count(*) from pg_stat_activity where application_name = 'idler'",
+                           "0")));
+    const PostgresResult name = co_await pool.query("show application_name");
+    EXPECT_EQ(only_value(name), "idler");
+  }());
+}
+
+TEST_F(PostgresTest, SeesTheEndBehindNotifications) {
+  run([]() -> Task<> {
+    PostgresConnection listener(options());
+    PostgresConnection other(options());
+    co_await listener.query("listen news");
+    const std::string pid = co_await pid_of(listener);
+    for (int i = 0; i < 7; ++i) co_await other.query("select pg_notify('news', repeat('x', 7000))");
+    co_await terminate_backend(pid);
+    const std::string why = co_await error_of(listener.query("select 1"));
+    EXPECT_EQ(why, "no error");
+  }());
+}
+
+TEST_F(PostgresTest, NoErrorShowsAPassword) {
+  for (const char* text :
+       {"postgresql://me:sesame%zz@localhost/a", "postgresql+asyncpg://me:sesame@localhost/a",
+        "postgresql://me:a@sesame@localhost/a", "postgresql://localhost:sesame/a@localhost/a",
+        "jdbc:postgresql://localhost/a?password=sesame", "password=open sesame",
+        "host=localhost;Password=sesame", "host= password=sesame",
+        "host=postgres://me:sesame@localhost"}) {
+    run([&]() -> Task<> {
+      PostgresPool pool(text);
+      const std::string why = co_await error_of(pool.query("select 1"));
+      EXPECT_NE(why.find("is malformed"), why.npos) << why;
+      EXPECT_EQ(why.find("sesame"), why.npos) << why;
+    }());
+  }
+  EXPECT_NO_THROW(postgres_detail::parse_options(
+      "host=@a,/run/b@c,@d user=me@example password=a://password=@"));
+}
+
+TEST_F(PostgresTest, TakesListsArraysAndBytes) {
+  run([]() -> Task<> {
+    PostgresPool pool(options());
+    const std::vector<PostgresValue> odd{"a,b", "\"\\{}", "NULL", std::nullopt, "", " ü "};
+    PostgresResult result = co_await pool.query(
+        "select $1::text[] = array[$2, $3, $4, $5, $6, $7]::text[] and $8::int[] = '{}'",
+        postgres_array(odd), odd, postgres_array(std::set<int>()));
+    EXPECT_EQ(only_value(result), "t");
+    std::vector<std::vector<std::byte>> blobs(2);
+    for (int byte = 0; byte < 256; ++byte) blobs[0].push_back(static_cast<std::byte>(byte));
+    result = co_await pool.query(
+        "select $1::bytea, $2::bytea as empty, ($3::bytea[])[1], null::bytea, 'a'", blobs,
+        postgres_array(blobs));
+    EXPECT_EQ(result.bytes_at(0, 0), blobs[0]);
+    EXPECT_EQ(result.bytes_at(0, "empty"), blobs[1]);
+    EXPECT_EQ(result.bytes_at(0, 2), blobs[0]);
+    EXPECT_EQ(result.bytes_at(0, 3), std::nullopt);
+    EXPECT_THROW(static_cast<void>(result.bytes_at(0, 4)), Error);
+  }());
 }
 
 }  // namespace

@@ -7,6 +7,8 @@
 #include <chrono>
 #include <cstdlib>
 #include <functional>
+#include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -37,8 +39,8 @@ std::string redis_password() { return std::getenv("SERVER_PASSWORD"); }
 
 // A client of the test server.
 struct TestRedis : Redis {
-  explicit TestRedis(Duration patience = 10s)
-      : Redis("localhost", redis_port(), redis_password(), patience) {}
+  explicit TestRedis(Duration patience = 10s, const ConnectionLifetime& lifetime = {})
+      : Redis("localhost", redis_port(), redis_password(), patience, lifetime) {}
 };
 
 Task<> wait_for_redis() {
@@ -399,6 +401,108 @@ TEST_F(RedisTest, HasAProgramThatCountsVisits) {
   };
   EXPECT_EQ(visit(redis_password()), "ann 1\nben 1\nann 2\n");
   EXPECT_EQ(visit("wrong").find("redis_visits: WRONGPASS "), 0U);
+}
+
+TEST_F(RedisTest, TakesListsAndBytesAndChecksTypes) {
+  run([]() -> Task<> {
+    TestRedis redis;
+    const std::map<std::string, int> numbers{{"n1", 41}, {"n2", -2}};
+    const std::vector<std::byte> bytes(2);
+    const std::vector<std::string> words{"MGET", "n1", "raw", "none"};
+    co_await redis.command("MSET", numbers, "raw", bytes);
+    RedisReply reply = co_await redis.command(words);
+    EXPECT_THROW(static_cast<void>(reply.as_integer()), Error);
+    const std::vector<RedisReply> all = reply.as_list().value();
+    reply = co_await redis.command("INCR", "n2");
+    EXPECT_EQ(reply.as_integer(), -1);
+    EXPECT_THROW(static_cast<void>(reply.as_text()), Error);
+    EXPECT_EQ(all.at(0).as_integer(), 41);
+    EXPECT_EQ(all.at(0).as_double(), 41.0);
+    EXPECT_EQ(all.at(1).as_text(), std::string(2, '\0'));
+    EXPECT_THROW(static_cast<void>(all.at(1).as_integer()), Error);
+    EXPECT_THROW(static_cast<void>(all.at(1).as_list()), Error);
+    EXPECT_EQ(all.at(2).as_integer(), std::nullopt);
+    const std::string why = co_await error_of(redis.command(std::vector<std::string>()));
+    EXPECT_EQ(why, "a command must have a name");
+  }());
+}
+
+TEST_F(RedisTest, NoErrorShowsAPassword) {
+  run([]() -> Task<> {
+    TestRedis redis;
+    Redis by_url("redis://:sesame@localhost", redis_port());
+    const auto all = co_await when_all(error_of(redis.command("HELLO", 2, "sesame")),
+                                       error_of(redis.command("ACL", "SETUSER", "a", "<sesame")),
+                                       error_of(by_url.command("PING")));
+    for (const std::string& why : {std::get<0>(all), std::get<1>(all), std::get<2>(all)})
+      EXPECT_TRUE(why != "no error" && why.find("sesame") == why.npos) << why;
+  }());
+}
+
+TEST_F(RedisTest, SeesTheEndBehindALateReply) {
+  run([]() -> Task<> {
+    TestRedis redis;
+    TestRedis other;
+    const RedisReply id = co_await redis.command("CLIENT", "ID");
+    co_await other.command("CLIENT", "PAUSE", 60'000, "WRITE");
+    const std::string why = co_await error_of(with_timeout(10ms, redis.command("INCR", "late")));
+    EXPECT_EQ(why, "wait for a reply from Redis: Connection timed out");
+    co_await other.command("CLIENT", "UNPAUSE");
+    for (bool is_done = false; !is_done;)
+      is_done = (co_await other.command("GET", "late")).text().has_value();
+    co_await other.command("CLIENT", "KILL", "ID", id.number());
+    const RedisReply count = co_await redis.command("INCR", "late");
+    EXPECT_EQ(count.number(), 2);
+  }());
+}
+
+TEST_F(RedisTest, ALoginOutlivesItsCallerAndAnIdleConnectionIsClosed) {
+  run([]() -> Task<> {
+    TestRedis redis(1min, {.idle_max = 500ms});
+    TestRedis other;
+    const auto until_listed = [&](bool expected) -> Task<> {
+      for (bool is_listed = !expected; is_listed != expected; co_await sleep_for(10ms)) {
+        const RedisReply list = co_await other.command("CLIENT", "LIST");
+        is_listed = list.text()->find("name=patient") != std::string::npos;
+      }
+    };
+    const auto use = [&]() -> Task<> {
+      co_await redis.command("CLIENT", "SETNAME", "patient");
+      co_await until_listed(false);
+      co_await try_for(0s, redis.command("PING"));
+      co_await until_listed(true);
+    };
+    co_await with_timeout(1min, when_any(redis.connect_in_background(), use()));
+  }());
+}
+
+TEST_F(RedisTest, AMaximumAgeKeepsOrderSettingsAndTransactions) {
+  run([]() -> Task<> {
+    TestRedis redis(10s, {.age_max = 0s});
+    co_await redis.command("SELECT", 9);
+    const auto all = co_await when_all(
+        redis.command("CLIENT", "ID"), redis.command("SET", "aged", std::string(8'000'000, 'x')),
+        redis.command("STRLEN", "aged"), redis.command("CLIENT", "ID"));
+    EXPECT_EQ(std::get<2>(all).number(), 8'000'000);
+    EXPECT_NE(std::get<0>(all).number(), std::get<3>(all).number());
+    co_await when_all(redis.command("MULTI"), redis.command("MOVE", "aged", 0));
+    co_await try_for(1ms, redis.connect_in_background());
+    const RedisReply done = co_await redis.command("EXEC");
+    EXPECT_EQ(done.as_list().value().at(0).as_integer(), 1);
+  }());
+}
+
+TEST_F(RedisTest, TurnsOffNagle) {
+  run([]() -> Task<> {
+    TestRedis redis;
+    co_await redis.command("PING");
+    std::set<int> settings;
+    for (int socket = 3, value = 0; socket < 100; ++socket) {
+      socklen_t size = sizeof(value);
+      if (getsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &value, &size) == 0) settings.insert(value);
+    }
+    EXPECT_EQ(settings, std::set<int>{1});
+  }());
 }
 
 }  // namespace
