@@ -175,12 +175,15 @@ void SimulatedService::add_hosts() {
     watch_log(host, false);
     host.start(&SimulatedService::run_host, this, name, std::cref(main));
   }
-  if (plan_.subjects.empty()) return;
+  // A script has a watcher and an operator of its own, whom no rule may refuse.
+  if (plan_.subjects.empty() && !service_.has_caller_rules()) return;
   cluster_->network().set_certificates([this](const net::Address& peer) -> net::sim::Certificate {
     for (const auto& host : cluster_->world().hosts()) {
       if (Network::address_of(*host, peer.port()) != peer) continue;
-      if (host->name() == "clients") return {.subject = clients_.take_subject(peer.port())};
-      if (host->name().starts_with("outside-")) return {.subject = plan_.subjects.front()};
+      const bool is_outside = host->name().starts_with("outside-");
+      if (!is_outside && host->name() != "clients") break;
+      if (plan_.subjects.empty()) return {};
+      return {.subject = is_outside ? plan_.subjects.front() : clients_.take_subject(peer.port())};
     }
     return {.subject = "CN=member", .name = std::string(raft::RpcTransportOptions().member_name)};
   });
