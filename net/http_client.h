@@ -251,6 +251,7 @@ class HttpClient {
 
   // While this runs, an attempt to connect outlives a request that is canceled, and a later request
   // gets that connection. Spawn it if your timeouts may be shorter than a TLS handshake.
+  // It does not apply to WebSockets.
   //   Returns    never.
   //   Requires   that it does not run yet.
   [[nodiscard]] Task<> connect_in_background() { return connector_.run(); }

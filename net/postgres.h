@@ -125,13 +125,12 @@ class PostgresConnection {
   [[nodiscard]] bool is_too_old() const {
     return now() >= std::min(too_old_at_, deadline_after(used_at_, lifetime_.idle_max));
   }
-  // A user who has asked for a read-only transaction or session must not lose its advisory locks.
+  [[nodiscard]] bool has_read_only_server() const {
+    return link_.has_refused_write() && link_.is_writable() != true && !session_.is_read_only();
+  }
+  // A user who has chosen a standby, or a read-only role, must not lose its advisory locks.
   [[nodiscard]] bool has_former_primary() const {
-    const auto asks_for_it = [](const auto& each) {
-      return postgres_detail::mentions(each.sql, {"read only", "read_only"});
-    };
-    return link_.has_refused_write() && !link_.says_it_is_writable() &&
-           std::ranges::none_of(session_.settings(), asks_for_it);
+    return has_had_primary_ && has_read_only_server();
   }
 
   void close_if_spent() {
@@ -144,7 +143,7 @@ class PostgresConnection {
   void end_lease() {
     session_.start_over();
     abandon_transaction();
-    if (link_.has_refused_write() && !connecting_.locked()) link_.close();
+    if (has_read_only_server() && !connecting_.locked()) link_.close();
   }
 
   [[nodiscard]] Mutex::Guard take_turn() {
@@ -211,8 +210,9 @@ class PostgresConnection {
     if (is_working_) throw postgres_detail::lost_transaction();
     session_.check_after_loss(sql);
     if (postgres_detail::Session::resets(sql)) session_.start_over();
+    connects_since_ = now();
     const Connector::Attempt attempt = [this, turn] { return connect(); };
-    co_await connector_->carry_out(attempt);
+    co_await connector_->carry_out("PostgreSQL", attempt);
   }
 
   Task<> connect() {
@@ -240,6 +240,9 @@ class PostgresConnection {
         }
       }
     }
+    if (postgres_detail::may_split_password(options_, options))
+      postgres_detail::throw_malformed(
+          "connecting has failed; the URL has an @ after its host, so it probably");
     if (failures.empty()) std::rethrow_exception(unknown_name);
     throw PostgresError(failures);
   }
@@ -250,6 +253,7 @@ class PostgresConnection {
       if (!is_set_up) link_.close();
     });
     co_await link_.open(address);
+    has_had_primary_ |= link_.is_writable().value_or(true);
     const auto settings = session_.settings();  // the lease may end meanwhile
     for (const postgres_detail::Session::Setting& setting : settings) {
       try {
@@ -275,7 +279,9 @@ class PostgresConnection {
   postgres_detail::Link link_;
   postgres_detail::Session session_;
   Mutex turn_;
-  Mutex connecting_;         // meanwhile, only that attempt may use the link
+  Mutex connecting_;  // meanwhile, only that attempt may use the link
+  TimePoint connects_since_{};
+  bool has_had_primary_ = false;
   bool is_working_ = false;  // for transaction()
 };
 
@@ -348,15 +354,20 @@ class PostgresPool {
     co_return co_await connection->run(std::move(sql), std::move(values));
   }
 
-  // The latest that is ready; else one that is connecting already.
+  // The better ones come first. An attempt that has lasted for a second may hang.
+  enum class Prospect : std::uint8_t { ready, connecting, closed, overdue };
+  static Prospect prospect_of(PostgresConnection& connection) {
+    if (connection.connecting_.locked())
+      return now() - connection.connects_since_ < std::chrono::seconds(1) ? Prospect::connecting
+                                                                          : Prospect::overdue;
+    if (connection.is_too_old()) connection.link_.close();
+    return connection.link_.is_idle() ? Prospect::ready : Prospect::closed;
+  }
+
   std::unique_ptr<PostgresConnection> take_best() {
     auto best = free_.rbegin();
-    for (auto each = best; each != free_.rend(); ++each) {
-      PostgresConnection& connection = **each;
-      if (connection.is_too_old()) connection.close_if_spent();
-      const bool is_ready = !connection.connecting_.locked() && connection.link_.is_idle();
-      if (is_ready || connection.connecting_.locked()) best = each;
-      if (is_ready) break;
+    for (auto each = best; each != free_.rend() && prospect_of(**best) != Prospect::ready; ++each) {
+      if (prospect_of(**each) < prospect_of(**best)) best = each;
     }
     std::unique_ptr<PostgresConnection> taken = std::move(*best);
     free_.erase(std::next(best).base());

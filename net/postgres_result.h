@@ -111,15 +111,15 @@ class PostgresResult {
     return at(row, number_of(column));
   }
 
-  // The same for the bytes of a `bytea`.
+  // The same for the bytes of a `bytea`. NULL has none, so ask at() to tell it from an empty value.
   //   Throws     Error for a column of another type.
-  [[nodiscard]] std::optional<std::vector<std::byte>> bytes_at(int row, int column) const {
+  [[nodiscard]] std::vector<std::byte> bytes_at(int row, int column) const {
     constexpr Oid kBytea = 17;
     const std::optional<std::string_view> text = at(row, column);
     if (PQftype(raw(), column) != kBytea)
       throw Error(EBADMSG, "read",
                   "the column " + std::string(PQfname(raw(), column)) + " as a bytea");
-    if (!text) return std::nullopt;
+    if (!text) return {};
     std::size_t size = 0;
     const std::unique_ptr<void, void (*)(void*)> bytes(
         PQunescapeBytea(reinterpret_cast<const unsigned char*>(text->data()), &size), PQfreemem);
@@ -127,7 +127,7 @@ class PostgresResult {
     const auto* const first = static_cast<const std::byte*>(bytes.get());
     return std::vector<std::byte>(first, first + size);
   }
-  [[nodiscard]] std::optional<std::vector<std::byte>> bytes_at(int row, const char* column) const {
+  [[nodiscard]] std::vector<std::byte> bytes_at(int row, const char* column) const {
     return bytes_at(row, number_of(column));
   }
 

@@ -131,7 +131,7 @@ class Redis {
         if (wanted.expired()) co_return keep_spare(std::move(opened));
         *wanted.lock() = std::move(opened);
       };
-      co_await connector_.carry_out(attempt);
+      co_await connector_.carry_out("Redis", attempt);
       link = *made;
     }
     RedisReply reply = co_await link->command(std::move(words));
@@ -159,8 +159,7 @@ class Redis {
     const std::uint64_t failures = failures_;
     Mutex::Guard turn = co_await connecting_.lock();
     if (link_ != nullptr && link_->is_usable()) {
-      if (!link_->is_too_old() || redis_detail::has_word(next, 0, {"WAIT", "WAITAOF"}))
-        co_return link_;
+      if (!link_->is_too_old()) co_return link_;
       co_await link_->drain();
     }
     if (failures != failures_) {
@@ -188,7 +187,7 @@ class Redis {
         throw;
       }
     };
-    co_await connector_.carry_out(attempt);
+    co_await connector_.carry_out("Redis", attempt);
     co_return link_;
   }
 

@@ -34,6 +34,25 @@ class RedisError final : public Error {
   bool is_refusal_;
 };
 
+namespace redis_detail {
+
+// In these errors the server quotes arguments, which may be passwords.
+inline RedisError refusal_in(const redisReply& error) {
+  constexpr std::string_view kUnknown = "ERR unknown command ";
+  std::string why(error.str, error.len);
+  const std::size_t end =
+      why.starts_with(kUnknown) ? why.find_first_of(", ", kUnknown.size()) : why.npos;
+  if (end != why.npos) why.erase(end);
+  for (const std::string_view before : {"HELLO option '", "SETUSER modifier '"}) {
+    const std::size_t begin = why.find(before);
+    if (begin != why.npos)
+      why.replace(begin + before.size(), why.rfind('\'') - begin - before.size(), "...");
+  }
+  return {why, true};
+}
+
+}  // namespace redis_detail
+
 // What a command has returned.
 class RedisReply {
  public:
@@ -41,22 +60,23 @@ class RedisReply {
     if (reply != nullptr) reply_.reset(reply, freeReplyObject);
   }
 
-  // These four check the type of the reply.
-  //   Return     nullopt for nil: `GET` found nothing. A number may also come as a string, such as
-  //   "41".
-  //              A text lives as long as this reply. A map is a list of its keys and values.
+  // Returns    whether it is nil: `GET` has found nothing, or `EXEC` was aborted.
+  [[nodiscard]] bool is_nil() const { return reply_->type == REDIS_REPLY_NIL; }
+
+  // These four check the type of the reply. A number may also come as a string, such as "41". A
+  // text lives as long as this reply. A map is a list of its keys and values.
+  //   Return     nullopt, or an empty list, for nil.
   //   Throw      Error for any other type; RedisError for an error among the replies of EXEC.
   [[nodiscard]] std::optional<std::string_view> as_text() const {
-    if (!is_nil() && !text()) throw_mismatch("a text");
+    if (is_error() || (!is_nil() && !text())) throw_mismatch("a text");
     return text();
   }
   [[nodiscard]] std::optional<std::int64_t> as_integer() const {
     return as_number<std::int64_t>("an integer");
   }
   [[nodiscard]] std::optional<double> as_double() const { return as_number<double>("a number"); }
-  [[nodiscard]] std::optional<std::vector<RedisReply>> as_list() const {
-    if (is_nil()) return std::nullopt;
-    if (!is_list()) throw_mismatch("a list");
+  [[nodiscard]] std::vector<RedisReply> as_list() const {
+    if (!is_nil() && !is_list()) throw_mismatch("a list");
     std::vector<RedisReply> all(reply_->elements);
     for (std::size_t i = 0; i < all.size(); ++i) all[i].reply_ = {reply_, reply_->element[i]};
     return all;
@@ -84,10 +104,7 @@ class RedisReply {
     return std::string_view(reply.str, reply.len);
   }
 
-  [[nodiscard]] bool is_nil() const {
-    if (reply_->type == REDIS_REPLY_ERROR) throw RedisError(std::string(*text()), true);
-    return reply_->type == REDIS_REPLY_NIL;
-  }
+  [[nodiscard]] bool is_error() const { return reply_->type == REDIS_REPLY_ERROR; }
   [[nodiscard]] bool is_list() const {
     constexpr int kMap = 9;  // hiredis has these since 1.0
     constexpr int kSet = 10;
@@ -107,6 +124,7 @@ class RedisReply {
 
   // The value may be a secret.
   [[noreturn]] void throw_mismatch(const std::string& expected) const {
+    if (is_error()) throw redis_detail::refusal_in(*reply_);
     const char* const got = is_list() ? "a list" : text() ? "a text" : "an integer";
     throw Error(EBADMSG, "read", "a reply of Redis (expected " + expected + ", got " + got + ")");
   }

@@ -148,8 +148,7 @@ class RpcClient {
   // large call has arrived (RpcPeer::report_progress()). It must not use this client.
   void on_progress(std::function<void()> observer);
 
-  // Returns    false once the connection is known to have ended, also if no call was in progress
-  // then.
+  // Returns    false once the connection is known to have ended, also while it was idle.
   [[nodiscard]] bool is_open() const;
   // Returns    the server's address, for logs: `10.0.0.7:7000`.
   [[nodiscard]] const std::string& peer_name() const;

@@ -6,7 +6,7 @@ import textwrap
 from xml.etree import ElementTree
 
 # The structs that get a table.
-OPTIONS = re.compile(r".*(Options|Limits)|raft::(Timing|Replication)|net::KeepAlive|Backoff"
+OPTIONS = re.compile(r".*(Options|Limits|Lifetime)|raft::(Timing|Replication)|net::KeepAlive|Backoff"
                      r"|net::sim::Link|sim::DiskDelays")
 FIRST = ["raft::Options", "raft::Replication", "raft::Timing"]  # in their layer
 LAYERS = ["runtime", "net", "raft"]

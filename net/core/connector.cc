@@ -13,7 +13,8 @@ namespace coracle::net {
 
 struct Connector::Shared {
   Attempt attempt;  // empty once it has an outcome
-  LogThrottle* failures = nullptr;
+  Connector* owner = nullptr;
+  std::multiset<std::string>::iterator server;
   std::exception_ptr failure;
   Event ended;
 };
@@ -30,27 +31,33 @@ Task<> Connector::run(std::function<void()> tend, Duration pause) {
   });
 }
 
-// Without the limit, each caller who gives up on a silent server would leave a socket behind.
-Task<> Connector::carry_out(Attempt attempt) {
-  constexpr std::size_t kAttemptsMax = 64;
-  if (!runs() || group_->size() >= kAttemptsMax) co_return co_await attempt();
-  const std::shared_ptr<Shared> shared = spawn(std::exchange(attempt, nullptr));
+// Without the limits, each caller who gives up on a silent server would leave a socket behind.
+Task<> Connector::carry_out(std::string server, Attempt attempt) {
+  constexpr std::size_t kAttemptsMax = 256;
+  constexpr std::size_t kForOneServerMax = 16;
+  if (!runs() || servers_.size() >= kAttemptsMax || servers_.count(server) >= kForOneServerMax)
+    co_return co_await attempt();
+  const std::shared_ptr<Shared> shared = spawn(std::move(server), std::exchange(attempt, nullptr));
   co_await shared->ended.wait();
   if (shared->failure) std::rethrow_exception(shared->failure);
   if (shared->attempt) co_await shared->attempt();
 }
 
-void Connector::start(Attempt attempt) { spawn(std::move(attempt)); }
+void Connector::start(std::string server, Attempt attempt) {
+  spawn(std::move(server), std::move(attempt));
+}
 
-std::shared_ptr<Connector::Shared> Connector::spawn(Attempt attempt) {
+std::shared_ptr<Connector::Shared> Connector::spawn(std::string server, Attempt attempt) {
   auto shared = std::make_shared<Shared>();
   shared->attempt = std::move(attempt);
-  shared->failures = &failures_;
+  shared->owner = this;
+  shared->server = servers_.insert(std::move(server));
   group_->spawn("connect", make, shared);
   return shared;
 }
 
 Task<> Connector::make(std::shared_ptr<Shared> shared) {
+  const ScopeGuard at_end([&shared] { shared->owner->servers_.erase(shared->server); });
   try {
     co_await shared->attempt();
   } catch (const Canceled&) {
@@ -58,8 +65,9 @@ Task<> Connector::make(std::shared_ptr<Shared> shared) {
     throw;
   } catch (const std::exception& failure) {
     shared->failure = std::current_exception();
-    if (const std::uint64_t count = shared.use_count() == 1 ? shared->failures->count() : 0)
-      log_warn("cannot_connect error={} count={}", quote(failure.what()), count);
+    if (const std::uint64_t count = shared.use_count() == 1 ? shared->owner->failures_.count() : 0)
+      log_warn("cannot_connect server={} error={} count={}", quote(*shared->server),
+               quote(failure.what()), count);
   }
   shared->attempt = nullptr;
   shared->ended.set();

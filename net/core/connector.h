@@ -4,6 +4,8 @@
 
 #include <functional>
 #include <memory>
+#include <set>
+#include <string>
 
 #include <coracle/runtime/log_throttle.h>
 #include <coracle/runtime/task_group.h>
@@ -12,8 +14,7 @@ namespace coracle::net {
 
 class Connector {
  public:
-  // It has a time limit, owns all that it needs except for the client, and leaves its connection
-  // there.
+  // It has a time limit, borrows only the client, and leaves its connection there.
   using Attempt = std::function<Task<>()>;
 
   // Calls `tend` at once, and then again after each `pause`.
@@ -22,20 +23,22 @@ class Connector {
   [[nodiscard]] Task<> run(std::function<void()> tend = {}, Duration pause = Duration::max());
   [[nodiscard]] bool runs() const { return group_ != nullptr; }
 
-  // Awaits an attempt. While run() runs, and has fewer than 64, the attempt goes on if this call is
-  // canceled; then its failure is logged. If run() ends first, this call begins it again.
+  // Awaits an attempt. While run() runs, up to 16 attempts for each server, and 256 in all, go on
+  // if this call is canceled; their failures are logged. If run() ends first, this call begins the
+  // attempt again.
   //   Throws     what the attempt throws.
-  [[nodiscard]] Task<> carry_out(Attempt attempt);
+  [[nodiscard]] Task<> carry_out(std::string server, Attempt attempt);
   // Only begins an attempt.
   //   Requires   runs().
-  void start(Attempt attempt);
+  void start(std::string server, Attempt attempt);
 
  private:
   struct Shared;
-  std::shared_ptr<Shared> spawn(Attempt attempt);
+  std::shared_ptr<Shared> spawn(std::string server, Attempt attempt);
   static Task<> make(std::shared_ptr<Shared> shared);
 
   TaskGroup* group_ = nullptr;
+  std::multiset<std::string> servers_;  // of the attempts in that group
   LogThrottle failures_;
 };
 

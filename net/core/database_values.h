@@ -18,9 +18,10 @@ concept Bytes = !Text<T> && std::ranges::contiguous_range<const T> &&
                  std::same_as<std::ranges::range_value_t<const T>, char> ||
                  std::same_as<std::ranges::range_value_t<const T>, unsigned char>);
 
-// In C++26, a std::optional is a range, too.
+// In C++26, a std::optional is a range, too. A std::filesystem::path is a range of paths.
 template <class T>
 concept List = !Text<T> && !Bytes<T> && std::ranges::input_range<const T> &&
+               !std::same_as<std::ranges::range_value_t<const T>, T> &&
                !requires(const T& value) { value.has_value(); };
 
 template <Bytes T>

@@ -51,7 +51,9 @@ bool GrpcClientCall::must_repeat() const {
 }
 
 Task<> GrpcClientCall::await_change() {
-  const WaitingFor step("the gRPC server to answer");
+  const WaitingFor step(stream_->unsent_bytes() >= Http2Stream::kUnsentBytesMax
+                            ? "the gRPC server to read"
+                            : "the gRPC server to answer");
   if (!must_repeat()) {
     const auto awaited = stream_;  // another task may replace it
     co_await awaited->changed.wait_until(deadline());

@@ -19,7 +19,7 @@
 namespace coracle::net {
 namespace {
 
-// As in doc/naming.md of gRPC.
+// As in "gRPC Name Resolution".
 //   Returns    `HOST:PORT` or `unix:PATH`, unless it is malformed.
 std::string without_scheme(std::string_view target) {
   if (HostPort::parse(target)) return std::string(target);
@@ -42,16 +42,24 @@ std::string without_scheme(std::string_view target) {
 
 GrpcChannel::GrpcChannel(std::string_view addresses, const GrpcChannelOptions& options)
     : options_(options), authority_(options.authority) {
-  for (const std::string_view each : elements_of(addresses)) servers_.emplace_back(*this, each);
+  // In `ipv4:a,b`, the scheme is that of all.
+  const bool is_list = addresses.starts_with("ipv4:") || addresses.starts_with("ipv6:");
+  for (const std::string_view each : elements_of(addresses)) {
+    const bool inherits = is_list && !each.starts_with("ipv");
+    const Server& added = servers_.emplace_back(
+        *this, std::string(addresses.substr(0, inherits ? 5 : 0)).append(each));
+    if ((added.address && added.name.find('/') == added.name.npos) ||
+        added.name.starts_with("unix:"))
+      continue;
+    const std::string shown =
+        addresses.find('@') == addresses.npos ? quote(each) : "of a channel";  // no password
+    throw Error(EINVAL, "use the address", shown + " (it must be HOST:PORT or unix:PATH)");
+  }
   if (servers_.empty()) throw Error(EINVAL, "make", "a channel without an address");
 }
 
 GrpcChannel::Server::Server(GrpcChannel& of, std::string_view given)
-    : channel(of), name(without_scheme(given)), address(HostPort::parse(name)) {
-  if ((address && name.find('/') == name.npos) || name.starts_with("unix:")) return;
-  given.remove_prefix(given.find('@') == given.npos ? 0 : given.rfind('@'));  // a password
-  throw Error(EINVAL, "use the address", quote(given) + " (it must be HOST:PORT or unix:PATH)");
-}
+    : channel(of), name(without_scheme(given)), address(HostPort::parse(name)) {}
 
 std::string GrpcChannel::frame_of(const google::protobuf::MessageLite* request) {
   return request == nullptr ? std::string() : grpc_frame(*request);
@@ -96,7 +104,7 @@ void GrpcChannel::spawn_connections() {
     if (session_of(each) != nullptr || now() < each.rests_until ||
         std::exchange(each.has_task, true))
       continue;
-    connector_.start([this, &each]() -> Task<> {
+    connector_.start(each.name, [this, &each]() -> Task<> {
       co_await connect(each);
       each.has_task = false;
       attempt_ended_.notify_all();

@@ -217,7 +217,7 @@ Task<std::shared_ptr<HttpSharedConnection>> HttpClient::take_shared(const HttpUr
   const Connector::Attempt attempt = [this, url, turn]() -> Task<> {
     turn->made = co_await with_timeout(options_.timeout, connect_shared(url));
   };
-  co_await connector_.carry_out(attempt);
+  co_await connector_.carry_out(url.socket + url.authority, attempt);
   co_return turn->made;
 }
 
@@ -242,7 +242,7 @@ Task<std::unique_ptr<HttpClientConnection>> HttpClient::take_new(const HttpUrl& 
     if (wanted.expired()) co_return keep(std::move(connection));
     *wanted.lock() = std::move(connection);
   };
-  co_await connector_.carry_out(attempt);
+  co_await connector_.carry_out(url.socket + url.authority, attempt);
   co_return std::move(*made);
 }
 

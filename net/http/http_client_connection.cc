@@ -130,6 +130,7 @@ Task<> HttpClientConnection::send_pieces(TaskGroup& both) {
 // A write is accepted even if it is canceled. If it fails, the response may say more: for example
 // that the body is too long.
 Task<> HttpClientConnection::send_piece() {
+  const WaitingFor step("the server to read the request");
   const std::string_view piece = upload_->take();
   sending_ = upload_->is_done() ? Sending::done : Sending::writes;
   try {

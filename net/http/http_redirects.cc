@@ -96,7 +96,8 @@ std::optional<HttpClientRequest> redirected(const HttpClientRequest& request, in
     std::string name(header.name);
     std::ranges::transform(name, name.begin(), to_lower);
     const bool is_of_old_method = (becomes_get && name.starts_with("content-")) ||
-                                  (next.method() != request.method() && is_condition(name));
+                                  (next.method() != request.method() &&
+                                   (is_condition(name) || name.ends_with("method-override")));
     if (!is_of_old_method && (is_same_host || is_for_any_host(name)))
       next.set_header(header.name, header.value);
   }

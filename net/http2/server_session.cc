@@ -92,7 +92,7 @@ void Http2ServerSession::retire_if_blocked() {
   const auto may_last = [](const Http2Stream* each) {
     return static_cast<const Http2Exchange*>(each)->is_known_to_stream();
   };
-  if (std::ranges::all_of(streams(), may_last)) retire();
+  if (2 * std::ranges::count_if(streams(), may_last) > std::ssize(streams())) retire();
 }
 
 Task<> Http2ServerSession::read_all(std::string buffer) {

@@ -90,13 +90,14 @@ class Link {
   }
   // Whether a statement has failed because its transaction, its session or the server is read-only.
   [[nodiscard]] bool has_refused_write() const { return has_refused_write_; }
-  // Servers before version 14, and some proxies, do not say.
-  [[nodiscard]] bool says_it_is_writable() const {
-    const auto is_off = [this](const char* name) {
+  // Returns    nothing for servers before version 14, and for some proxies.
+  [[nodiscard]] std::optional<bool> is_writable() const {
+    for (const char* name : {"in_hot_standby", "default_transaction_read_only"}) {
       const char* const value = PQparameterStatus(raw(), name);
-      return value != nullptr && std::string_view(value) == "off";
-    };
-    return is_off("in_hot_standby") && is_off("default_transaction_read_only");
+      if (value == nullptr) return std::nullopt;
+      if (std::string_view(value) == "on") return false;
+    }
+    return true;
   }
   // Whether a statement has results that nobody has read.
   [[nodiscard]] bool is_active() const { return PQtransactionStatus(raw()) == PQTRANS_ACTIVE; }

@@ -66,6 +66,12 @@ inline bool has_stray_password(const std::string& name, const std::string& value
   return mentions(value, {"password=", "pwd="}) || (mark != value.npos && value.find("://") < mark);
 }
 
+// A `/` in a password ends the host of a URL. But the name of a database may have an `@`, too.
+inline bool may_split_password(const std::string& text, const Options& options) {
+  return text.starts_with("postgres") && options.contains("dbname") &&
+         options.at("dbname").find('@') != text.npos;
+}
+
 // What the text says, then the environment, then our defaults.
 inline Options parse_options(const std::string& text) {
   char* why = nullptr;
@@ -73,8 +79,7 @@ inline Options parse_options(const std::string& text) {
       PQconninfoParse(text.c_str(), &why), PQconninfoFree);
   if (parsed == nullptr) {
     const std::unique_ptr<char, void (*)(void*)> reason(why, PQfreemem);
-    if (mentions(text, {"pass", "pwd", "secret", "@", "//"}))
-      throw_malformed("the connection string");
+    if (mentions(text, {"pass", "pwd", "secret", "@"})) throw_malformed("the connection string");
     throw PostgresError(why == nullptr ? "out of memory" : why);
   }
   Options options;

@@ -100,6 +100,19 @@ class Session {
   };
   // What a new connection has to repeat, in this order.
   [[nodiscard]] const std::vector<Setting>& settings() const { return settings_; }
+  // Whether one of them makes transactions read-only.
+  [[nodiscard]] bool is_read_only() const {
+    bool is_on = false;
+    for (const Setting& each : settings_) {
+      const std::vector<std::string> words = first_words(each.sql, 16);
+      const auto has = [&words](const char* word) { return std::ranges::count(words, word) > 0; };
+      if (each.name == "default_transaction_read_only")
+        is_on = has("on") || has("true") || has("yes") || has("1");
+      if (has("characteristics"))
+        is_on = (is_on || has("only") || has("only,")) && !has("write") && !has("write,");
+    }
+    return is_on;
+  }
 
  private:
   // Going back to a savepoint is no rollback.

@@ -75,7 +75,6 @@ class Link {
   //   Canceled   throws. The reply still comes, and nobody takes it; but a command that blocks can
   //              only be withdrawn by ending the connection.
   [[nodiscard]] Task<RedisReply> command(Words words) {
-    const bool is_secret = may_have_password(words);
     const std::shared_ptr<Pending> pending = send(std::move(words));
     const ScopeGuard at_end([&] {
       if (pending->blocks_for > Duration::zero() && !pending->is_answered) {
@@ -84,13 +83,7 @@ class Link {
     });
     co_await await_reply(*pending);
     if (pending->reply.raw() == nullptr) throw RedisError(failure_, false);
-    if (pending->reply.raw()->type == REDIS_REPLY_ERROR) {
-      std::string why(*pending->reply.text());
-      const std::size_t quoted = why.starts_with("ERR unknown command") ? why.find(", with args")
-                                                                        : why.find_first_of("'`");
-      if (is_secret && quoted != why.npos) why.replace(quoted, why.npos, "...");
-      throw RedisError(why, true);
-    }
+    if (pending->reply.raw()->type == REDIS_REPLY_ERROR) throw refusal_in(*pending->reply.raw());
     co_return std::move(pending->reply);
   }
 
@@ -179,8 +172,9 @@ class Link {
     if (reply.raw()->type == kPush) return;
     Pending& pending = *waiting_.front();
     if (!pending.words.empty()) session_.answered(pending.words, reply);
-    if (reply.raw()->type == REDIS_REPLY_ERROR && reply.text()->starts_with("READONLY")) {
-      is_demoted_ = true;
+    if (reply.raw()->type == REDIS_REPLY_ERROR) {
+      const std::string_view why = *reply.text();  // before Redis 7, a script wraps the error
+      is_demoted_ |= why.starts_with("READONLY") || why.find("-READONLY ") != why.npos;
     }
     pending.reply = std::move(reply);
     pending.is_answered = has_answered_ = true;

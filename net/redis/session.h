@@ -41,11 +41,6 @@ inline bool is_unsupported(const Words& words) {
          (has_word(words, 0, {"CLIENT"}) && has_word(words, 1, {"REPLY"}));
 }
 
-// The server quotes arguments in some of its errors.
-inline bool may_have_password(const Words& words) {
-  return has_word(words, 0, {"AUTH", "HELLO", "ACL", "CONFIG", "MIGRATE"});
-}
-
 // Returns    how long a healthy server may keep the reply back; nullopt if it does not block.
 inline std::optional<Duration> blocking_time_of(const Words& words) {
   const auto time_of = [](const std::string& text, double units_per_second) {

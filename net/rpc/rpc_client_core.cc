@@ -151,6 +151,7 @@ Task<> RpcClientCore::wait_and_repeat(RpcCall& call, PooledBuffer& request) {
 Task<> RpcClientCore::send(PooledBuffer notification) {
   if (has_ended_unseen()) co_await closed();
   check_open(notification);
+  const WaitingFor step("the server to read a notification");
   co_await link_->send(notification.bytes());
 }
 

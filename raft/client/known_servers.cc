@@ -19,7 +19,7 @@ Task<> KnownServer::connect(const ClientOptions& options, TimePoint dial_until,
     const net::Connector::Attempt attempt = [this, &options, dial_until, held] {
       return dial(options, dial_until);
     };
-    co_await connector.carry_out(attempt);
+    co_await connector.carry_out(address.to_string(), attempt);
     turn = std::move(*held);
   }
   connection = client;

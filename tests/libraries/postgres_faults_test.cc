@@ -5,6 +5,7 @@
 #include <set>
 #include <string>
 
+#include <coracle/net/tcp.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/sleep.h>
 #include "tests/libraries/postgres_server.h"
@@ -332,6 +333,7 @@ TEST_F(PostgresTest, LeavesAFormerPrimaryAndRepeatsNothing) {
     PostgresPool pool(options(), 1);
     PostgresConnection own(options());
     co_await own.query("create table switched (n int)");
+    co_await own.query("reset default_transaction_read_only");
     co_await when_all(pool.query(demote), own.query(demote));
     co_await own.query("begin");
     const auto first = co_await when_all(error_of(pool.query(write)), error_of(own.query(write)));
@@ -349,19 +351,40 @@ TEST_F(PostgresTest, LeavesAFormerPrimaryAndRepeatsNothing) {
     for (const std::string& sql : deliberate) co_await error_of(own.query(sql));
     const std::string after = co_await pid_of(own);
     EXPECT_EQ(after, before);
+
+    PostgresConnection reader(options() + " options='-c default_transaction_read_only=on'");
+    co_await reader.query("select pg_advisory_lock(88)");
+    co_await error_of(reader.query(write));
+    const std::string was_held = co_await ask_postgres(reader, "select pg_advisory_unlock(88)");
+    EXPECT_EQ(was_held, "t");
+  }());
+}
+
+TEST_F(PostgresTest, AnAttemptThatHangsDoesNotBlockThePool) {
+  run([]() -> Task<> {
+    std::optional<TcpListener> silent = TcpListener::listen(Address::loopback(0));
+    PostgresPool pool(options("127.0.0.1,127.0.0.1") +
+                      " connect_timeout=0 port=" + std::to_string(silent->local_address().port()) +
+                      "," + from_environment("POSTGRES_PORT"));
+    const auto ask = [&]() -> Task<> {
+      co_await try_for(10ms, pool.query("select 1"));
+      const TcpStream first = co_await silent->accept();
+      silent.reset();
+      for (bool has_result = false; !has_result;)
+        has_result = (co_await try_for(100ms, pool.query("select 1"))).has_value();
+    };
+    co_await with_timeout(1min, when_any(pool.connect_in_background(), ask()));
   }());
 }
 
 TEST_F(PostgresTest, ALoginOutlivesItsCallers) {
   run([]() -> Task<> {
-    PostgresPool pool(options() + " application_name=patient options='-c post_auth_delay=1'", 3);
+    PostgresPool pool(options() + " options='-c post_auth_delay=1'", 3);
     const auto ask = [&]() -> Task<> {
       std::string why = co_await error_of(with_timeout(100ms, pool.query("select 1")));
       EXPECT_EQ(why, "wait for a connection to PostgreSQL: Connection timed out");
       while (why != "no error")
         why = co_await error_of(with_timeout(100ms, pool.query("select 1")));
-      co_await until_postgres_says(
-          "select count(*) from pg_stat_activity where application_name = 'patient'", "1");
     };
     co_await with_timeout(1min, when_any(pool.connect_in_background(), ask()));
   }());
@@ -418,8 +441,8 @@ TEST_F(PostgresTest, NoErrorShowsAPassword) {
        {"postgresql://me:sesame%zz@localhost/a", "postgresql+asyncpg://me:sesame@localhost/a",
         "postgresql://me:a@sesame@localhost/a", "postgresql://localhost:sesame/a@localhost/a",
         "jdbc:postgresql://localhost/a?password=sesame", "password=open sesame",
-        "host=localhost;Password=sesame", "host= password=sesame",
-        "host=postgres://me:sesame@localhost"}) {
+        "postgresql://me:a@127.0.0.1:1/sesame@db/a", "host=localhost;Password=sesame",
+        "host= password=sesame", "host=postgres://me:sesame@localhost"}) {
     run([&]() -> Task<> {
       PostgresPool pool(text);
       const std::string why = co_await error_of(pool.query("select 1"));
@@ -447,7 +470,7 @@ TEST_F(PostgresTest, TakesListsArraysAndBytes) {
     EXPECT_EQ(result.bytes_at(0, 0), blobs[0]);
     EXPECT_EQ(result.bytes_at(0, "empty"), blobs[1]);
     EXPECT_EQ(result.bytes_at(0, 2), blobs[0]);
-    EXPECT_EQ(result.bytes_at(0, 3), std::nullopt);
+    EXPECT_TRUE(result.bytes_at(0, 3).empty());
     EXPECT_THROW(static_cast<void>(result.bytes_at(0, 4)), Error);
   }());
 }

@@ -412,7 +412,7 @@ TEST_F(RedisTest, TakesListsAndBytesAndChecksTypes) {
     co_await redis.command("MSET", numbers, "raw", bytes);
     RedisReply reply = co_await redis.command(words);
     EXPECT_THROW(static_cast<void>(reply.as_integer()), Error);
-    const std::vector<RedisReply> all = reply.as_list().value();
+    const std::vector<RedisReply> all = reply.as_list();
     reply = co_await redis.command("INCR", "n2");
     EXPECT_EQ(reply.as_integer(), -1);
     EXPECT_THROW(static_cast<void>(reply.as_text()), Error);
@@ -431,10 +431,13 @@ TEST_F(RedisTest, NoErrorShowsAPassword) {
   run([]() -> Task<> {
     TestRedis redis;
     Redis by_url("redis://:sesame@localhost", redis_port());
-    const auto all = co_await when_all(error_of(redis.command("HELLO", 2, "sesame")),
-                                       error_of(redis.command("ACL", "SETUSER", "a", "<sesame")),
-                                       error_of(by_url.command("PING")));
-    for (const std::string& why : {std::get<0>(all), std::get<1>(all), std::get<2>(all)})
+    const auto all =
+        co_await when_all(error_of(redis.command("HELLO", 2, "sesame")),
+                          error_of(redis.command("ACL", "SETUSER", "a", "<sesame")),
+                          error_of(by_url.command("PING")), error_of(redis.command("AUTH sesame")),
+                          error_of(redis.command("HELO", 3, "AUTH", "me", "sesame")));
+    for (const std::string& why :
+         {std::get<0>(all), std::get<1>(all), std::get<2>(all), std::get<3>(all), std::get<4>(all)})
       EXPECT_TRUE(why != "no error" && why.find("sesame") == why.npos) << why;
   }());
 }
@@ -488,7 +491,18 @@ TEST_F(RedisTest, AMaximumAgeKeepsOrderSettingsAndTransactions) {
     co_await when_all(redis.command("MULTI"), redis.command("MOVE", "aged", 0));
     co_await try_for(1ms, redis.connect_in_background());
     const RedisReply done = co_await redis.command("EXEC");
-    EXPECT_EQ(done.as_list().value().at(0).as_integer(), 1);
+    EXPECT_EQ(done.as_list().at(0).as_integer(), 1);
+  }());
+}
+
+TEST_F(RedisTest, LeavesAFormerPrimaryAfterTheErrorOfAnOldScript) {
+  run([]() -> Task<> {
+    TestRedis redis;
+    const RedisReply before = co_await redis.command("CLIENT", "ID");
+    co_await error_of(
+        redis.command("EVAL", "return {err='ERR Error running script: -READONLY You'}", 0));
+    const RedisReply after = co_await redis.command("CLIENT", "ID");
+    EXPECT_NE(before.number(), after.number());
   }());
 }
 

@@ -139,7 +139,7 @@ if(TARGET coracle_grpc)
   add_library(grpc_interop STATIC grpc/interop_client.cc grpc/interop_service.cc)
   coracle_compile_options(grpc_interop)
   coracle_add_grpc(grpc_interop grpc/interop.proto IMPORT_DIRS grpc)
-  coracle_test(grpc_tests SOURCES grpc/calls_test.cc grpc/channel_test.cc grpc/long_life_test.cc
+  coracle_test(grpc_tests SOURCES grpc/calls_test.cc grpc/channel_test.cc grpc/client_life_test.cc
     grpc/service_test.cc USES net_sim program tls)
   coracle_app(grpc_partner SOURCES grpc/grpc_partner.cc USES tls)
   foreach(target grpc_interop grpc_partner)

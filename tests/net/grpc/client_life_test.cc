@@ -10,8 +10,8 @@
 namespace coracle::net {
 namespace {
 
-struct LongLife : testing::Test, GrpcWorld {
-  LongLife() {
+struct ClientLife : testing::Test, GrpcWorld {
+  ClientLife() {
     a.options().log_sink = [this](std::string_view line) { logged += line; };
     prepare = [this](GrpcServer& server) {
       server.http().get("/", [](HttpRequest&) { return "hello"; });
@@ -19,7 +19,7 @@ struct LongLife : testing::Test, GrpcWorld {
           [this](const HttpRequest& request, HttpResponse&) { peers.insert(request.peer_name()); });
     };
   }
-  ~LongLife() override { other.end_all(); }
+  ~ClientLife() override { other.end_all(); }
 
   // Starts a further server.
   void serve_other(const std::function<Task<>(Stream)>& handler, const Encryption* tls = nullptr) {
@@ -44,7 +44,7 @@ struct LongLife : testing::Test, GrpcWorld {
 
 // ---- Connecting ----
 
-TEST_F(LongLife, ConnectingOutlivesAnHttpRequest) {
+TEST_F(ClientLife, ConnectingOutlivesAnHttpRequest) {
   set_latency(100ms);
   run([&](Client) -> Task<> {
     for (const Http2* version : versions) {
@@ -57,7 +57,7 @@ TEST_F(LongLife, ConnectingOutlivesAnHttpRequest) {
   });
 }
 
-TEST_F(LongLife, ARequestOutlivesTheTaskThatConnects) {
+TEST_F(ClientLife, ARequestOutlivesTheTaskThatConnects) {
   set_latency(100ms);
   run([&](Client) -> Task<> {
     for (const Http2* version : versions) {
@@ -69,22 +69,28 @@ TEST_F(LongLife, ARequestOutlivesTheTaskThatConnects) {
   });
 }
 
-TEST_F(LongLife, AbandonedAttemptsAreBoundedAndLogged) {
+TEST_F(ClientLife, AbandonedAttemptsAreBoundedAndLogged) {
   network.cut(a, b);
+  network.link(a, c, {.latency = exactly(100ms)});
   run([&](Client) -> Task<> {
     HttpClient client;
     const auto ask = [&]() -> Task<> {
       for (int i = 0; i < 200; ++i) co_await try_for(1ms, client.get(url));
+      co_await try_for(50ms, client.get("http://c:7000/"));
+      co_await sleep_for(1s);
+      const auto of_healthy_host = co_await try_for(250ms, client.get("http://c:7000/"));
+      EXPECT_TRUE(of_healthy_host);
       co_await sleep_for(1min);
     };
     co_await when_any(client.connect_in_background(), ask());
   });
-  EXPECT_HAS(logged,
-             R"(cannot_connect error="wait for a connection: Connection timed out" count=64)");
-  EXPECT_EQ(logged.find("count=128"), logged.npos);
+  EXPECT_HAS(
+      logged,
+      R"(cannot_connect server="10.0.0.2:7000" error="wait for a connection: Connection timed out" count=16)");
+  EXPECT_EQ(logged.find("count=32"), logged.npos);
 }
 
-TEST_F(LongLife, ConnectingOutlivesACallOfACluster) {
+TEST_F(ClientLife, ConnectingOutlivesACallOfACluster) {
   network.link(a, other, {.latency = exactly(50ms)});
   int accepted = 0;
   serve_other([&](Stream) -> Task<> {
@@ -100,10 +106,13 @@ TEST_F(LongLife, ConnectingOutlivesACallOfACluster) {
     co_await when_any(client.connect_in_background(), ask());
     EXPECT_EQ(accepted, 1);
     EXPECT_EQ(network.connections(), 0);
+    co_await when_all(try_for(10ms, client.connect_in_background()),
+                      try_for(200ms, client.members()));
+    EXPECT_EQ(accepted, 2) << "the caller takes over";
   });
 }
 
-TEST_F(LongLife, ATimeoutNamesItsStep) {
+TEST_F(ClientLife, ATimeoutNamesItsStep) {
   serve_other(stay_silent);
   network.cut(a, c);
   on_b.on_empty_call = taking(1h);
@@ -144,7 +153,7 @@ TEST_F(LongLife, ATimeoutNamesItsStep) {
   });
 }
 
-TEST_F(LongLife, TargetsOfOtherLibrariesWork) {
+TEST_F(ClientLife, TargetsOfOtherLibrariesWork) {
   run([&](Client) -> Task<> {
     const std::vector<std::string> targets{"dns:b:7000", "DNS:///b:7000", "passthrough:///b:7000",
                                            "ipv4:10.0.0.2:1," + addresses};
@@ -155,11 +164,12 @@ TEST_F(LongLife, TargetsOfOtherLibrariesWork) {
     GrpcChannel without_port("dns:///b");
     co_await expect_outcome("UNAVAILABLE: b:443", Client(without_port).EmptyCall(Empty()));
   });
-  EXPECT_NO_THROW(GrpcChannel("ipv6:::1,ipv6:[::1]:5,unix-abstract:a"));
+  EXPECT_NO_THROW(GrpcChannel("ipv6:::1,::2,[::1]:5"));
+  EXPECT_NO_THROW(GrpcChannel("unix-abstract:a"));
   EXPECT_THROW(GrpcChannel("dns://10.0.0.53/b:7000"), Error);
 }
 
-TEST_F(LongLife, AlpnBindsTheServer) {
+TEST_F(ClientLife, AlpnBindsTheServer) {
   Certificates certificates;
   certificates.issue_for("server", {"db.test"});
   const Tls tls(certificates.options("server"));
@@ -198,7 +208,7 @@ TEST_F(LongLife, AlpnBindsTheServer) {
 
 // ---- Ending ----
 
-TEST_F(LongLife, IdleConnectionsAreClosedWithoutAnotherRequest) {
+TEST_F(ClientLife, IdleConnectionsAreClosedWithoutAnotherRequest) {
   server_options.http.idle_max = 10s;
   run([&](Client stub) -> Task<> {
     const auto open = [] { return BackEnd::current().statistics().connections.value(); };
@@ -216,7 +226,7 @@ TEST_F(LongLife, IdleConnectionsAreClosedWithoutAnotherRequest) {
   });
 }
 
-TEST_F(LongLife, AnRpcClientSeesTheEndBehindALateReply) {
+TEST_F(ClientLife, AnRpcClientSeesTheEndBehindALateReply) {
   serve_other([](Stream peer) -> Task<> {
     RpcServer server;
     server.handle("slow", []() -> Task<> { co_await sleep_for(1s); });
@@ -224,20 +234,21 @@ TEST_F(LongLife, AnRpcClientSeesTheEndBehindALateReply) {
   });
   run([&](Client) -> Task<> {
     RpcClient client = co_await RpcClient::connect(at_other);
+    const RpcClient unused = co_await RpcClient::connect(at_other);
     co_await try_for(10ms, client.call("slow"));
     co_await sleep_for(1500ms);
     EXPECT_TRUE(client.is_open());
     co_await sleep_for(1s);
-    EXPECT_FALSE(client.is_open());
+    EXPECT_FALSE(client.is_open() || unused.is_open());
     const std::string why = co_await error_of(client.notify("slow"));
     EXPECT_HAS(why, "the server closed the connection");
   });
 }
 
-struct LongLifeOnSide : LongLife, testing::WithParamInterface<bool> {};
-INSTANTIATE_TEST_SUITE_P(Both, LongLifeOnSide, testing::Bool());
+struct ClientLifeOnSide : ClientLife, testing::WithParamInterface<bool> {};
+INSTANTIATE_TEST_SUITE_P(Both, ClientLifeOnSide, testing::Bool());
 
-TEST_P(LongLifeOnSide, AMaximumAgeMovesCallsAndInterruptsNone) {
+TEST_P(ClientLifeOnSide, AMaximumAgeMovesCallsAndInterruptsNone) {
   (GetParam() ? server_options.http2 : channel_options.http2).age_max = 10s;
   set_latency(20ms);
   network.set_addresses("service", {at_b});
@@ -260,7 +271,7 @@ TEST_P(LongLifeOnSide, AMaximumAgeMovesCallsAndInterruptsNone) {
 
 // ---- Streams, pings and metadata ----
 
-TEST_F(LongLife, SubscriptionsThatFillAConnectionRetireItButSlowCallsDoNot) {
+TEST_F(ClientLife, SubscriptionsThatFillAConnectionRetireItButSlowCallsDoNot) {
   server_options.http2.streams_max = 2;
   on_b.on_empty_call = taking(3s);
   on_b.on_duplex = [](GrpcReader<proto::StreamRequest>,
@@ -280,7 +291,7 @@ TEST_F(LongLife, SubscriptionsThatFillAConnectionRetireItButSlowCallsDoNot) {
   });
 }
 
-TEST_F(LongLife, QuietStreamsDoNotSlowOthers) {
+TEST_F(ClientLife, QuietStreamsDoNotSlowOthers) {
   set_latency(25ms);
   on_b.on_duplex = [](GrpcReader<proto::StreamRequest> requests,
                       GrpcWriter<proto::Piece> replies) -> Task<> {
@@ -301,7 +312,7 @@ TEST_F(LongLife, QuietStreamsDoNotSlowOthers) {
   });
 }
 
-TEST_F(LongLife, PingsKeepTheirIntervalWhichDoublesAfterAComplaint) {
+TEST_F(ClientLife, PingsKeepTheirIntervalWhichDoublesAfterAComplaint) {
   using namespace by_hand;
   std::string seconds;
   serve_other([&](Stream peer) -> Task<> {
@@ -326,7 +337,7 @@ TEST_F(LongLife, PingsKeepTheirIntervalWhichDoublesAfterAComplaint) {
   EXPECT_HAS(logged, "grpc_too_many_pings ping_after=4s");
 }
 
-TEST_F(LongLife, MetadataCanBePassedOnOrIsRefusedWithAStatus) {
+TEST_F(ClientLife, MetadataCanBePassedOnOrIsRefusedWithAStatus) {
   on_b.on_empty_call = [](GrpcContext& call) -> Task<> {
     for (const auto& [key, value] : call.metadata().all()) call.trailers.add(key, value);
     co_return;
@@ -355,7 +366,7 @@ TEST_F(LongLife, MetadataCanBePassedOnOrIsRefusedWithAStatus) {
 
 // ---- Requests keep their meaning ----
 
-TEST_F(LongLife, ARedirectKeepsConditionsButNoCredentials) {
+TEST_F(ClientLife, ARedirectKeepsConditionsButNoCredentials) {
   prepare = [](GrpcServer& server) {
     server.http().put("/{status}", [](HttpRequest& request) {
       return HttpResponse(std::stoi(request.parameter("status")))
@@ -372,8 +383,9 @@ TEST_F(LongLife, ARedirectKeepsConditionsButNoCredentials) {
   };
   const auto put = [&](const char* status) {
     HttpClientRequest request("PUT", url + status, "body");
-    for (const char* name : {"If-Match", "x-goog-if-generation-match", "Content-Range",
-                             "Idempotency-Key", "Authorization", "X-Api-Key", "X-Verify"})
+    for (const char* name :
+         {"If-Match", "x-goog-if-generation-match", "Content-Range", "Idempotency-Key",
+          "Authorization", "X-Api-Key", "X-Verify", "X-HTTP-Method-Override"})
       request.set_header(name, "v");
     return request;
   };
@@ -381,12 +393,13 @@ TEST_F(LongLife, ARedirectKeepsConditionsButNoCredentials) {
     HttpClient client({.redirects_max = 1});
     const auto both = co_await when_all(client.send(put("307")), client.send(put("303")));
     EXPECT_EQ(std::get<0>(both).body(),
-              "If-Match x-goog-if-generation-match Content-Range Idempotency-Key ");
+              "If-Match x-goog-if-generation-match Content-Range Idempotency-Key "
+              "X-HTTP-Method-Override ");
     EXPECT_EQ(std::get<1>(both).body(), "Idempotency-Key ");
   });
 }
 
-TEST_F(LongLife, ASubprotocolMayBeAHeaderAndAnyTextAPartOfTheUrl) {
+TEST_F(ClientLife, ASubprotocolMayBeAHeaderAndAnyTextAPartOfTheUrl) {
   std::string text;
   for (int byte = 0; byte < 256; ++byte) text += static_cast<char>(byte);
   std::string seen;
