@@ -6,8 +6,8 @@ import textwrap
 from xml.etree import ElementTree
 
 # The structs that get a table.
-OPTIONS = re.compile(r".*(Options|Limits|Lifetime)|raft::(Timing|Replication)|net::KeepAlive|Backoff"
-                     r"|net::sim::Link|sim::DiskDelays")
+OPTIONS = re.compile(r".*(Options|Limits|Lifetime)|raft::(Timing|Replication)|net::KeepAlive"
+                     r"|Backoff|net::sim::Link|sim::DiskDelays")
 FIRST = ["raft::Options", "raft::Replication", "raft::Timing"]  # in their layer
 LAYERS = ["runtime", "net", "raft"]
 UNITS = {"microseconds": "µs", "milliseconds": "ms", "seconds": "s", "minutes": "min", "hours": "h",
