@@ -308,7 +308,9 @@ class Service : public Program {
     });
   }
 
-  // Returns    the state in ServiceServer::machine(). Read it within Node::read_state().
+  // Returns    the state in ServiceServer::machine(). Read it within Node::read_state(). A struct
+  //            without run_on_thread() may also be read between a barrier of Node and the next
+  //            await.
   [[nodiscard]] static const Data& state_in(const StateMachine& machine) {
     if constexpr (kIsMachine) {
       return static_cast<const Data&>(machine);

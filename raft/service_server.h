@@ -62,6 +62,9 @@ class ServiceServer {
   ServiceServer(const ServiceServer&) = delete;
   ServiceServer& operator=(const ServiceServer&) = delete;
 
+  // Returns    the flags of `serve`, after Program::configure(). `api` has the port that the system
+  //            has chosen, if the flag left that open.
+  [[nodiscard]] const ServerSetup& setup() const { return setup_; }
   [[nodiscard]] Node& node() { return node_; }
   [[nodiscard]] StateMachine& machine() { return machine_; }
   [[nodiscard]] ClientService& clients() { return clients_; }
@@ -118,7 +121,7 @@ class ServiceServer {
   ServiceServer(const service_detail::Definition& service, Node& node, StateMachine& machine,
                 net::RpcServer& rpc, const net::HttpServerOptions& api = {});
   // Calls the functions of Program::on_start().
-  void start(TaskGroup& tasks);
+  void start(TaskGroup& tasks, ServerSetup setup = {});
 
   // Carry out a request, which is not borrowed; and turn the result of that into a packed reply.
   [[nodiscard]] Task<SharedBytes> begin(const service_detail::Method& method, const void* request,
@@ -147,6 +150,7 @@ class ServiceServer {
   net::WebSocketOptions websocket_options_;
   net::Metrics metrics_;
   std::shared_ptr<service_detail::AccessControl> access_;
+  ServerSetup setup_;
   TaskGroup* tasks_ = nullptr;
   Semaphore long_reads_{2};  // the other two threads of their pool are for commands and snapshots
 };

@@ -99,6 +99,7 @@ Task<Clients::Done> Clients::propose_entry(EntryKind kind, SharedBytes data, Bus
   try {
     Done done = co_await repeat_proposal(kind, std::move(data), if_busy, term);
     node_.statistics.proposals.seconds.observe(now() - began);
+    own_index_ = std::max(own_index_, done.index);
     co_return done;
   } catch (...) {
     node_.statistics.proposals.count_failure();
@@ -245,6 +246,7 @@ void Clients::end() {
   node_.room.notify_all();
   node_.applied.notify_all();
   node_.read_confirmed.notify_all();
+  node_.leader_unknown.notify_all();
 }
 
 // ---- Reads ----
@@ -285,6 +287,30 @@ Task<> Clients::confirm_read() {
 }
 
 Task<> Clients::local_read_barrier() { return applied_up_to(state_.commit_index()); }
+
+Task<> Clients::await_own_commands() {
+  const LogIndex index = own_index_;
+  while (index > state_.commit_index() && state_.leader() != kNobody && !node_.ended)
+    co_await node_.read_confirmed.wait();
+  if (index > state_.commit_index()) co_await confirm_read();
+  co_await await_applied(index);
+}
+
+Task<LogIndex> Clients::await_applied(LogIndex index) {
+  co_await applied_up_to(index);
+  if (node_.ended) throw NotLeader("read", kNobody);
+  co_return state_.applied_index();
+}
+
+Task<> Clients::await_no_leader(TimeSpan span) {
+  for (bool has_one = true; has_one && !node_.ended;) {
+    if (state_.leader() != kNobody) {
+      co_await node_.leader_unknown.wait();
+    } else {
+      has_one = co_await node_.leader_changed.wait_until(deadline_after(now(), span));
+    }
+  }
+}
 
 Task<> Clients::applied_up_to(LogIndex index) {
   // While a snapshot replaces the state, the applied index is below the log's beginning.

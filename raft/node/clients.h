@@ -40,6 +40,9 @@ class Clients {
   [[nodiscard]] Task<> read_barrier();
   [[nodiscard]] Task<> confirm_read();  // the same, but the statistics do not count it
   [[nodiscard]] Task<> local_read_barrier();
+  [[nodiscard]] Task<> await_own_commands();
+  [[nodiscard]] Task<LogIndex> await_applied(LogIndex index);
+  [[nodiscard]] Task<> await_no_leader(TimeSpan span);
   [[nodiscard]] std::size_t pending_bytes() const {
     return state_.proposals().bytes() + leader_.bytes();
   }
@@ -98,6 +101,7 @@ class Clients {
   LogThrottle keys_full_;
   LogThrottle replies_dropped_;
   LogPosition dropping_{};  // the last entry that drops results
+  LogIndex own_index_ = 0;  // the last entry whose result a proposal on this server has got
 };
 
 }  // namespace coracle::raft

@@ -59,6 +59,7 @@ class NodeCore {
   Applier applier;
   Statistics statistics;
   Condition leader_changed;  // a leader was elected, or heard for the first time
+  Condition leader_unknown;  // this server knows no leader
   State state;
   Watchdog watchdog{state, applier.call()};
   WallClocks wall_clocks{state};

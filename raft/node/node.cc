@@ -23,6 +23,8 @@ Task<> Node::await_leader_after(Term term, TimePoint deadline) {
   return server_->await_leader_after(term, deadline);
 }
 
+Task<> Node::await_no_leader(TimeSpan span) { return server_->clients_.await_no_leader(span); }
+
 Status Node::status() const { return server_->status(); }
 
 Task<SharedBytes> Node::propose(SharedBytes command) {
@@ -61,6 +63,12 @@ Task<> Node::close_session(SessionId session) { return server_->clients_.close_s
 Task<> Node::read_barrier() { return server_->clients_.read_barrier(); }
 
 Task<> Node::local_read_barrier() { return server_->clients_.local_read_barrier(); }
+
+Task<> Node::await_own_commands() { return server_->clients_.await_own_commands(); }
+
+Task<LogIndex> Node::await_applied(LogIndex index) {
+  return server_->clients_.await_applied(index);
+}
 
 Task<> Node::lead_with(std::function<Task<>(Leadership)> task) {
   return server_->leader_tasks_.run(std::move(task));

@@ -179,6 +179,7 @@ void Node::Server::batch_advanced() {
   if (state_.lacks_entries_for_followers()) snapshot_sender_.is_needed();
   if (state_.needs_checkpoint()) checkpoint_needed_.notify_one();
   if (!state_.dismissal().empty()) dismissed_.notify_one();
+  if (state_.leader() == kNobody) core_.leader_unknown.notify_all();
   wake_senders();
   core_.read_confirmed.notify_all();
   core_.room.notify_all();
@@ -353,7 +354,9 @@ Status Node::Server::status() const {
                 .watches = watches_.waiting(),
                 .idempotency_key_bytes = core_.applier.keys().bytes(),
                 .disk_use = core_.storage.used_percent(),
-                .comparisons = comparisons_->status()};
+                .comparisons = comparisons_->status(),
+                .cluster = state_.identity().cluster,
+                .configuration = state_.members().members};
   const SnapshotFolder* const folder = core_.storage.snapshots();
   if (folder != nullptr && !folder->kept().empty()) {
     status.snapshot_index = folder->kept().back().header.position.index;

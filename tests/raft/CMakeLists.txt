@@ -105,6 +105,7 @@ coracle_test(raft_service_tests
   SOURCES
     service/clocks_test.cc
     service/database_test.cc
+    service/local_waits_test.cc
     service/map_events_test.cc
     service/quick_start_test.cc
     service/timer_store_test.cc

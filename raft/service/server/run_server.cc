@@ -132,7 +132,10 @@ Task<> serve_all(const Definition& service, const raft::ServerSetup& setup,
                             .encryption = setup.http_encryption,
                             .connections_max = connections_max};
   co_await task_group([&](TaskGroup& group) -> Task<> {
-    server.start(group);
+    std::optional<net::TcpListener> api;
+    raft::ServerSetup bound = setup;
+    if (setup.api) bound.api = api.emplace(net::TcpListener::listen(*setup.api)).local_address();
+    server.start(group, std::move(bound));
     group.spawn("first_commits", &ServerObserver::watch_first_commits, &observer,
                 std::ref(server.node()));
     add_http_errors(server.api());  // after those of the service, which so come first
@@ -147,15 +150,14 @@ Task<> serve_all(const Definition& service, const raft::ServerSetup& setup,
                     StatusPagesSetup{setup.members, setup.encryption, setup.http_encryption});
       group.spawn("http", &StatusPages::serve, &*pages, std::ref(*http), options);
     }
-    if (setup.api) {
-      net::TcpListener api = net::TcpListener::listen(*setup.api);
-      log_info("node={} event=serves_api address={}", setup.id, api.local_address().to_string());
+    if (api) {
+      log_info("node={} event=serves_api address={}", setup.id, api->local_address().to_string());
       options.encryption = setup.encryption;
       if (setup.encryption != nullptr && service.verify_token)
         options.encryption = &setup.encryption->with_optional_certificates();
       options.drain = kApiDrain;
       options.connections_max = api_connections_max(setup);
-      group.spawn("api", serve_api, std::ref(server.api()), std::move(api), options,
+      group.spawn("api", serve_api, std::ref(server.api()), *std::move(api), options,
                   std::ref(stopping), std::ref(group));
     }
     // It does not wait for a leader: the other servers may be started only after this one.

@@ -71,7 +71,8 @@ ServiceServer::ServiceServer(const service_detail::Definition& service, Node& no
   });
 }
 
-void ServiceServer::start(TaskGroup& tasks) {
+void ServiceServer::start(TaskGroup& tasks, ServerSetup setup) {
+  setup_ = std::move(setup);
   tasks_ = &tasks;
   for (const auto& extend : service_.on_start) extend(*this);
 }
