@@ -71,6 +71,13 @@ set_tests_properties(apps:callers apps:web_callers PROPERTIES TIMEOUT 900)
 coracle_test_part(long:examples PROGRAMS coracle feature_flags TESTS apps:callers)
 coracle_test_part(long:browser PROGRAMS coracle feature_flags TESTS apps:web_callers)
 
+if(TARGET etcd_server)
+  add_test(NAME apps:etcd COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/etcd_test.py
+    $<TARGET_FILE_DIR:coracle>)
+  set_tests_properties(apps:etcd PROPERTIES TIMEOUT 900)
+  coracle_test_part(long:examples PROGRAMS etcd_server TESTS apps:etcd)
+endif()
+
 # The next version of jobs, whose state, replies and events have a new field.
 set(jobs_source ${PROJECT_SOURCE_DIR}/apps/examples/jobs/jobs.cc)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${jobs_source})
