@@ -15,10 +15,10 @@ SUITES = {
     "server": ("integration",
                "v3_grpc v3_watch v3_lease v3_lock v3_election v3_stm v3_queue v3_barrier "
                "v3_double_barrier",
-               "cluster_direct.go logger_test.go main_test.go util_test.go"),
+               "cluster_direct.go logger_test.go util_test.go"),
     "client": ("clientv3/integration",
                "kv txn watch watch_fragment lease leasing mirror namespace",
-               "util.go logger_test.go main_test.go server_shutdown_test.go"),
+               "util.go logger_test.go server_shutdown_test.go"),
 }
 
 
