@@ -102,7 +102,12 @@ class Cluster(WithEtcd):
         self.assertEqual(json.load(self.open("/v3/kv/put", span("a"), 1, wish))["code"], 14)
         self.assertEqual(self.v3("kv/range", span("a", serializable=True))["count"], "1")
         self.cluster.stop(1)
-        self.assertEqual(next(patient)["error"]["message"], "etcdserver: server stopped")
+        self.assertEqual(next(patient)["error"],
+                         {"grpc_code": 14, "http_code": 503, "http_status": "Service Unavailable",
+                          "message": "etcdserver: server stopped"})
+        self.start(1)  # it may not know yet that its last write is committed
+        self.ask("/livez")
+        self.assertEqual(self.open("/v3/kv/range", span("a", serializable=True)).status, 503)
 
 
 class Alone(WithEtcd):
@@ -121,6 +126,27 @@ class Alone(WithEtcd):
         self.assertEqual(self.v3("kv/put", {"key": "not base64!"})["code"], 3)
         page = {"Origin": "http://other.example", "Content-Type": "text/plain"}
         self.assertEqual(self.open("/v3/kv/put", span("a"), 1, page).status, 415)
+
+    def test_a_small_request_cannot_ask_for_gigabytes(self):
+        self.begin(1)
+        reads = [{"request_txn": {"success": [{"request_range": span("a")}] * 60}}] * 60
+        large = put("a", "x" * 1_000_000)
+        self.assertIn("too much data", self.txn(large, *reads)["error"])
+        self.assertEqual(self.txn(large, reads[0]["request_txn"]["success"][0])["header"]
+                         ["revision"], "2")
+        self.assertIn("too much data", self.txn(*reads)["error"])
+
+    def test_a_slow_watcher_gets_responses_that_any_client_accepts(self):
+        self.begin(1)
+        watch = self.watch(span("a"))
+        for _ in range(100):
+            self.txn(put("a", "x" * 200_000))
+        versions = []
+        while len(versions) < 100:
+            events = next(watch)["events"]
+            self.assertLess(len(events), 20)
+            versions += (int(each["kv"]["version"]) for each in events)
+        self.assertEqual(versions, list(range(1, 101)))
 
     def test_compaction_makes_room(self):
         self.begin(1, ["--quota", "1MB"])
@@ -170,6 +196,13 @@ class Alone(WithEtcd):
         self.assertEqual([each["kv"]["mod_revision"] for each in next(watch)["events"]], ["3", "3"])
         self.assertEqual(self.v3("lease/timetolive", {"ID": lease})["TTL"], "-1")
         self.assertNotIn("TTL", self.v3("lease/keepalive", {"ID": lease})["result"])
+
+    def test_leases_count_against_the_quota_and_are_listed_by_expiry(self):
+        self.begin(1, ["--quota", "2KB"])
+        replies = [self.v3("lease/grant", {"TTL": 9000 - 600 * each}) for each in range(9)]
+        self.assertIn("database space exceeded", replies[-1]["error"])
+        self.assertEqual(self.v3("lease/leases", {})["leases"],
+                         [{"ID": each["ID"]} for each in reversed(replies) if "ID" in each])
 
     def test_simulation(self):
         self.assertIn("6 passed", self.command("simulate", "--seed", 1, "--seeds", 6))

@@ -21,7 +21,7 @@ Response only_part(pb::TxnResponse whole, Response* (pb::ResponseOp::*part)()) {
 
 Task<> Api::run() {
   try {
-    co_await when_all(member.run(), watches_.run());
+    co_await when_all(member.run(), watches.run());
   } catch (const raft::NotLeader&) {
     // The node has ended, and reports why.
   }
@@ -71,9 +71,7 @@ Task<pb::TxnResponse> Api::txn(Client& client, const pb::TxnRequest& request) {
   if (puts || deletes) {
     const Write write{encode(request)};
     if (write.txn.size() > member.settings.request_bytes_max.bytes) fail(kTooLarge);
-    co_await member.node.local_read_barrier();
-    if (puts && member.store().history.bytes + write.txn.size() > member.settings.quota.bytes)
-      fail(kNoSpace);
+    if (puts) co_await member.check_quota(write.txn.size());
     response = decode<pb::TxnResponse>(co_await member.commit(client, write));
   } else {
     Task<> barrier = may_be_stale ? member.node.local_read_barrier() : member.catch_up(client);
@@ -92,6 +90,7 @@ Task<pb::TxnResponse> Api::read(Client& client, const pb::TxnRequest& request) {
   if (bytes && *bytes <= kSmallBytesMax) co_return evaluate(request, history);
   History copy = history;
   if (!bytes) bytes = co_await coracle::run_blocking([&] { return response_bytes(request, copy); });
+  if (*bytes > kReadBytesMax) fail(kResponseTooLarge);
   co_await client.reserve_response(*bytes);
   co_return co_await coracle::run_blocking(
       [&] { return evaluate(request, std::exchange(copy, {})); });
@@ -108,7 +107,7 @@ Task<pb::CompactionResponse> Api::compact(Client& client, const pb::CompactionRe
 }
 
 Task<> Api::watch(Client& client, const WatchStreams& streams) {
-  co_await when_any(watches_.serve(client, streams), member.guard_stream(client));
+  co_await when_any(watches.serve(client, streams), member.guard_stream(client));
 }
 
 // ---- Leases ----
@@ -116,6 +115,7 @@ Task<> Api::watch(Client& client, const WatchStreams& streams) {
 Task<pb::LeaseGrantResponse> Api::grant(Client& client, const pb::LeaseGrantRequest& request) {
   Grant command{.id = request.id(), .seconds = request.ttl()};
   if (command.id == 0) command.id = 1 + static_cast<LeaseId>(coracle::rng().below(INT64_MAX));
+  co_await member.check_quota(0);
   const std::int64_t seconds = co_await member.commit(client, command);
   auto response = co_await blank<pb::LeaseGrantResponse>();
   response.set_id(command.id);
@@ -167,6 +167,7 @@ Task<pb::LeaseTimeToLiveResponse> Api::time_to_live(Client& client,
                                                     const pb::LeaseTimeToLiveRequest& request) {
   const TimeLeft command{request.id()};
   const auto seconds = co_await member.commit(client, command);
+  if (request.keys()) co_await member.catch_up(client);
   auto response = co_await blank<pb::LeaseTimeToLiveResponse>();
   response.set_id(request.id());
   response.set_ttl(seconds.first);
@@ -181,7 +182,11 @@ Task<pb::LeaseTimeToLiveResponse> Api::time_to_live(Client& client,
 Task<pb::LeaseLeasesResponse> Api::leases(Client& client, const pb::LeaseLeasesRequest&) {
   co_await member.catch_up(client);
   auto response = co_await blank<pb::LeaseLeasesResponse>();
-  for (const auto& [id, lease] : member.store().leases) response.add_leases()->set_id(id);
+  std::vector<std::pair<std::chrono::duration<double>, LeaseId>> by_expiry;
+  for (const auto& [id, lease] : member.store().leases)
+    by_expiry.emplace_back(lease.renewed + std::chrono::duration<double>(lease.seconds), id);
+  std::ranges::sort(by_expiry);
+  for (const auto& [expiry, id] : by_expiry) response.add_leases()->set_id(id);
   co_return response;
 }
 
@@ -207,7 +212,7 @@ Task<pb::StatusResponse> Api::status(Client&, const pb::StatusRequest&) {
   auto response = co_await blank<pb::StatusResponse>();
   const raft::Status own = member.node.status();
   response.set_version(kVersion);
-  response.set_dbsize(static_cast<std::int64_t>(sizeof(Store) + member.store().history.bytes));
+  response.set_dbsize(static_cast<std::int64_t>(member.store().bytes()));
   response.set_dbsizeinuse(response.dbsize());
   response.set_leader(own.leader);
   response.set_raftterm(own.term);

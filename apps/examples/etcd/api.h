@@ -39,14 +39,13 @@ class Api {
   Task<pb::DefragmentResponse> defragment(Client& client, const pb::DefragmentRequest& request);
 
   Member member;
+  Watches watches{member};
 
  private:
   Task<pb::TxnResponse> read(Client& client, const pb::TxnRequest& request);
   // Returns    a response with only its header. It is a barrier for Member::store().
   template <class Response>
   Task<Response> blank();
-
-  Watches watches_{member};
 };
 
 // Add the methods to a server. They borrow `api`.

@@ -33,6 +33,7 @@ inline constexpr Failure kMalformed{Code::invalid_argument, "request is malforme
     kBadTransferee{Code::failed_precondition, "bad leader transferee"},
     kNoSpace{Code::resource_exhausted, "mvcc: database space exceeded"},
     kTooManyRequests{Code::resource_exhausted, "too many requests"},
+    kResponseTooLarge{Code::resource_exhausted, "request touches too much data: split it"},
     kNoLeader{Code::unavailable, "no leader"}, kStopped{Code::unavailable, "server stopped"},
     kTimeout{Code::unavailable, "request timed out"},
     kLeaderFailed{Code::unavailable, "request timed out, possibly due to previous leader failure"},

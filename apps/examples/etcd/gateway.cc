@@ -14,8 +14,8 @@ namespace json = google::protobuf::util;
 // clang-format off
 struct CallError { std::string error; int code = 0; std::string message; };
 CORACLE_FIELDS(CallError, error, code, message)
-struct StreamError { int grpc_code = 0, http_code = 0; std::string message; };
-CORACLE_FIELDS(StreamError, grpc_code, http_code, message)
+struct StreamError { int grpc_code = 0, http_code = 0; std::string message, http_status; };
+CORACLE_FIELDS(StreamError, grpc_code, http_code, message, http_status)
 // clang-format on
 
 // Any page may post a form or a text to any server. For JSON, a browser asks the server first.
@@ -69,7 +69,7 @@ auto handler_for(Api& api, Task<Response> (Api::*method)(Api::Client&, const Req
     const std::string body = co_await body_of(client);
     std::string_view text = body;
     const Request request = take_request<Request>(text).value_or(Request());
-    api.member.check_leader(client);
+    co_await api.member.admit(client);
     const Response response = co_await (api.*method)(client, request);
     co_return net::HttpResponse::json(co_await to_json(response));
   };
@@ -90,12 +90,12 @@ auto handler_for(Api& api, Task<> (Api::*method)(Api::Client&, const Streams<Req
         }};
     out.set_header("Content-Type", "application/json");
     try {
-      api.member.check_leader(client);
+      co_await api.member.admit(client);
       co_return co_await (api.*method)(client, streams);
     } catch (const raft::Refused& refused) {
       if (line.empty()) out.set_status(refused.status());
       const StreamError error{static_cast<int>(code_of(refused)), refused.status(),
-                              refused.message()};
+                              refused.message(), std::string(net::http_reason(refused.status()))};
       line = R"({"error":)" + net::print_json(error) + "}\n";
     }
     co_await out.write(line);
@@ -143,6 +143,7 @@ void add_gateway(Api& api, net::HttpServer& server) {
               [](net::HttpRequest&) -> net::HttpResponse { fail(kUnimplemented); });
 
   server.get("/health", [&api](net::HttpRequest& client) { return health(api, client); });
+  server.get("/livez", [](net::HttpRequest&) { return "ok\n"; });
   server.get("/version", [](net::HttpRequest&) {
     return net::HttpResponse::json(std::string(R"({"etcdserver":")") + kVersion +
                                    R"(","etcdcluster":"3.5.0"})");

@@ -18,7 +18,7 @@ class Adapter : public Base {
   Task<Response> answer(Task<Response> (Api::*method)(Api::Client&, const Input&), Context& call,
                         const Input& input) {
     try {
-      api_.member.check_leader(call.request());
+      co_await api_.member.admit(call.request());
       co_return co_await (api_.*method)(call.request(), input);
     } catch (const raft::Refused& refused) {
       throw net::GrpcError(code_of(refused), refused.message());

@@ -21,6 +21,7 @@ namespace raft = coracle::raft;
 using coracle::Duration, coracle::Task;
 
 using Revision = std::int64_t;
+using Place = std::pair<Revision, std::uint64_t>;  // of a change: its number in its revision
 using LeaseId = std::int64_t;
 
 // Borrows the `key` and `range_end` of a request. Without an end it is that one key, and with the
@@ -60,8 +61,7 @@ struct History {
   std::uint64_t bytes = 0;  // about the memory that it takes
   raft::StateTable<std::string, Record> latest;
   raft::StateTable<std::pair<std::string, Revision>, Record> replaced;
-  // The keys that each revision has changed, numbered in their order.
-  raft::StateTable<std::pair<Revision, std::uint64_t>, std::string> changes;
+  raft::StateTable<Place, std::string> changes;  // the key of each
   raft::StateTable<std::pair<LeaseId, std::string>, std::monostate> leased;
 
   // Return     the record of a key, or of a pair of `latest`; nullptr if it did not exist then.

@@ -43,12 +43,14 @@ int main(int argc, char** argv) {
     const auto api = std::make_shared<Api>(server, settings);
     add_grpc(*api, server.api());
     add_gateway(*api, server.api());
+    server.api().get("/metrics", [&server](net::HttpRequest&) { return server.metrics().text(); });
     server.tasks().spawn("etcd", &Api::run, api);
     // The server keeps this function, and with it the Api, until its last handler has ended.
     server.metrics().add([api](net::MetricWriter& out) {
-      const History& history = api->member.store().history;
+      out.gauge("etcd_debugging_mvcc_watcher_total", "Watchers on this server",
+                api->watches.watchers());
       out.gauge("etcd_mvcc_db_total_size_in_bytes", "Memory for all keys and their history",
-                history.bytes);
+                api->member.store().bytes());
       out.gauge("etcd_server_quota_backend_bytes", "The value of --quota",
                 api->member.settings.quota.bytes);
     });

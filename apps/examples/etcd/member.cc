@@ -34,6 +34,8 @@ Task<> Member::announce() {
   }
   for (;; co_await coracle::sleep_for(setup.options.timing.heartbeat)) {
     try {
+      co_await node.read_barrier();
+      has_caught_up_.set();
       co_return co_await server_.call(own);
     } catch (const coracle::Error& error) {
       coracle::log_debug("event=url_not_announced error={}", coracle::quote(error.what()));
@@ -53,6 +55,18 @@ pb::ResponseHeader Member::header(Revision revision) const {
   header.set_raft_term(status.term);
   header.set_revision(revision);
   return header;
+}
+
+Task<> Member::admit(const net::HttpRequest& client) {
+  bool is_ready = has_caught_up_.is_set();
+  if (!is_ready) is_ready = co_await has_caught_up_.wait_until(coracle::now() + kPatience);
+  if (!is_ready) fail(kNoLeader);
+  check_leader(client);
+}
+
+Task<> Member::check_quota(std::size_t more_bytes) {
+  co_await node.local_read_barrier();
+  if (store().bytes() + more_bytes > settings.quota.bytes) fail(kNoSpace);
 }
 
 void Member::check_leader(const net::HttpRequest& client) const {

@@ -48,24 +48,28 @@ class Member {
   [[nodiscard]] pb::ResponseHeader header(Revision revision) const;
   [[nodiscard]] std::string url_of(const std::string& address) const;
 
-  // Refuses a client that has asked for a server with a leader, if there is none.
-  void check_leader(const net::HttpRequest& client) const;
+  // The first step of each call. After a start, it waits until this server has caught up once. It
+  // refuses a client that has asked for a server with a leader, if there is none.
+  [[nodiscard]] Task<> admit(const net::HttpRequest& client);
+  [[nodiscard]] Task<> check_quota(std::size_t more_bytes);
   // Throws when a stream must end: this server stops, or lacks the leader that was asked for.
   [[nodiscard]] Task<> guard_stream(net::HttpRequest& client);
 
   // A barrier for a linearizable read.
   [[nodiscard]] Task<> catch_up(const net::HttpRequest& client);
 
-  // Has the cluster apply a command, and is a barrier for this server's state with that command.
+  // Has the cluster apply a command. It is a barrier, after which store() shows what it has
+  // changed.
   template <class Command>
   auto commit(const net::HttpRequest& client, const Command& command)
       -> decltype(std::declval<raft::ServerOf<Store>&>().call(command)) {
-    // Clients wait for a renewal, and a second one does no harm.
-    constexpr bool kIsRenewal = std::is_same_v<Command, Renew>;
+    // These may be applied twice, and change nothing that a read shows.
+    constexpr bool kIsHarmless =
+        std::is_same_v<Command, Renew> || std::is_same_v<Command, TimeLeft>;
     decltype(std::declval<Store&>().apply(command, std::declval<raft::Step&>())) reply{};
     const auto attempt = [&]() -> Task<> { reply = co_await server_.call(command); };
-    co_await persist(client, attempt, /*may_repeat=*/kIsRenewal);
-    if (!kIsRenewal) co_await see_own_commands();
+    co_await persist(client, attempt, /*may_repeat=*/kIsHarmless);
+    if (!kIsHarmless) co_await see_own_commands();
     co_await node.local_read_barrier();
     co_return reply;
   }
@@ -74,11 +78,13 @@ class Member {
   const Settings& settings;
 
  private:
+  void check_leader(const net::HttpRequest& client) const;
   Task<> persist(const net::HttpRequest& client, std::function<Task<>()> attempt, bool may_repeat);
   Task<> see_own_commands();
   Task<> announce();
 
   raft::ServerOf<Store>& server_;
+  coracle::Event has_caught_up_;
 };
 
 }  // namespace etcd

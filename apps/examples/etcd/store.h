@@ -57,6 +57,11 @@ struct Store {
   Duration term_began{};
   std::map<raft::ServerId, std::string> client_urls;
 
+  // Returns    about the memory that it takes, with the timers of its leases.
+  [[nodiscard]] std::uint64_t bytes() const {
+    return sizeof(Store) + history.bytes + 400 * leases.size();
+  }
+
   Encoded apply(const Write& write, raft::Step& step);
   // Returns    the current revision.
   Revision apply(Compact compact, raft::Step& step);

@@ -11,6 +11,28 @@ namespace {
 
 using Branch = google::protobuf::RepeatedPtrField<pb::RequestOp>;
 
+// A small request can ask for the same keys thousands of times. In apply(), that would exhaust the
+// memory or the time of all servers, and again at each start.
+class Allowance {
+ public:
+  explicit Allowance(std::size_t bytes) : left_(bytes) {}
+
+  void look() { take(16); }
+  void copy(const std::string& key, const Record& record, mvccpb::KeyValue& out,
+            bool with_value = true) {
+    take(64 + key.size() + (with_value ? record.value.size() : 0));
+    record.copy_to(out, key, with_value);
+  }
+
+ private:
+  void take(std::size_t bytes) {
+    if (bytes > left_) fail(kResponseTooLarge);
+    left_ -= bytes;
+  }
+
+  std::size_t left_;
+};
+
 // ---- What is wrong in any state ----
 
 // The two branches of a nested transaction may write the same key, because only one of them runs.
@@ -84,9 +106,10 @@ bool holds(const pb::Compare& compare, const Record& record) {
 }
 
 // A missing key compares as zeros, but fails any comparison of values.
-bool holds(const pb::Compare& compare, const History& history) {
+bool holds(const pb::Compare& compare, const History& history, Allowance& allowance) {
   bool has_key = false;
   for (const auto& [key, record] : KeyRange(compare).in(history.latest)) {
+    allowance.look();
     if (record.version == 0) continue;
     if (!holds(compare, record)) return false;
     has_key = true;
@@ -97,15 +120,16 @@ bool holds(const pb::Compare& compare, const History& history) {
 // The chosen operations in their order, each with the place for its response.
 using Plan = std::vector<std::pair<const pb::RequestOp*, pb::ResponseOp*>>;
 
-void choose(const pb::TxnRequest& txn, const History& history, pb::TxnResponse& response,
-            Plan& plan) {
+void choose(const pb::TxnRequest& txn, const History& history, Allowance& allowance,
+            pb::TxnResponse& response, Plan& plan) {
   response.mutable_header();
-  response.set_succeeded(std::ranges::all_of(
-      txn.compare(), [&](const pb::Compare& compare) { return holds(compare, history); }));
+  response.set_succeeded(std::ranges::all_of(txn.compare(), [&](const pb::Compare& compare) {
+    return holds(compare, history, allowance);
+  }));
   for (const pb::RequestOp& operation : response.succeeded() ? txn.success() : txn.failure()) {
     pb::ResponseOp* const place = response.add_responses();
     if (operation.has_request_txn()) {
-      choose(operation.request_txn(), history, *place->mutable_response_txn(), plan);
+      choose(operation.request_txn(), history, allowance, *place->mutable_response_txn(), plan);
     } else {
       plan.emplace_back(&operation, place);
     }
@@ -139,12 +163,14 @@ std::size_t limit_of(const pb::RangeRequest& request) {
   return request.limit() > 0 ? static_cast<std::size_t>(request.limit()) : SIZE_MAX;
 }
 
-void get(const pb::RangeRequest& request, const History& history, pb::RangeResponse& response) {
+void get(const pb::RangeRequest& request, const History& history, Allowance& allowance,
+         pb::RangeResponse& response) {
   const Revision at = history.resolve(request.revision());
   const bool descends = request.sort_order() == pb::RangeRequest::DESCEND;
   const bool sorts = descends || request.sort_target() != pb::RangeRequest::KEY;
   std::vector<Found> found;
   for (const auto& pair : KeyRange(request).in(history.latest)) {
+    allowance.look();
     const Record* const record = history.find(pair, at);
     if (record == nullptr) continue;
     response.set_count(response.count() + 1);
@@ -159,11 +185,12 @@ void get(const pb::RangeRequest& request, const History& history, pb::RangeRespo
   response.set_more(found.size() > limit_of(request));
   if (response.more()) found.resize(limit_of(request));
   for (const auto& [key, record] : found)
-    record->copy_to(*response.add_kvs(), *key, !request.keys_only());
+    allowance.copy(*key, *record, *response.add_kvs(), !request.keys_only());
   response.mutable_header()->set_revision(history.revision);
 }
 
-void put(const pb::PutRequest& request, Revision at, History& history, pb::PutResponse& response) {
+void put(const pb::PutRequest& request, Revision at, History& history, Allowance& allowance,
+         pb::PutResponse& response) {
   Record record{.modified = at,
                 .created = at,
                 .version = 1,
@@ -174,18 +201,19 @@ void put(const pb::PutRequest& request, Revision at, History& history, pb::PutRe
     record.version = before->version + 1;
     if (request.ignore_value()) record.value = before->value;
     if (request.ignore_lease()) record.lease = before->lease;
-    if (request.prev_kv()) before->copy_to(*response.mutable_prev_kv(), request.key());
+    if (request.prev_kv()) allowance.copy(request.key(), *before, *response.mutable_prev_kv());
   }
   history.write(request.key(), std::move(record));
   response.mutable_header()->set_revision(at);
 }
 
 void erase(const pb::DeleteRangeRequest& request, Revision at, History& history,
-           pb::DeleteRangeResponse& response) {
+           Allowance& allowance, pb::DeleteRangeResponse& response) {
   std::vector<std::string> keys;
   for (const auto& [key, record] : KeyRange(request).in(history.latest)) {
+    allowance.look();
     if (record.version == 0) continue;
-    if (request.prev_kv()) record.copy_to(*response.add_prev_kvs(), key);
+    if (request.prev_kv()) allowance.copy(key, record, *response.add_prev_kvs());
     keys.push_back(key);
   }
   for (const std::string& key : keys) history.write(key, {.modified = at});
@@ -205,13 +233,14 @@ std::uint64_t count_operations(const pb::TxnRequest& txn) {
                       std::max({txn.compare_size(), txn.success_size(), txn.failure_size()}));
 }
 
-// Nothing is rolled back, so all comparisons and checks come before the first change.
+// All comparisons and checks see the state before the transaction.
 pb::TxnResponse execute(const pb::TxnRequest& txn, History& history,
                         const std::function<bool(LeaseId)>& has_lease) {
   check_form(txn);
   pb::TxnResponse response;
   Plan plan;
-  choose(txn, history, response, plan);
+  Allowance allowance(kWriteBytesMax);
+  choose(txn, history, allowance, response, plan);
   for (const auto& [operation, place] : plan) {
     const pb::PutRequest& request = operation->request_put();
     if ((request.ignore_value() || request.ignore_lease()) &&
@@ -220,17 +249,22 @@ pb::TxnResponse execute(const pb::TxnRequest& txn, History& history,
     if (request.lease() != 0 && !has_lease(request.lease())) fail(kLeaseNotFound);
     history.resolve(operation->request_range().revision());
   }
+  // Each operation fails before it changes anything. Several work on a copy, in case a later one
+  // fails.
+  std::optional<History> copy;
+  History& target = plan.size() > 1 ? copy.emplace(history) : history;
   const Revision next = history.revision + 1;
   for (const auto& [operation, place] : plan) {
     if (operation->has_request_put()) {
-      put(operation->request_put(), next, history, *place->mutable_response_put());
+      put(operation->request_put(), next, target, allowance, *place->mutable_response_put());
     } else if (operation->has_request_delete_range()) {
-      erase(operation->request_delete_range(), next, history,
+      erase(operation->request_delete_range(), next, target, allowance,
             *place->mutable_response_delete_range());
     } else {
-      get(operation->request_range(), history, *place->mutable_response_range());
+      get(operation->request_range(), target, allowance, *place->mutable_response_range());
     }
   }
+  if (copy) history = *std::move(copy);
   response.mutable_header()->set_revision(history.revision);
   return response;
 }
@@ -239,9 +273,10 @@ pb::TxnResponse evaluate(const pb::TxnRequest& txn, const History& history) {
   check_form(txn);
   pb::TxnResponse response;
   Plan plan;
-  choose(txn, history, response, plan);
+  Allowance allowance(kReadBytesMax);
+  choose(txn, history, allowance, response, plan);
   for (const auto& [operation, place] : plan)
-    get(operation->request_range(), history, *place->mutable_response_range());
+    get(operation->request_range(), history, allowance, *place->mutable_response_range());
   response.mutable_header()->set_revision(history.revision);
   return response;
 }
@@ -265,7 +300,7 @@ std::optional<std::size_t> response_bytes(const pb::TxnRequest& txn, const Histo
     const Revision at = request.revision() > 0 ? request.revision() : history.revision;
     std::size_t left = request.count_only() ? 0 : limit_of(request);
     for (const auto& pair : KeyRange(request).in(history.latest)) {
-      if (++keys > keys_max || (left == 0 && keys_max == SIZE_MAX)) return;
+      if (++keys > keys_max || (left == 0 && keys_max == SIZE_MAX) || bytes > kReadBytesMax) return;
       const Record* const record = history.find(pair, at);
       if (left == 0 || record == nullptr || !is_wanted(request, *record)) continue;
       --left;

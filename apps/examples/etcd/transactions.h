@@ -7,6 +7,11 @@
 
 namespace etcd {
 
+// The largest responses. Each key that a transaction looks at counts a little, too. The first limit
+// decides what a command does, so another value needs a new version of the service.
+inline constexpr std::size_t kWriteBytesMax = 64 << 20;
+inline constexpr std::size_t kReadBytesMax = 2'000'000'000;  // that of protobuf
+
 // Calls `visit` for the operations of both branches, and for those of nested transactions.
 void for_each_operation(const pb::TxnRequest& txn, const auto& visit) {
   for (const auto* branch : {&txn.success(), &txn.failure()}) {

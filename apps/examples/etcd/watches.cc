@@ -14,8 +14,11 @@ namespace {
 constexpr std::int64_t kNoWatcher = -1;
 // A response ends after the revision that reaches one of these limits.
 constexpr std::size_t kRevisionsMax = 1000;
-constexpr std::size_t kResponseBytesMax = 16 << 20;
-constexpr Revision kScannedMax = 10'000;  // then other tasks get a turn
+constexpr std::size_t kBacklogBytesMax = 16 << 20;  // of revisions before the watcher's creation
+constexpr std::size_t kLiveBytesMax = 512 << 10;    // many clients accept only 4 MiB
+constexpr Revision kScannedMax = 10'000;            // then other tasks get a turn
+
+Place end_of(Revision revision) { return {revision, UINT64_MAX}; }
 
 std::string_view common_prefix(std::string_view one, std::string_view other) {
   return {one.begin(), std::ranges::mismatch(one, other).in1};
@@ -51,15 +54,17 @@ struct Batch {
     }
   };
 
-  // Takes whole revisions, from `first` up to at most `last`.
-  Batch(const pb::WatchCreateRequest& wish, const History& history, Revision first, Revision last) {
-    auto each = history.changes.lower_bound({first, 0});
+  // Takes the changes from `first` to `last`, or stops earlier between two revisions.
+  Batch(const pb::WatchCreateRequest& wish, const History& history, Place first, Place last,
+        std::size_t bytes_max) {
+    auto each = history.changes.lower_bound(first);
     Revision scanned = 0;
     std::size_t revisions = 0;
-    for (next = first; next <= last && scanned < kScannedMax && revisions < kRevisionsMax &&
-                       bytes < kResponseBytesMax;
+    for (next = first.first; next <= last.first && scanned < kScannedMax &&
+                             revisions < kRevisionsMax && bytes < bytes_max;
          ++next) {
-      for (; each != history.changes.end() && each->first.first == next; ++each, ++scanned) {
+      for (; each != history.changes.end() && each->first.first == next && each->first <= last;
+           ++each, ++scanned) {
         const std::string& key = each->second;
         if (!KeyRange(wish).contains(key)) continue;
         const Record* const record = history.find(key, next);
@@ -84,8 +89,9 @@ struct Watches::Watcher {
   Call& call;
   std::int64_t id;
   pb::WatchCreateRequest wish;
-  // Only the revisions from `next` to `last` can have events that are not sent yet.
-  Revision next = 0, last = 0;
+  // Only the changes from `next` to `last` can have events that are not sent yet.
+  Place next{}, last{};
+  Revision created = 0;
   bool is_quiet = true;  // in this progress interval
   Index::iterator place{};
 
@@ -102,8 +108,8 @@ class Watches::Call {
     for (const auto& [id, watcher] : watchers_) all_.watchers_.erase(watcher.place);
   }
 
-  // These revisions may have events for the watcher.
-  void wake(Watcher& watcher, Revision first, Revision last) {
+  // These changes may have events for the watcher.
+  void wake(Watcher& watcher, Place first, Place last) {
     if (last < watcher.next) return;
     if (!watcher.is_behind()) {
       watcher.next = std::max(watcher.next, first);
@@ -172,8 +178,9 @@ class Watches::Call {
     const Revision start = wish.start_revision() == 0 ? current + 1 : wish.start_revision();
     Watcher& watcher = watchers_.emplace(id, Watcher{*this, id, std::move(wish)}).first->second;
     watcher.place = all_.watchers_.emplace(prefix_of(KeyRange(watcher.wish)), &watcher);
-    watcher.next = std::max<Revision>(start, 1);
-    wake(watcher, watcher.next, current);
+    watcher.created = current;
+    watcher.next = {std::max<Revision>(start, 1), 0};
+    wake(watcher, watcher.next, end_of(current));
     response.set_watch_id(id);
     co_await streams_.send(response);
     if (start < compacted) co_await cancel(id, compacted);
@@ -196,9 +203,11 @@ class Watches::Call {
     co_await all_.member_.node.local_read_barrier();
     const History& history = all_.advance();
     Watcher& watcher = *behind_.front();
-    if (watcher.next < history.swept) co_return co_await cancel(watcher.id, history.compacted);
-    const Batch batch(watcher.wish, history, watcher.next, watcher.last);
-    watcher.next = batch.next;
+    if (watcher.next.first < history.swept)
+      co_return co_await cancel(watcher.id, history.compacted);
+    const Batch batch(watcher.wish, history, watcher.next, watcher.last,
+                      watcher.next.first <= watcher.created ? kBacklogBytesMax : kLiveBytesMax);
+    watcher.next = {batch.next, 0};
     behind_.pop_front();
     if (watcher.is_behind()) behind_.push_back(&watcher);
     if (batch.changes.empty()) co_return co_await coracle::yield();
@@ -286,22 +295,22 @@ const History& Watches::advance() {
   if (watchers_.empty() || first < history.swept || history.revision - first > kScannedMax) {
     // As after a snapshot: each watcher finds out for itself what it has missed.
     for (const auto& [prefix, watcher] : watchers_)
-      watcher->call.wake(*watcher, first, history.revision);
+      watcher->call.wake(*watcher, {first, 0}, end_of(history.revision));
   } else {
     for (auto each = history.changes.lower_bound({first, 0}); each != history.changes.end(); ++each)
-      wake(each->second, each->first.first);
+      wake(each->second, each->first);
   }
   return history;
 }
 
 // Walks back from the key through its prefixes, and jumps over the entries between them.
-void Watches::wake(std::string_view key, Revision revision) {
+void Watches::wake(std::string_view key, Place change) {
   for (auto each = watchers_.upper_bound(key); each != watchers_.begin();) {
     const auto& [prefix, watcher] = *--each;
     if (!key.starts_with(prefix)) {
       each = watchers_.upper_bound(common_prefix(key, prefix));
     } else if (KeyRange(watcher->wish).contains(key)) {
-      watcher->call.wake(*watcher, revision, revision);
+      watcher->call.wake(*watcher, change, change);
     }
   }
 }

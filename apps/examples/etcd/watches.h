@@ -19,6 +19,7 @@ class Watches {
   [[nodiscard]] Task<> run();
   // Serves one call, with all of its watchers, also after the client's last request.
   [[nodiscard]] Task<> serve(net::HttpRequest& client, const WatchStreams& streams);
+  [[nodiscard]] std::size_t watchers() const { return watchers_.size(); }
 
  private:
   class Call;
@@ -27,7 +28,7 @@ class Watches {
 
   // Wakes the watchers of the changes since the last call. See Member::store().
   const History& advance();
-  void wake(std::string_view key, Revision revision);
+  void wake(std::string_view key, Place change);
 
   Member& member_;
   pb::ResponseHeader header_;  // with the revision that advance() has reached
