@@ -46,6 +46,9 @@ class Flag {
   //   Requires   `other` has been added.
   Flag& excludes(const std::string& other);
 
+  // If it is set, `other` is no longer required, and must not be set.
+  Flag& instead_of(Flag other);
+
   // It takes only the next word, with values between commas, so that arguments may follow it.
   Flag& one_word();
   // The help does not show it.

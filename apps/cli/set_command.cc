@@ -56,9 +56,13 @@ void add_set(Flags& program) {
   Flags command = program.add_command("set", "Writes a key of the key-value store");
   const auto flags = std::make_shared<SetFlags>();
   command.add("key", flags->key, "Key to write").required();
-  command.add("value", flags->value, "New value");
-  command.add("--file", flags->file,
-              "Takes the new value from this file, byte for byte; - is standard input");
+  // The words after `--servers` are addresses, except those that required arguments need.
+  const Flag value =
+      command.add("value", flags->value, "New value, unless there is --file").required();
+  command
+      .add("--file", flags->file,
+           "Takes the new value from this file, byte for byte; - is standard input")
+      .instead_of(value);
   command.add("--if", flags->expected, "Writes only if the current value equals this");
   command.add("--if-absent", flags->if_absent, "Writes only if the key does not exist")
       .excludes("--if");
@@ -70,8 +74,6 @@ void add_set(Flags& program) {
               "or ends it; --append alone keeps it");
   flags->add_to(command);
   command.on_chosen([flags] {
-    if (flags->value.has_value() == flags->file.has_value())
-      throw FlagError("value", "give either a value or --file");
     if (flags->file == "-") flags->value = value_from_input();
     return run_command(set(*flags));
   });

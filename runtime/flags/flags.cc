@@ -243,6 +243,12 @@ Flag& Flag::excludes(const std::string& other) {
   return *this;
 }
 
+Flag& Flag::instead_of(Flag other) {
+  option_.excludes(&other.option_);
+  option_.each([other](const std::string&) { other.option_.required(false); });
+  return *this;
+}
+
 Flag& Flag::one_word() {
   option_.allow_extra_args(false);
   return *this;

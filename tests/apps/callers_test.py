@@ -152,8 +152,11 @@ class Store(WithService):
                                   ("c", ["-", "--ttl", "1d12h"], "-"), ("d", [""], "")):
             self.command("set", key, *words, *servers, text=text)
             self.assertEqual(self.ask(f"/get?key={key}")[1], value)
-        for words in ([], ["x", "--file", file], ["--file", "-"]):
-            self.command("set", "e", *words, *servers, text=text * 5, status=105)
+        self.command("set", *servers, "f,g", "after the flags")
+        self.assertEqual(self.ask("/get?key=f,g")[1], "after the flags")
+        for words, status in (([], 106), (["x", "--file", file], 108), (["--file", "-"], 105)):
+            self.command("set", "e", *words, "--servers=" + self.servers, text=text * 5,
+                         status=status)
         self.assertIn("none", self.command("set", "e", "--file", "none", *servers, status=1))
         self.assertEqual(self.ask("/get?key=e")[1], None)
 
