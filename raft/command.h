@@ -52,6 +52,9 @@ struct Command {
   // machine can pass its own.
   CommandEffects* effects = nullptr;
 
+  // Returns    `behaviour`, by the name that the guides use for it.
+  [[nodiscard]] std::uint64_t service_version() const { return behaviour; }
+
   // These three functions are part of what the command does, so all servers must call them alike.
   // Call them before apply() returns, on any thread, but on one at a time for each command.
 

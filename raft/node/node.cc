@@ -103,6 +103,8 @@ Task<> Node::lend_image(const Snapshots::Borrower& use) { return server_->snapsh
 
 const SnapshotFolder* Node::snapshots() const { return server_->core_.storage.snapshots(); }
 
+std::uint64_t Node::service_version() const { return state().release().behaviour; }
+
 const State& Node::state() const { return server_->state_; }
 
 const Sessions& Node::sessions() const { return server_->core_.applier.sessions(); }
