@@ -58,10 +58,10 @@ coracle_guide(raft docs/guide/raft.md)
 coracle_guide(program docs/guide/service.md USES program)
 coracle_guide(simulating docs/guide/simulating-a-service.md USES program)
 coracle_guide(callers docs/guide/callers.md USES program)
-coracle_guide(leases docs/guide/leases-and-watches.md)
-coracle_guide(database docs/guide/state-in-a-database.md)
+coracle_guide(leases docs/guide/leases-and-watches.md USES program)
+coracle_guide(database docs/guide/state-in-a-database.md USES program)
 coracle_guide(large_state docs/guide/large-state.md USES program)
-coracle_guide(upgrades docs/guide/versioning-your-service.md)
+coracle_guide(upgrades docs/guide/versioning-your-service.md USES program)
 
 # The commands for operators work on the service of docs/guide/raft.md.
 set(service_test ${CMAKE_CURRENT_SOURCE_DIR}/service_test.py)
