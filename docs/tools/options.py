@@ -9,6 +9,11 @@ from xml.etree import ElementTree
 OPTIONS = re.compile(r".*(Options|Limits|Lifetime)|raft::(Timing|Replication)|net::KeepAlive"
                      r"|Backoff|net::sim::Link|sim::DiskDelays")
 FIRST = ["raft::Options", "raft::Replication", "raft::Timing"]  # in their layer
+# The fields that applications need not set, which are listed at the end.
+APART = {"net::ServeOptions::drains_queue": "obsolete",
+         "raft::DiskLogOptions::release": "obsolete",
+         "raft::RpcTransportOptions::sizes": "obsolete",
+         "raft::Options::newest_release": "for tests"}
 LAYERS = ["runtime", "net", "raft"]
 UNITS = {"microseconds": "µs", "milliseconds": "ms", "seconds": "s", "minutes": "min", "hours": "h",
          "10": "KiB", "20": "MiB", "30": "GiB"}
@@ -67,6 +72,26 @@ def table(name: str, struct: ElementTree.Element, names: dict[str, str]) -> list
     out = [f"### {name}", "",
            *textwrap.wrap(about, 120, break_long_words=False, break_on_hyphens=False), "",
            "| field | type | default | meaning |", "| --- | --- | --- | --- |"]
+    out += [f"| `{field}` | {cells} |" for field, cells in fields(struct, names).items()
+            if f"{name}::{field}" not in APART]
+    return out + [""]
+
+
+def table_apart(structs: dict[str, ElementTree.Element], names: dict[str, str]) -> list[str]:
+    out = ["## Obsolete fields and fields for tests", "",
+           "Applications need not set these fields. Obsolete fields remain so that existing code "
+           "compiles.", "",
+           "| field | status | type | default | meaning |", "| --- | --- | --- | --- | --- |"]
+    for full_name, status in APART.items():
+        name, _, field = full_name.rpartition("::")
+        out.append(f"| [`{full_name}`](#{anchor(name)}) | {status} | "
+                   f"{fields(structs[name], names)[field]} |")
+    return out + [""]
+
+
+def fields(struct: ElementTree.Element, names: dict[str, str]) -> dict[str, str]:
+    """Returns the cells with the type, the default and the meaning of each field, by its name."""
+    out = {}
     for field in struct.iterfind(".//memberdef[@kind='variable'][@static='no']"):
         type_name = code_of(field.find("type"))
         shown = f"`{type_name}`"
@@ -75,8 +100,8 @@ def table(name: str, struct: ElementTree.Element, names: dict[str, str]) -> list
                 shown = f"[{shown}](#{anchor(target)})"
         value = default(code_of(field.find("initializer")), type_name)
         meaning = cell(text_of(field.find("detaileddescription")))
-        out.append(f"| `{field.findtext('name')}` | {shown} | {value} | {meaning} |")
-    return out + [""]
+        out[field.findtext("name", "")] = f"{shown} | {value} | {meaning}"
+    return out
 
 
 def header_of(struct: ElementTree.Element) -> str:
@@ -98,4 +123,4 @@ def tables(xml: pathlib.Path) -> str:
         out += [f"## {layer}", ""]
         for name in ours:
             out += table(name, structs[name], names)
-    return "\n".join(out)
+    return "\n".join(out + table_apart(structs, names))

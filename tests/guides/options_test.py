@@ -48,6 +48,13 @@ class Page(unittest.TestCase):
         self.assertRegex(self.tables, r"\n\| `pre_vote` \| `bool` \| `true` \| \w")
         self.assertRegex(self.tables, r"\n\| `heartbeat` \| `Duration` \| \d+ ms \|")
 
+    def test_lists_obsolete_fields_and_fields_for_tests_apart(self):
+        usual, apart = self.tables.split("## Obsolete fields and fields for tests")
+        for field in ("drains_queue", "release", "sizes", "newest_release"):
+            self.assertNotIn(f"\n| `{field}` |", usual)
+            self.assertRegex(apart, rf"::{field}`\S* \| (obsolete|for tests) \|")
+        self.assertIn("\n| `keep_release` |", usual)
+
     def test_has_each_options_struct_that_a_public_header_names(self):
         for header in set(public.headers()) - set(public.FROM_SUBFOLDERS):
             code = re.sub(r"//.*", "", (ROOT / header).read_text("utf-8"))
