@@ -24,7 +24,8 @@ if(TARGET coracle_grpc)
   coracle_add_grpc(grpc_load_coracle rpc/grpc/echo.proto)
 endif()
 
-# Its compile time is measured, not its speed.
+# Their compile time is measured, not their speed.
+coracle_bench(compile_echo_coracle SOURCES compile/echo_coracle.cc USES net)
 coracle_bench(compile_peer_asio SOURCES compile/peer_asio.cc USES asio)
 
 coracle_bench(udp_load SOURCES udp/load.cc)
@@ -51,6 +52,7 @@ coracle_bench(bench_simulator SOURCES simulator/main.cc USES raft_sim)
 coracle_bench(bench_service SOURCES service/main.cc USES raft net runtime)
 coracle_bench(commit_server SOURCES commit/server.cc USES program)
 coracle_bench(commit_load SOURCES commit/load.cc USES net runtime)
+coracle_bench(groups_server SOURCES groups/server.cc USES raft net runtime)
 coracle_bench(overload_server SOURCES overload/server.cc USES program)
 coracle_bench(overload_load SOURCES overload/load.cc USES http)
 coracle_bench(snapshot_load SOURCES snapshot/load.cc USES store raft net runtime)

@@ -1,7 +1,10 @@
 """Small SVG charts: grouped bars and cumulative curves. No third-party packages."""
 import math
 import os
+from collections.abc import Sequence
 from html import escape
+
+from bench import table
 
 COLORS = ["#9aa5b1", "#e08e45", "#2f7ed8", "#4a9d5b", "#b05cc4", "#c94f4f", "#6b7a3a", "#35a5a5"]
 FONT = 'font-family="sans-serif" font-size="12"'
@@ -10,10 +13,14 @@ FONT = 'font-family="sans-serif" font-size="12"'
 def _save(path, width, height, parts):
     os.makedirs(os.path.dirname(path), exist_ok=True)
     with open(path, "w", encoding="utf-8") as file:
-        file.write(f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" '
-                   f'viewBox="0 0 {width} {height}"><rect width="100%" height="100%" fill="white"/>'
-                   f'<g {FONT}>{"".join(parts)}</g></svg>\n')
+        file.write(_svg(width, height, parts))
     print(f"wrote {path}")
+
+
+def _svg(width: int, height: int, parts: Sequence[str]) -> str:
+    return (f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" '
+            f'viewBox="0 0 {width} {height}"><rect width="100%" height="100%" fill="white"/>'
+            f'<g {FONT}>{"".join(parts)}</g></svg>\n')
 
 
 def _label(x, y, words, anchor="start", weight="normal"):
@@ -40,6 +47,24 @@ def bars(path, title, unit, groups):
             y += bar
         y += 9
     _save(path, width, y + 6, parts)
+
+
+def pairs(title: str, unit: str, rows: Sequence[tuple[str, float, str, float]]) -> str:
+    """Returns SVG with two bars for each row: (what, Coracle's figure, a peer, its figure)."""
+    left, longest, bar = 290, 320, 16
+    largest = max(max(ours, theirs) for _, ours, _, theirs in rows)
+    parts = [_label(12, 22, title, weight="bold")]
+    y = 36
+    for what, ours, peer, theirs in rows:
+        parts.append(_label(left - 8, y + bar + 4, what, "end"))
+        for who, value, color in (("Coracle", ours, COLORS[2]), (peer, theirs, COLORS[0])):
+            length = longest * value / largest
+            parts.append(f'<rect x="{left}" y="{y + 1}" width="{length:.1f}" height="{bar - 2}" '
+                         f'fill="{color}"/>')
+            parts.append(_label(left + length + 5, y + 12, f"{who}: {table.text(value)} {unit}"))
+            y += bar
+        y += 9
+    return _svg(left + longest + 200, y, parts)
 
 
 def cumulative(path, title, unit, curves):

@@ -1,34 +1,74 @@
-"""Writes the page of results: the machine, then the method and the tables of each benchmark."""
+"""Writes the page of results: findings, the machine, and each benchmark's method and tables."""
 import os
 import pathlib
 import re
 import textwrap
 from collections.abc import Iterator, Mapping
 
+from bench import chart, findings, table
 from bench.results import Result, Run, replace
 
 GENERAL_METHOD = pathlib.Path("bench/method.md")
 COLUMNS = 120
+HEADINGS = {  # other pages link to some of them
+    "micro": "Tasks, channels and timers",
+    "echo": "TCP echo",
+    "echo --tls": "TCP echo with TLS",
+    "http": "HTTP",
+    "websocket": "WebSocket",
+    "udp": "UDP",
+    "rpc": "RPC",
+    "compile": "Compile time",
+    "cores": "Several event loops",
+    "election": "Elections on real servers",
+    "election-sim": "Simulated elections and the Raft paper",
+    "commit": "Throughput and latency of commits",
+    "groups": "Many Raft groups in one process",
+    "simulator": "Speed of the simulator",
+    "snapshot": "Snapshots and restarts",
+    "service": "Timers, watches and databases of a service",
+    "strangers": "Abusive clients and connection storms",
+    "overload": "An overloaded service",
+    "failover": "Failover",
+    "etcd": "The example server for etcd's API",
+    "timeouts": "Timeouts",
+    "page": "The web UI",
+}
+PAIRED = ("ratio", "CPU ratio", "rate ratio", "coracle/asio")  # columns: see GENERAL_METHOD
+NOT_OUR_STORAGE = ("raw", "libraft", "etcd")  # in the column `storage` of `commit`
 
 ByBenchmark = Mapping[str, Result | None]  # in the order of the page; None: it has failed
 
 
 def write(page: pathlib.Path, pictures: pathlib.Path, run: Run, results: ByBenchmark) -> None:
     """Writes the file `page`, and its pictures into the folder `pictures`."""
-    blocks = ["# Benchmarks", *introduction(run, results),
-              "## Method", method(GENERAL_METHOD, page)]
+    def picture(name: str, description: str, svg: str) -> str:
+        replace(pictures / name, svg)
+        return f"![{description}]({os.path.relpath(pictures / name, page.parent)})"
+
+    sought = {each.what: findings.find(each, result.record) for each in findings.COMPARISONS
+              if (result := results.get(each.benchmark))}
+    found = [finding for finding in sought.values() if finding]
+    blocks = ["# Benchmarks", *introduction(run, results)]
+    if found:
+        blocks += summary(run, found)
+    if missing := [what for what, finding in sought.items() if not finding]:
+        blocks.append(paragraph(f"This run has no comparison for: {'; '.join(missing)}."))
+    blocks += [picture(*plot) for plot in plots(found)]
+    blocks += ["## All results", "\n".join(f"- {link(heading(each), each)}" for each in results),
+               "## Machine and versions", conditions(run, results),
+               "## Method", method(GENERAL_METHOD, page)]
     for benchmark, result in results.items():
-        blocks += [f"## {benchmark}", method(method_path(benchmark), page)]
+        blocks += [f"## {heading(benchmark)}", f"Command: `bench/run {benchmark}`",
+                   with_our_name(method(method_path(benchmark), page))]
         if result is None:
             blocks.append("**This benchmark has no result.**")
             continue
         if result.record.left_out:
             blocks.append(paragraph(f"Left out of this run: {', '.join(result.record.left_out)}."))
-        for title, table in result.record.tables:
-            blocks += [paragraph(f"{title}:"), table]
-        for name, description, svg in result.record.pictures:
-            replace(pictures / name, svg)
-            blocks.append(f"![{description}]({os.path.relpath(pictures / name, page.parent)})")
+        for title, markdown in result.record.tables:
+            blocks += [paragraph(f"{with_our_name(title)}:"), for_readers(markdown)]
+        blocks += [picture(*each) for each in result.record.pictures]
     replace(page, "\n\n".join(blocks) + "\n")
 
 
@@ -37,6 +77,61 @@ def introduction(run: Run, results: ByBenchmark) -> Iterator[str]:
         yield paragraph(f"**Not a result:** {'; '.join(flaws)}.")
     yield "`bench/run` wrote this page from one run of one commit on one machine. Do not edit it."
 
+
+def summary(run: Run, found: list[findings.Finding]) -> Iterator[str]:
+    yield "## Findings"
+    yield paragraph(
+        f"Medians over loopback; servers and clients share one machine (cores: "
+        f"{run.machine.get('cores', 'unknown')}). Coracle has its default timeouts, and is "
+        "compared with the best peer and setting that were measured; *etcd 50 ms* is etcd with "
+        "that election timeout. The last column divides the two figures, and calls a difference "
+        f"of up to {100 * (findings.NOISE - 1):.0f} % *about equal*. Each link leads to the "
+        "conditions, and to more cases.")
+    yield table.markdown(["measurement", "Coracle", "best peer", "Coracle is"], [
+        [link(each.comparison.what, each.comparison.benchmark),
+         f"{table.text(each.ours)} {each.comparison.unit}",
+         f"{each.peer}: {table.text(each.theirs)} {each.comparison.unit}", each.verdict()]
+        for each in found])
+
+
+def plots(found: list[findings.Finding]) -> Iterator[tuple[str, str, str]]:
+    """Yields the file name, the title and the SVG of each plot that has figures."""
+    for unit, (name, title) in findings.PLOTS.items():
+        if rows := [(each.comparison.what, each.ours, each.peer, each.theirs)
+                    for each in found if each.comparison.unit == unit]:
+            yield name, title, chart.pairs(title, unit, rows)
+
+
+def heading(benchmark: str) -> str:
+    return HEADINGS.get(benchmark, benchmark)
+
+
+def anchor(benchmark: str) -> str:
+    return re.sub(r"[^\w\- ]", "", heading(benchmark).lower()).replace(" ", "-")
+
+
+def link(text: str, benchmark: str) -> str:
+    return f"[{text}](#{anchor(benchmark)})"
+
+
+def for_readers(markdown: str) -> str:
+    """A recorded table with the page's names. Scripts rely on those of the terminal and of CSV."""
+    headings, rule, *rows = table.cells(markdown)
+    for row in rows:
+        if headings[0] == "storage" and row[0] not in NOT_OUR_STORAGE:
+            row[0] = f"Coracle, {row[0]}"
+    headings = [f"paired {each}" if each in PAIRED else each for each in headings]
+    return table.aligned([[with_our_name(cell) for cell in row] for row in (headings, *rows)],
+                         [each.endswith(":") for each in rule])
+
+
+def with_our_name(text: str) -> str:
+    """Leaves code and the destinations of links unchanged."""
+    return re.sub(r"(`[^`]*`|\]\([^)]*\))|\b(?:coracle|ours)\b",
+                  lambda found: found[1] or "Coracle", text)
+
+
+def conditions(run: Run, results: ByBenchmark) -> str:
     finished = {benchmark: result for benchmark, result in results.items() if result}
     dates = sorted({result.date for result in finished.values()})
     versions = {f"{name} {version}" for result in finished.values()
@@ -48,8 +143,8 @@ def introduction(run: Run, results: ByBenchmark) -> Iterator[str]:
              **run.machine,
              "other peers and tools": ", ".join(sorted(versions, key=str.lower)) or "none",
              "left out": ", ".join(left_out) or "nothing"}
-    yield "\n".join(["| this run | |", "|---|---|",
-                     *(f"| {name} | {value} |" for name, value in facts.items())])
+    return "\n".join(["| this run | |", "|---|---|",
+                      *(f"| {name} | {value} |" for name, value in facts.items())])
 
 
 def why_no_result(run: Run, results: ByBenchmark) -> list[str]:

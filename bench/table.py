@@ -42,16 +42,26 @@ def show(title: str, headings: Sequence[str], rows: Sequence[Sequence[object]],
 
 
 def markdown(headings: Sequence[str], rows: Sequence[Sequence[object]]) -> str:
-    cells = [[text(value) for value in row] for row in rows]
+    shown = [[text(value) for value in row] for row in rows]
     numeric = [any(isinstance(row[i], (int, float)) for row in rows) for i in range(len(headings))]
-    widths = [max(len(row[i]) for row in [list(headings)] + cells) for i in range(len(headings))]
+    return aligned([headings, *shown], numeric)
+
+
+def aligned(lines: Sequence[Sequence[str]], numeric: Sequence[bool]) -> str:
+    """Markdown of the headings and rows in `lines`, with numeric columns aligned to the right."""
+    widths = [max(map(len, column)) for column in zip(*lines)]
 
     def line(row: Sequence[str]) -> str:
         padded = (cell.rjust(w) if n else cell.ljust(w) for cell, w, n in zip(row, widths, numeric))
         return "| " + " | ".join(padded) + " |"
 
     rules = ("-" * (w + 1) + (":" if n else "-") for w, n in zip(widths, numeric))
-    return "\n".join([line(headings), "|" + "|".join(rules) + "|", *map(line, cells)])
+    return "\n".join([line(lines[0]), "|" + "|".join(rules) + "|", *map(line, lines[1:])])
+
+
+def cells(table: str) -> list[list[str]]:
+    """The cells of a table in Markdown: its headings, the rule below them, and then its rows."""
+    return [[cell.strip() for cell in line.split("|")[1:-1]] for line in table.splitlines()]
 
 
 def what_is_missing() -> str | None:

@@ -5,7 +5,6 @@ the example `jobs` with the echo server, and links both.
 """
 import argparse
 import os
-import re
 import resource
 import statistics
 import subprocess
@@ -15,13 +14,13 @@ import time
 from bench import options, table
 from bench.rounds import ratios, take_turns
 
-# The source files by library. README: the first program in README.md.
-README = "README.md"
-PLAIN = {"coracle": README, "asio": "bench/compile/peer_asio.cc"}
+# The source files by library.
+ECHO = "bench/compile/echo_coracle.cc"
+PLAIN = {"coracle": ECHO, "asio": "bench/compile/peer_asio.cc"}
 TLS = {"coracle": "bench/echo/echo_coracle.cc", "asio": "bench/echo/peer_asio.cc"}
 JOBS = "apps/examples/jobs/jobs.cc"
-LINKED = {"coracle": README, "jobs": JOBS}
-PACKAGES = {README: "coracle-net", JOBS: "coracle-service"}
+LINKED = {"coracle": ECHO, "jobs": JOBS}
+PACKAGES = {ECHO: "coracle-net", JOBS: "coracle-service"}
 YARDSTICK = "coracle"
 HEADINGS = ["program", "library", "CPU s", "wall s", "CPU ratio", "ratio p25", "ratio p75"]
 
@@ -35,14 +34,6 @@ def parse() -> argparse.Namespace:
     return chosen
 
 
-def first_program(page: str) -> str:
-    """The first C++ block of a page in Markdown."""
-    found = re.search(r"^```cpp\n(.*?)^```$", page, re.MULTILINE | re.DOTALL)
-    if not found:
-        raise RuntimeError(f"{README} contains no C++ program")
-    return found.group(1)
-
-
 def link_flags(source: str, build: str) -> list[str]:
     """What pkg-config says, with the libraries of the build folder."""
     said = subprocess.run(["pkg-config", "--libs", PACKAGES[source]], check=True, text=True,
@@ -53,12 +44,6 @@ def link_flags(source: str, build: str) -> list[str]:
 def compile_once(source: str, build: str, folder: str, links: bool) -> dict[str, float]:
     headers = os.path.join(build, "include")
     flags = link_flags(source, build) if links else ["-c"]
-    if source == README:
-        with open(README, encoding="utf-8") as page:
-            program = first_program(page.read())
-        source = os.path.join(folder, "readme.cc")
-        with open(source, "w", encoding="utf-8") as file:
-            file.write(program)
     began, before = time.monotonic(), resource.getrusage(resource.RUSAGE_CHILDREN)
     subprocess.run(["g++", "-std=c++20", "-O2", "-I", headers, "-I", ".", source, *flags,
                     "-o", os.path.join(folder, "echo.o")], check=True, capture_output=True,

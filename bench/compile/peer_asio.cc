@@ -1,5 +1,5 @@
 // An echo server, as a user of Asio's coroutines would write it. Does less than the one in
-// README.md, which also has an idle timeout.
+// echo_coracle.cc, which also has an idle timeout.
 #include <array>
 #include <asio.hpp>
 #include <cstddef>

@@ -95,7 +95,7 @@ def show_paper(chosen, rows):
             if name not in NO_MUST and abs(told[column] / theirs[column] - 1) > most:
                 missed.append(f"missed: {name} ms: {column} differs from the paper by "
                               f"{off(told[column], theirs[column])}; at most {most:.0%} is allowed")
-    table.show("Figure 16: time without a leader (ms), ours compared with the paper's; five "
+    table.show("Figure 16: time without a leader (ms), ours compared with the paper; five "
                f"simulated servers with plain Raft, {trials_in_words(chosen)}",
                ["timeout ms", "", *SHOWN], shown)
     print("\n".join(missed) if missed else

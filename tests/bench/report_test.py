@@ -13,14 +13,14 @@ import textwrap
 import unittest
 from unittest import mock
 
-from bench import machine, record, report, table
+from bench import findings, machine, record, report, table
 from bench.record import Record
 from bench.results import Result, Results, Run, Source
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 COMMIT = "0123456789abcdef" * 2 + "01234567"
 RUN = Run(Source(COMMIT, is_dirty=False), {"CPU": "Abacus", "cores": "2"}, is_quick=False)
-SPEED = ("Speed with 3 beads", "| who | ns |\n|---|--:|\n| it | 1.50 |")
+SPEED = ("Speed with 3 beads", "| who |   ns |\n|-----|-----:|\n| it  | 1.50 |")
 PAGE, DRAFT = pathlib.Path("docs/benchmarks.md"), pathlib.Path("build/bench/benchmarks.md")
 
 # A benchmark that notes each of its runs, and does what a file in build/ tells it to do.
@@ -87,13 +87,50 @@ class Page(InFolder):
             "# Benchmarks",
             "`bench/run` wrote this page from one run of one commit on one machine. "
             "Do not edit it.",
+            "## All results", "- [a-b](#a-b)\n- [a-b --tls](#a-b---tls)", "## Machine and versions",
             "| this run | |\n|---|---|\n| commit | `0123456789ab` |\n| date | 2030-01-02 |\n"
             "| CPU | Abacus |\n| cores | 2 |\n| other peers and tools | etcd 3.4, Zed 2.0 |\n"
             "| left out | Go (a-b --tls) |",
             "## Method", "In general.",
-            "## a-b", "Plain.", "Speed with 3 beads:", SPEED[1],
-            "## a-b --tls", "Encrypted.", "Left out of this run: Go.", "Speed with 3 beads:",
-            SPEED[1]])
+            "## a-b", "Command: `bench/run a-b`", "Plain.", "Speed with 3 beads:", SPEED[1],
+            "## a-b --tls", "Command: `bench/run a-b --tls`", "Encrypted.",
+            "Left out of this run: Go.", "Speed with 3 beads:", SPEED[1]])
+
+    def page_of(self, benchmark: str, headings: list[str], *rows: list[object]) -> str:
+        """The page of one table, without the padding of cells."""
+        put(report.method_path(benchmark), "*coracle* is `coracle serve`: [a](coracle.cc)")
+        recorded = Record(tables=[("Ratio to coracle", table.markdown(headings, rows))])
+        return re.sub(" +", " ", self.page({benchmark: Result("2030-01-02", recorded)}))
+
+    def test_begins_with_wins_losses_and_missing_comparisons(self) -> None:
+        first, rest = self.page_of(
+            "commit", ["storage", "clients", "in flight", "per second"],
+            ["memory", "own", 1, 9000], ["disk", "own", 1, 1000], ["libraft", "own", 1, 2000],
+            ["disk", "own", 64, 9000], ["libraft", "own", 64, 3000],
+            ["disk", "rpc", 64, 5000], ["etcd", "rpc", 64, 0]).split("## All results")
+        self.assertIn("1,000 per second | libraft: 2,000 per second | 2.0 times **worse**", first)
+        self.assertIn("9,000 per second | libraft: 3,000 per second | 3.0 times better", first)
+        self.assertIn("no comparison for: durable commits over RPC, 64 in flight.", first)
+        self.assertEqual(re.findall(r"\w+\.svg", first), ["findings_commits.svg"])
+        self.assertIn("Coracle: 9,000", pathlib.Path("bench/findings_commits.svg").read_text())
+        self.assertIn("| Coracle, disk | own | 1 | 1,000 |\n| libraft |", rest)
+
+    def test_compares_a_pause_with_the_best_setting_of_the_peer(self) -> None:
+        for ours, verdict in ((50, "2.0 times better"), (105, "about equal"),
+                              (300, "3.0 times **worse**")):
+            page = self.page_of("failover",
+                                ["state MiB", "system", "servers", "fault", "median ms"],
+                                *([1024, system, 3, "kill -9", pause] for system, pause in (
+                                    ("coracle huge pages", 1), ("coracle", ours), ("etcd", 1000),
+                                    ("etcd 50 ms", 100))))
+            self.assertEqual(page.count(f"| etcd 50 ms: 100 ms | {verdict} |"), 1)
+
+    def test_names_coracle_and_paired_ratios(self) -> None:
+        page = self.page_of("cores", ["server", "CPU ratio"], ["coracle", 1], ["ours", 2])
+        for text in ("## Several event loops", "Ratio to Coracle:", "| paired CPU ratio |",
+                     "*Coracle* is `coracle serve`: [a](../bench/cores/coracle.cc)",
+                     "| Coracle | 1 |\n| Coracle | 2 |"):
+            self.assertIn(text, page)
 
     def test_a_run_over_several_days_names_the_first_and_the_last(self):
         self.assertIn("| date | 2030-01-02 to 2030-01-03 |",
@@ -255,10 +292,19 @@ class RealBenchmarks(unittest.TestCase):
                                  text=True).stdout
         benchmarks = re.findall(r"^  ([a-z][a-z-]*(?: --[a-z]+)?) ", printed, re.MULTILINE)
         self.assertIn("echo --tls", benchmarks)
+        self.assertEqual(benchmarks, list(report.HEADINGS))
+        self.assertLessEqual({each.benchmark for each in findings.COMPARISONS}, set(benchmarks))
         for benchmark in benchmarks:
             with self.subTest(benchmark):
                 self.assertNotRegex((ROOT / report.method_path(benchmark)).read_text("utf-8"),
                                     r"(?im)\b(required|targets?)\b|^#")
+
+    def test_links_from_other_pages_survive_the_next_run(self) -> None:
+        anchors = {"findings", "all-results", "machine-and-versions", "method",
+                   *map(report.anchor, report.HEADINGS)}
+        for page in (*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")):
+            for anchor in re.findall(r"benchmarks\.md#([\w-]+)", page.read_text("utf-8")):
+                self.assertIn(anchor, anchors, page)
 
     def test_the_default_run_has_the_best_settings_of_the_peers(self):
         def defaults(name):

@@ -1,0 +1,102 @@
+"""The first screen of the page of results: comparisons with peers, read from a run's tables.
+
+This file chooses what is compared. Every figure and verdict comes from the run.
+"""
+import dataclasses
+import re
+from collections.abc import Mapping
+
+from bench import table
+from bench.record import Record
+
+NOISE = 1.1  # figures within this factor count as equal
+PAUSE, COMMITS, CPU = "ms", "per second", "µs"
+PLOTS = {  # by the unit of the comparisons that they show
+    PAUSE: ("findings_failover.svg", "Pause in writes after a fault of the leader: less is better"),
+    COMMITS: ("findings_commits.svg", "Durable commits on three servers: more is better"),
+    CPU: ("findings_cpu.svg", "The server's CPU time: less is better"),
+}
+
+
+@dataclasses.dataclass(frozen=True)
+class Comparison:
+    """Where to find the figures. `rows` and `peers` are regular expressions for whole cells."""
+    what: str
+    unit: str
+    benchmark: str
+    column: str  # with the figure
+    rows: Mapping[str, str]  # by heading
+    peers: str  # the best of them counts
+    names: str = "server"  # the column that says who was measured
+    ours: str = "coracle"
+
+
+def pause(what: str, rows: Mapping[str, str]) -> Comparison:
+    return Comparison(f"pause in writes {what}", PAUSE, "failover", "median ms",
+                      {"servers": "3", **rows}, "etcd.*", "system")
+
+
+def commits(what: str, clients: str, in_flight: int) -> Comparison:
+    return Comparison(f"{what}, {in_flight} in flight", COMMITS, "commit", "per second",
+                      {"clients": clients, "in flight": str(in_flight)}, "libraft|etcd",
+                      "storage", "disk")
+
+
+COMPARISONS = [
+    pause("after kill -9, small state", {"fault": "kill -9", "state MiB": ""}),
+    pause("after kill -9, 1 GiB of state", {"fault": "kill -9", "state MiB": "1,024"}),
+    pause("when the leader hangs", {"fault": "SIGSTOP"}),
+    commits("durable commits", "own", 1),
+    commits("durable commits", "own", 64),
+    commits("durable commits over RPC", "rpc", 64),
+    Comparison("CPU per TCP echo, 64 connections", CPU, "echo", "CPU us/request",
+               {"bytes": "64", "connections": "64"}, "libuv|asio"),
+    Comparison("CPU per new TCP connection", CPU, "echo", "CPU us/request",
+               {"connections": "1 per request"}, "libuv|asio"),
+    Comparison("CPU per HTTP/1.1 request", CPU, "http", "CPU us/request", {"connections": ""},
+               "nginx|go.*"),
+    Comparison("CPU per HTTP/2 request, 16 connections", CPU, "http", "CPU us/request",
+               {"connections": "16"}, "nghttpd"),
+    Comparison("CPU per gRPC call, 64 on 16 connections", CPU, "rpc", "CPU us/call",
+               {"connections": "16", "in flight": "64"}, "grpc", ours="coracle grpc"),
+    Comparison("memory of an idle WebSocket", "KB", "websocket", "KB", {}, "beast|bun"),
+    Comparison("compiling an echo server", "s", "compile", "CPU s", {"program": "echo server"},
+               "asio", "library"),
+]
+
+
+@dataclasses.dataclass(frozen=True)
+class Finding:
+    comparison: Comparison
+    ours: float
+    theirs: float
+    peer: str
+
+    def verdict(self) -> str:
+        factor = max(self.ours, self.theirs) / min(self.ours, self.theirs)
+        if factor <= NOISE:
+            return "about equal"
+        is_better = (self.ours > self.theirs) == (self.comparison.unit == COMMITS)
+        return f"{factor:.1f} times {'better' if is_better else '**worse**'}"
+
+
+def find(comparison: Comparison, record: Record) -> Finding | None:
+    """None if the run lacks Coracle's figure, or the figures of all peers."""
+    ours, peers = (figures(comparison, record, who) for who in (comparison.ours, comparison.peers))
+    if not ours or not peers:
+        return None
+    best = max(peers) if comparison.unit == COMMITS else min(peers)
+    return Finding(comparison, ours[0][0], *best)
+
+
+def figures(comparison: Comparison, record: Record, who: str) -> list[tuple[float, str]]:
+    """The positive figures of all matching rows, with their names. A missing column is empty."""
+    wanted = {**comparison.rows, comparison.names: who, comparison.column: r"[0.]*[1-9][\d,.]*"}
+    found = []
+    for _, markdown in record.tables:
+        headings, _rule, *rows = table.cells(markdown)
+        for row in (dict(zip(headings, cells)) for cells in rows):
+            if all(re.fullmatch(cell, row.get(heading, "")) for heading, cell in wanted.items()):
+                figure = float(row[comparison.column].replace(",", ""))
+                found.append((figure, row[comparison.names]))
+    return found
