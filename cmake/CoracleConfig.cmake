@@ -46,6 +46,7 @@ endif()
 
 include(${CMAKE_CURRENT_LIST_DIR}/CoracleTargets.cmake)
 include(${CMAKE_CURRENT_LIST_DIR}/CoracleGrpc.cmake)
+include(${CMAKE_CURRENT_LIST_DIR}/CoracleDeploy.cmake)
 foreach(Coracle_component IN LISTS Coracle_FIND_COMPONENTS)
   if(TARGET Coracle::${Coracle_component})
     set(Coracle_${Coracle_component}_FOUND TRUE)

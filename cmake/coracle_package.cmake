@@ -2,6 +2,7 @@
 # use see docs/guide/install.md. The version is that of project() in the root's CMakeLists.txt.
 include(CMakePackageConfigHelpers)
 include(GNUInstallDirs)
+include(${CMAKE_CURRENT_LIST_DIR}/CoracleDeploy.cmake)  # for projects that contain Coracle
 
 # coracle_pkg_config(net_sim net runtime_sim): creates coracle-net-sim.pc for the library `net_sim`,
 # which uses the others. The file contains no absolute path, only the location relative to the
@@ -56,6 +57,24 @@ function(coracle_package)
   install(DIRECTORY ${coracle_earlier_include}/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
   install(FILES ${PROJECT_SOURCE_DIR}/LICENSE
     DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/libcoracle-dev RENAME copyright)
+  coracle_package_deployment(${folder})
+endfunction()
+
+# Installs coracle_add_deployment() in `folder`, and the files that it reads. The installed function
+# finds them by a relative path, so that the tree can be moved.
+function(coracle_package_deployment folder)
+  set(deploy ${PROJECT_SOURCE_DIR}/apps/deploy)
+  set(destination ${CMAKE_INSTALL_DATADIR}/coracle/deploy)
+  install(DIRECTORY ${deploy}/kubernetes ${deploy}/monitoring ${deploy}/systemd DESTINATION ${destination})
+  install(FILES ${deploy}/Dockerfile ${deploy}/libraries DESTINATION ${destination})
+
+  set(module ${PROJECT_SOURCE_DIR}/cmake/CoracleDeploy.cmake)
+  cmake_path(ABSOLUTE_PATH folder BASE_DIRECTORY "${CMAKE_INSTALL_PREFIX}/" OUTPUT_VARIABLE here)
+  file(RELATIVE_PATH relative ${here} ${CMAKE_INSTALL_FULL_DATADIR}/coracle/deploy)
+  file(READ ${module} text)
+  string(REPLACE ../apps/deploy ${relative} text "${text}")
+  file(WRITE ${PROJECT_BINARY_DIR}/CoracleDeploy.cmake "${text}")
+  install(FILES ${PROJECT_BINARY_DIR}/CoracleDeploy.cmake DESTINATION ${folder})
 endfunction()
 
 # `cpack` in the build folder creates the package libcoracle-dev, with the same content as `cmake

@@ -18,6 +18,7 @@ endif()
 
 add_executable(counter counter.cc)
 target_link_libraries(counter PRIVATE Coracle::service)
+coracle_add_deployment(counter)  # the target counter_deploy fills build/deploy/counter
 
 enable_testing()
 add_test(NAME simulate COMMAND counter simulate --seeds 10 --time 20s)

@@ -5,9 +5,14 @@ if(CORACLE_SANITIZE)
 endif()
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 
+# The same files for a user's service. Its name is also a command of bash.
+coracle_add_deployment(jobs)
+set(jobs_files ${CMAKE_CURRENT_BINARY_DIR}/deploy/jobs)
+
 # The script that starts each pod, with processes in place of pods.
 add_test(NAME deploy:pods
-  COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/pods_test.py $<TARGET_FILE:coracle>)
+  COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/pods_test.py $<TARGET_FILE:coracle>
+    ${jobs_files})
 set_tests_properties(deploy:pods PROPERTIES TIMEOUT 600)
 
 # The command that runs a share of the seeds.
@@ -23,14 +28,14 @@ set_tests_properties(deploy:monitoring PROPERTIES TIMEOUT 300)
 
 # The types of Kubernetes objects and Grafana dashboards, from npm.
 add_test(NAME deploy:schemas
-  COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/schemas_test.py)
+  COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/schemas_test.py ${jobs_files})
 set_tests_properties(deploy:schemas PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 600)
 
 # The unit, with a real systemd.
 add_test(NAME deploy:systemd
   COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/systemd_test.py
-    $<TARGET_FILE:coracle>)
+    $<TARGET_FILE:coracle> ${jobs_files})
 set_tests_properties(deploy:systemd PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 300)
 
-coracle_test_part(long:deploy PROGRAMS coracle
+coracle_test_part(long:deploy PROGRAMS coracle jobs_deploy
   TESTS deploy:pods deploy:seeds deploy:monitoring deploy:schemas deploy:systemd)

@@ -23,22 +23,23 @@ KUBERNETES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."
 PATIENCE_SECONDS = 120
 
 
-def stateful_set():
-    with open(os.path.join(KUBERNETES, "coracle.yaml"), encoding="utf-8") as file:
+def stateful_set(folder=KUBERNETES, name="coracle"):
+    with open(os.path.join(folder, f"{name}.yaml"), encoding="utf-8") as file:
         return next(each for each in yaml.safe_load_all(file) if each["kind"] == "StatefulSet")
 
 
 class Pods:
     """Pods with the numbers 0, 1, ...: the file says which of them found the cluster."""
 
-    def __init__(self, program):
-        self.program = program
+    def __init__(self, program, folder=KUBERNETES):
+        self.program, self.folder, self.name = program, folder, os.path.basename(program)
         self.directory = tempfile.TemporaryDirectory(prefix="coracle-pods-")
         certificates = os.path.join(self.directory.name, "certificates")
         subprocess.run([program, "certificates", certificates, "--server", "coracle"], check=True,
                        stdout=subprocess.DEVNULL)
         self.secret = os.path.join(certificates, "coracle")
-        self.container = stateful_set()["spec"]["template"]["spec"]["containers"][0]
+        template = stateful_set(folder, self.name)["spec"]["template"]
+        self.container = template["spec"]["containers"][0]
         self.processes = {}
         process = os.getpid()
         self.network = f"127.{64 + (process >> 8) % 128}.{process % 256}"
@@ -66,19 +67,19 @@ class Pods:
 
     def localize(self, number, text):
         """Replaces what Kubernetes provides, in a text of the file."""
-        text = text.replace("$(POD)", f"coracle-{number}").replace("0.0.0.0", self.host(number))
-        text = re.sub(r"coracle-(\d+)\.coracle", lambda pod: self.host(int(pod[1])), text)
+        text = text.replace("$(POD)", f"{self.name}-{number}").replace("0.0.0.0", self.host(number))
+        text = re.sub(rf"{self.name}-(\d+)\.{self.name}", lambda pod: self.host(int(pod[1])), text)
         return {"/data": self.volume(number), "/tls": self.secret}.get(text, text)
 
     def environment(self, number):
         found = {each["name"]: self.localize(number, each["value"])
                  for each in self.container["env"] if "value" in each}
-        return {**found, "POD": f"coracle-{number}"}
+        return {**found, "POD": f"{self.name}-{number}"}
 
     def start(self, number, **environment):
         """Starts a pod, on an empty volume if it has none. `environment` differs from the file."""
         os.makedirs(self.volume(number), exist_ok=True)
-        path = ":".join([KUBERNETES, os.path.dirname(self.program), "/usr/bin", "/bin"])
+        path = ":".join([self.folder, os.path.dirname(self.program), "/usr/bin", "/bin"])
         command = [*self.container["command"], *self.container["args"]]
         variables = {**self.environment(number), "PATH": path, **environment}
         with open(self.volume(number) + ".log", "ab") as log:
@@ -95,7 +96,7 @@ class Pods:
 
     def begin_to_stop(self, number, **environment):
         """Begins what Kubernetes does before stop(), and returns the process."""
-        path = ":".join([KUBERNETES, os.path.dirname(self.program), "/usr/bin", "/bin"])
+        path = ":".join([self.folder, os.path.dirname(self.program), "/usr/bin", "/bin"])
         command = self.container["lifecycle"]["preStop"]["exec"]["command"]
         variables = {**self.environment(number), "PATH": path, **environment}
         return subprocess.Popen(["env", *command], env=variables)

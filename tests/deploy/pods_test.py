@@ -1,4 +1,5 @@
-"""pods_test.py CORACLE: what happens to the pods of a cluster, with the script that starts them."""
+"""pods_test.py CORACLE JOBS: what happens to the pods of a cluster, with the script that starts
+them. JOBS is the folder that coracle_add_deployment() has made for the job queue."""
 
 import os
 import shutil
@@ -66,6 +67,18 @@ class PodsTest(unittest.TestCase):
         self.pods.await_ready(0, 1, 2)
         self.assertEqual(self.pods.coracle("get", "x"), "2\n")
         self.assertEqual(self.pods.members(), [0, 1, 2])
+
+    def test_another_service(self):
+        """The scripts that are derived for a service replace a lost volume, too."""
+        self.pods = pods.Pods(f"{JOBS}/bin/jobs", f"{JOBS}/kubernetes")
+        self.addCleanup(self.pods.close)
+        self.found_cluster(0, 1, 2)
+        self.pods.coracle("call", "submit", '{"id": "kept"}')
+        self.pods.kill(1)
+        self.lose_volume(1)
+        self.pods.start(1)
+        self.pods.await_ready(1)
+        self.assertIn("kept", self.pods.coracle("call", "list", "--servers", self.pods.address(1)))
 
     def test_rolling_upgrade_under_load(self):
         """Kubernetes replaces one pod after the other, the last one first. No write may fail."""
@@ -213,5 +226,6 @@ class PodsTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    JOBS = os.path.abspath(sys.argv.pop(2))
     PROGRAM = os.path.abspath(sys.argv.pop(1))
     unittest.main()

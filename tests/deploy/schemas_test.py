@@ -1,4 +1,5 @@
-"""The types of Kubernetes and Grafana, from npm, for the files in apps/deploy/.
+"""schemas_test.py JOBS: the types of Kubernetes and Grafana, from npm, for the files in
+apps/deploy/, and in the folder JOBS, which coracle_add_deployment() has made.
 
 Exits with 77, for "skipped", if this machine has no Node.js.
 """
@@ -24,9 +25,10 @@ class SchemasTest(unittest.TestCase):
 
     def test_files(self):
         files = glob.glob(os.path.join(DEPLOY, "kubernetes", "*.yaml"))
-        self.assertEqual(len(files), 2)
+        files += glob.glob(os.path.join(JOBS, "kubernetes", "*.yaml"))
+        self.assertEqual(len(files), 4)
         code, text = self.check(*files, os.path.join(DEPLOY, "monitoring", "dashboard.json"))
-        self.assertEqual((code, text), (0, "6 objects, 0 errors\n"), text)
+        self.assertEqual((code, text), (0, "11 objects, 0 errors\n"), text)
 
     def test_mistakes_are_found(self):
         """Unknown fields and wrong values."""
@@ -54,4 +56,5 @@ if __name__ == "__main__":
     FOLDER = subprocess.run([os.path.join(ROOT, "cmake", "npm"), "tests/deploy/schemas"],
                             stdout=subprocess.PIPE, encoding="utf-8", check=True).stdout.strip()
     shutil.copy(os.path.join(HERE, "schemas", "check.js"), FOLDER)  # beside what it requires
+    JOBS = os.path.abspath(sys.argv.pop(1))
     unittest.main()

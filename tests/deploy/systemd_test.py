@@ -1,4 +1,5 @@
-"""systemd_test.py CORACLE: the unit in apps/deploy/systemd/, under a systemd of its own.
+"""systemd_test.py CORACLE JOBS: the unit in apps/deploy/systemd/, under a systemd of its own; and
+the unit in the folder JOBS, which coracle_add_deployment() has made for the job queue.
 
 It boots in a container that shares only /usr with this machine, read-only, and has no network. All
 three servers run there. Exits with 77, for "skipped", without root or systemd.
@@ -34,7 +35,7 @@ StandardError=inherit
 
 
 # ---- On this machine ----
-def boot(program):
+def boot(program, jobs):
     """Boots the container, and returns the exit status of the tests in it."""
     nspawn = shutil.which("systemd-nspawn")
     if nspawn is None:
@@ -48,7 +49,8 @@ def boot(program):
             [nspawn, "--directory=/", "--volatile=yes", "--private-network", "--boot",
              "--register=no", "--keep-unit", f"--machine=coracle-{os.getpid()}",
              f"--bind={shared}:/shared", f"--bind-ro={ROOT}:/source",
-             f"--bind-ro={os.path.dirname(program)}:/usr/local/bin",
+             "--tmpfs=/usr/local/bin", f"--bind-ro={program}:/usr/local/bin/coracle",
+             f"--bind-ro={jobs}:/jobs",
              f"--bind-ro={shared}/trial.service:/run/systemd/system/trial.service",
              "systemd.unit=trial.service", "systemd.firstboot=no"],
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
@@ -122,6 +124,25 @@ class SystemdTest(unittest.TestCase):
         run("systemctl", "enable", "--now", "coracle@1", "coracle@2", "coracle@3")
         await_ready(1, 2, 3)
 
+    def test_another_service(self):
+        """The steps of docs/operate/deploy.md for a user's service, with a single server."""
+        run("install", "/jobs/bin/jobs", "/usr/local/bin")
+        run("useradd", "--system", "jobs")
+        run("install", "-m", "644", "/jobs/systemd/jobs@.service", "/etc/systemd/system")
+        run("install", "-D", "-m", "644", "/jobs/systemd/jobs.env", "/etc/jobs/jobs.env")
+        run("sed", "-i", "s/,2=.*//; s/:71/:72/g", "/etc/jobs/jobs.env")  # the store has 7101
+        run("jobs", "certificates", "tls", "--server", "db1", "--client", "admin",
+            "--name", "db1.example,db2.example")
+        shutil.move("tls/db1", "/etc/jobs/tls")
+        run("chown", "-R", "jobs:", "/etc/jobs/tls")
+        run("systemctl", "enable", "--now", "jobs@1")
+        self.addCleanup(run, "systemctl", "stop", "jobs@1")
+        said = run("curl", "--fail", "--retry", "5", "--cacert", "tls/admin/ca.crt",
+                   "--cert", "tls/admin/tls.crt", "--key", "tls/admin/tls.key",
+                   "https://db1.example:8101/submit", "-d", '{"id": "first"}')
+        self.assertIn('"id":"first"', said)
+        self.assertTrue(os.listdir("/var/lib/jobs/1"))
+
     def test_crash(self):
         """A server that crashes is started again, and has its data."""
         run("coracle", "set", "x", "1")
@@ -182,4 +203,4 @@ if __name__ == "__main__":
     if os.geteuid() != 0 or not os.path.isdir("/run/systemd") or shutil.which("systemctl") is None:
         print("skipped: needs root and systemd")
         sys.exit(SKIPPED)
-    sys.exit(boot(os.path.abspath(sys.argv[1])))
+    sys.exit(boot(*map(os.path.abspath, sys.argv[1:])))

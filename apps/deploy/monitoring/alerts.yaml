@@ -1,5 +1,6 @@
 # Alerts for Coracle clusters. Each description says what has happened, and then what to do.
 # Critical alerts mean that clients are affected, or will be soon.
+# The rules serve every service: in their commands, replace `coracle` with your own binary.
 groups:
   - name: coracle
     rules:
@@ -66,8 +67,8 @@ groups:
             Two servers disagree about committed data. One of them has probably lost a part of its
             disk, or runs on an old copy of its directory. The log of {{ $labels.instance }} names
             the sender (`ignored_message`, level `error`). Make a backup now (`coracle backup`).
-            Then check the disks of both, compare what `coracle dump --servers HOST:PORT` prints for
-            each server, and replace the one that is wrong (`coracle replace`).
+            Then check the disks of both, compare the states of the servers (`coracle verify`, or
+            `coracle dump` for the store), and replace the wrong server (`coracle replace`).
 
       - alert: CoracleDiskFull
         expr: max by (job, instance) (coracle_raft_disk_full) == 1
