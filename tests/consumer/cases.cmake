@@ -5,8 +5,10 @@ set(packaging_cases "")
 # With builds other than release, the only thing to test is that their checks and sanitizers reach a
 # user's project.
 if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT CORACLE_SANITIZE)
-  list(APPEND cases installed_tree headers refused without_prometheus databases template grpc)
-  list(APPEND packaging_cases fetch_content readmes sanitized template_from_git grpc_fetched)
+  list(APPEND cases installed_tree headers refused without_prometheus databases template grpc
+    deployment_names)
+  list(APPEND packaging_cases fetch_content readmes readme_recipe sanitized template_from_git grpc_fetched
+    grpc_imports)
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")  # the compiler of the package; once is enough
     list(APPEND packaging_cases lone_headers)
     find_program(DPKG_DEB dpkg-deb)

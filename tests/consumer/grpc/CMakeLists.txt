@@ -11,3 +11,7 @@ endif()
 
 add_executable(greeter greeter.cc)
 coracle_add_grpc(greeter greeter.proto common/text.proto)
+
+# Does not list the file that it imports, as if another library had compiled that file.
+add_library(importer OBJECT EXCLUDE_FROM_ALL)
+coracle_add_grpc(importer greeter.proto)
