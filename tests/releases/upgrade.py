@@ -4,7 +4,8 @@
 
 Half of the runs stop each server with SIGTERM, and the others with `kill -9`. LOAD is upgrade_load,
 whose client is raft::Client: a write fails if its outcome is an error, or still unknown after ten
-seconds. A pause is a time without any acknowledgement. The last line is `N passed, N failed`.
+seconds. A pause is a time without any acknowledgement. Since 0.3, a further run pins the cluster
+version, and downgrades the servers again. The last line is `N passed, N failed`.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ import itertools
 import os
 import pathlib
 import random
+import re
 import statistics
 import subprocess
 import sys
@@ -23,9 +25,11 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from cluster import PATIENCE, Cluster, MapClient
+from store_data import Session, Store
 
 # The first release cannot talk to later ones, so writes wait while the majority changes sides.
 TALKS_TO_NO_OTHER = {"0.0.0"}
+DOWNGRADE_NOT_TESTED = {"0.0.0", "0.1.0", "0.2.0"}
 LONGEST_PAUSE_MS = 50  # in the median of all runs
 
 SERVERS = (1, 2, 3)
@@ -141,6 +145,52 @@ def upgrade(version: str, earlier: str, program: str, load: str, how: str) -> Ru
                longest_pauses(stopped, times))
 
 
+def downgrade(earlier: str, program: str) -> None:
+    """The earlier binary must read the segments and snapshots that today's binary has written while
+    the cluster version was pinned. Raises RuntimeError otherwise."""
+    with (tempfile.TemporaryDirectory(prefix="coracle-downgrade-") as directory,
+          Cluster(earlier, pathlib.Path(directory), SERVERS) as cluster):
+        cluster.start(*SERVERS)
+        store = Store(cluster)
+        session = Session(store)
+        store.write(session, 50)
+        status = subprocess.check_output([earlier, "status", cluster.address(1)], text=True)
+        pinned = ["--keep-release", re.findall(r"knows=(\d+)", status)[-1]]
+        for server in SERVERS:
+            cluster.stop(server)
+            cluster.start(server, program=program, flags=pinned)
+            cluster.await_answer(server, *cluster.read_call)
+
+        for number in range(50):  # more than a segment
+            session.write("put", f"long {number}", f"{number:02}" * 250_000)
+        store.check()
+        for server in SERVERS:
+            store.client.call_server(server, "take_backup", [])  # writes a snapshot
+        store.write(session, 50)
+
+        cluster.stop(1)
+        cluster.start(1)
+        store.write(session, 50)
+        store.check()
+        cluster.kill(2, 3)  # their logs end as after a crash
+        cluster.start(2, 3)
+        store.client.command(session.last)  # a retry, which must not be applied again
+        store.write(session, 50)
+        store.check()
+        if len(cluster.running()) != len(SERVERS):
+            raise RuntimeError(f"a downgraded server has ended:\n{cluster.logs()}")
+
+
+def can_downgrade(version: str, earlier: str, program: str) -> bool:
+    try:
+        downgrade(earlier, program)
+    except (RuntimeError, TimeoutError) as error:
+        print(f"{version}: the downgrade has failed: {error}")
+        return False
+    print(f"{version}: after a downgrade, every server has every write")
+    return True
+
+
 def main() -> None:
     version = sys.argv[1]
     earlier, program, load = [os.path.abspath(path) for path in sys.argv[2:5]]
@@ -165,6 +215,8 @@ def main() -> None:
     if version not in TALKS_TO_NO_OTHER:
         checks += [not run.failures for run in runs]
         checks.append(statistics.median(longest) <= LONGEST_PAUSE_MS)
+    if version not in DOWNGRADE_NOT_TESTED:
+        checks.append(can_downgrade(version, earlier, program))
     print(f"{sum(checks)} passed, {len(checks) - sum(checks)} failed")
     sys.exit(not all(checks))
 
