@@ -104,7 +104,8 @@ class ServiceManagerTest(unittest.TestCase):
         with self.assertRaises(BlockingIOError):
             for _ in range(100_000):
                 with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as other:
-                    other.sendto(b"STATUS=", socket.MSG_DONTWAIT, self.messages.getsockname())
+                    other.setblocking(False)
+                    other.sendto(b"STATUS=", self.messages.getsockname())
         rpc, http = self.listener(), self.listener()
         own, pages = (f"127.0.0.1:{each.getsockname()[1]}" for each in (rpc, http))
         self.start([CORACLE, "serve", "--id", "1", "--members", f"1={own}", "--http", pages,
