@@ -16,7 +16,7 @@ import re
 
 MARKS = {
     "cpp": "a program, or the rest of one: compiled, run, and its output compared",
-    "cpp example": "parts of a program in apps/, with `// ...` between them",
+    "cpp example": "parts of a program in apps/, or of raft/node/, with `// ...` between them",
     "proto example": "the same for a .proto file",
     "cpp refused": "does not compile; the compiler's output must contain the text after it",
     "cpp aborts": "compiled and run; it must abort, and print the text after it",
@@ -104,10 +104,11 @@ def is_from_an_example(block):
     """Whether one program has all parts of the block, in this order, apart from spaces."""
     parts = "".join("".join(block.text).split()).split("//...")
     pattern = ".*?".join(map(re.escape, parts))
-    apps = pathlib.Path(__file__).resolve().parents[2] / "apps"
+    root = pathlib.Path(__file__).resolve().parents[2]
     return any(re.search(pattern, "".join(path.read_text("utf-8").split()))
-               for folder in ("examples", "template") for kind in ("*.cc", "*.proto")
-               for path in (apps / folder).rglob(kind))
+               for folder in ("apps/examples", "apps/template", "raft/node")
+               for kind in ("*.cc", "*.proto")
+               for path in (root / folder).rglob(kind))
 
 
 class Page:
