@@ -3,6 +3,7 @@
 usage: etcd_test.py FOLDER_OF_THE_PROGRAMS [TEST...]
 """
 import base64
+import http.client
 import json
 import pathlib
 import re
@@ -173,6 +174,26 @@ class Alone(WithEtcd):
         page = self.v3("kv/range", span("0", "\0", limit=2, sort_order="DESCEND"))
         self.assertEqual((keys_in(page["kvs"]), page["count"], page["more"]),
                          (["2999", "2998"], "2000", True))
+
+    def test_progress_is_honest(self):
+        def responses(*requests):
+            connection = http.client.HTTPConnection("127.0.0.1", self.api[1], timeout=PATIENCE)
+            connection.request("POST", "/v3/watch", "\r\n".join(map(json.dumps, requests)))
+            return (json.loads(line)["result"] for line in connection.getresponse())
+        self.begin(1)
+        for _ in range(300):  # the watcher needs several turns for these
+            self.txn(*(put(str(each)) for each in range(128)))
+        self.txn(put("last"))
+        progress = {"progress_request": {}}
+        behind = responses({"create_request": span("last", start_revision=1)}, progress)
+        events = []
+        while (response := next(behind)).get("watch_id") != "-1":
+            events += response.get("events", [])
+        self.assertEqual((len(events), response["header"]["revision"]), (1, "302"))
+        ahead = responses({"create_request": span("7", start_revision=400)}, progress,
+                          {"cancel_request": {}})
+        self.assertIn("created", next(ahead))
+        self.assertIn("canceled", next(ahead))
 
     def test_each_range_gets_its_own_events(self):
         self.begin(1)
