@@ -77,6 +77,8 @@ demoTest('a disk and apply() are stalled, and work again', async (page, demo) =>
 demoTest('a leader hands over, to any server or to a certain one', async (page) => {
   const first = await seeLeader(page);
   await press(page, 'Hand over');
+  await see(page, '#answer', 'transfer:');
+  assert.match(await page.textContent('#answer'), /leader=/);
   const second = await seeLeader(page, first.term);
   assert.notEqual(second.id, first.id);
   await see(page, '#latency [data-series=handover] td:nth-child(2)', /^1$/);
