@@ -174,6 +174,9 @@ class Alone(WithEtcd):
         page = self.v3("kv/range", span("0", "\0", limit=2, sort_order="DESCEND"))
         self.assertEqual((keys_in(page["kvs"]), page["count"], page["more"]),
                          (["2999", "2998"], "2000", True))
+        page = self.v3("kv/range",
+                       span("0", "\0", limit=2, sort_order="DESCEND", sort_target="MOD"))
+        self.assertEqual(keys_in(page["kvs"]), ["2900", "2901"], "ties are in the order of keys")
 
     def test_progress_is_honest(self):
         def responses(*requests):

@@ -140,13 +140,14 @@ void choose(const pb::TxnRequest& txn, const History& history, Allowance& allowa
 
 using Found = std::pair<const std::string*, const Record*>;
 
-bool comes_before(const Found& one, const Found& other, pb::RangeRequest::SortTarget target) {
+std::strong_ordering order_of(const Found& one, const Found& other,
+                              pb::RangeRequest::SortTarget target) {
   switch (target) {
-    case pb::RangeRequest::VERSION: return one.second->version < other.second->version;
-    case pb::RangeRequest::CREATE: return one.second->created < other.second->created;
-    case pb::RangeRequest::MOD: return one.second->modified < other.second->modified;
-    case pb::RangeRequest::VALUE: return one.second->value < other.second->value;
-    default: return *one.first < *other.first;
+    case pb::RangeRequest::VERSION: return one.second->version <=> other.second->version;
+    case pb::RangeRequest::CREATE: return one.second->created <=> other.second->created;
+    case pb::RangeRequest::MOD: return one.second->modified <=> other.second->modified;
+    case pb::RangeRequest::VALUE: return one.second->value <=> other.second->value;
+    default: return *one.first <=> *other.first;
   }
 }
 
@@ -178,8 +179,9 @@ void get(const pb::RangeRequest& request, const History& history, Allowance& all
       found.emplace_back(&pair.first, record);
   }
   if (sorts) {
-    std::ranges::stable_sort(found, [&](const Found& one, const Found& other) {
-      return comes_before(descends ? other : one, descends ? one : other, request.sort_target());
+    std::ranges::sort(found, [&](const Found& one, const Found& other) {
+      const std::strong_ordering order = order_of(one, other, request.sort_target());
+      return std::is_eq(order) ? *one.first < *other.first : std::is_gt(order) == descends;
     });
   }
   response.set_more(found.size() > limit_of(request));
