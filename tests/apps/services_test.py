@@ -8,6 +8,7 @@ import http.server
 import json
 import pathlib
 import re
+import select
 import signal
 import socket
 import ssl
@@ -176,6 +177,40 @@ class Jobs(WithService):
         for server in self.api:
             results = {id: job["result"] for id, job in self.ask("/list", None, server)[1].items()}
             self.assertEqual(results, {job: job.upper() for job in submitted})
+
+    def relay_until(self, listener, method):
+        """Stands in for server 1, and goes down when it is asked for `method`."""
+        with listener:
+            while True:
+                near = listener.accept()[0]
+                with near, socket.create_connection(("127.0.0.1", self.cluster.ports[1])) as far:
+                    while data := (source := select.select([near, far], [], [])[0][0]).recv(65536):
+                        if method in data:
+                            return
+                        (far if source is near else near).sendall(data)
+
+    def test_backup_moves_on_only_if_its_server_has_gone_down(self):
+        self.begin(1)
+        self.ask("/submit", {"id": "a"})
+        listener = socket.create_server(("127.0.0.1", 0))
+        dying = f"127.0.0.1:{listener.getsockname()[1]}"
+        relay = threading.Thread(target=self.relay_until, args=(listener, b"read_backup"),
+                                 daemon=True)
+        relay.start()
+        servers = ["--timeout", "1m", "--servers", dying, self.servers]
+        said = self.command("backup", self.folder / "missing/backup", *servers, status=1)
+        self.assertNotIn("skipping", said)
+        said = self.command("backup", self.folder / "backup", *servers)
+        self.assertRegex(said, f"(?s)with all entries.*skipping {dying}")
+        relay.join(PATIENCE)
+        self.assertFalse(relay.is_alive())
+
+    def test_the_id_for_transfer_may_follow_the_servers(self):
+        self.begin(1)
+        transfer = ["transfer", "--timeout", "1m", "--servers", self.servers, self.servers]
+        self.assertIn("leader=1", self.command(*transfer, 1))
+        self.assertIn("server 2 is not a voter", self.command(*transfer, 2, status=1))
+        self.assertIn("HOST:PORT", self.command(*transfer, "2x", status=105))
 
     def test_call_backup_and_restore(self):
         self.begin(1)

@@ -95,6 +95,17 @@ TEST(ScenarioCommand, ExplainsAndTraces) {
   EXPECT_TRUE(contains(json.content(), "\"event\":\"became_leader\"")) << json.content();
 }
 
+TEST(ScenarioCommand, RefusesAMissingFolderBeforeItRuns) {
+  const TextFile good("good.txt", kGood);
+  const std::string path = good.path() + ".missing/file";
+  for (const char* flag : {"--trace", "--history"}) {
+    const Ended ended = coracle({"scenario", "--explain", flag, path, good.path()});
+    EXPECT_EQ(ended.status, 1);
+    EXPECT_TRUE(contains(ended.printed, path)) << ended.printed;
+    EXPECT_FALSE(contains(ended.printed, "One is elected")) << ended.printed;
+  }
+}
+
 TEST(SimulateCommand, RunsSeedsInProcessesOfTheirOwn) {
   const Ended ended = coracle({"simulate", "--seeds", "12", "--time", "3s", "--jobs", "2"});
   EXPECT_EQ(ended.status, 0) << ended.printed;

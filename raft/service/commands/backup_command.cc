@@ -2,6 +2,7 @@
 #include <spdlog/fmt/fmt.h>
 
 #include <cstdio>
+#include <exception>
 #include <memory>
 #include <string>
 #include <vector>
@@ -24,29 +25,41 @@ struct BackupFlags {
   raft::TlsFlag tls;
 };
 
-// Returns the first server that can answer a read. The last server is not asked: if it cannot, the
-// backup itself says why.
-Task<net::HostPort> choose_source(const BackupFlags& flags) {
-  const std::vector<net::HostPort> servers = flags.servers.addresses();
-  const net::Encryption* const encryption = flags.tls.encryption();
-  for (std::size_t i = 0; i + 1 < servers.size(); ++i) {
-    try {
-      co_await ask_if_ready(servers[i], flags.timeout, encryption);
-      co_return servers[i];
-    } catch (const Error& error) {
-      fmt::print(stderr, "{}: skipping {}: {}\n", program_name(), servers[i].to_string(),
-                 error.what());
-    }
+Task<bool> is_ready_for_backup(const BackupFlags& flags, const net::HostPort& server) {
+  try {
+    co_await ask_if_ready(server, flags.timeout, flags.tls.encryption());
+    co_return true;
+  } catch (const Error& error) {
+    fmt::print(stderr, "{}: skipping {}: {}\n", program_name(), server.to_string(), error.what());
   }
-  co_return servers.back();
+  co_return false;
 }
 
-Task<> back_up(const BackupFlags& flags) {
-  const net::HostPort server = co_await choose_source(flags);
+Task<> back_up_from(const BackupFlags& flags, const net::HostPort& server) {
   const raft::BackupInfo backup =
       co_await raft::download_backup(server, flags.file, flags.timeout, flags.tls.encryption());
   fmt::print("{}: {} bytes, with all entries up to {}\n", flags.file, backup.bytes,
              backup.last_index);
+}
+
+// Skips each server that cannot answer a read, before its download or after a failed one. Any other
+// failure, such as a full disk here, ends the command: each attempt costs a server a snapshot.
+Task<> back_up(const BackupFlags& flags) {
+  const std::vector<net::HostPort> servers = flags.servers.addresses();
+  for (std::size_t i = 0; i + 1 < servers.size(); ++i) {
+    const bool is_ready = co_await is_ready_for_backup(flags, servers[i]);
+    if (!is_ready) continue;
+    std::exception_ptr failure;
+    try {
+      co_await back_up_from(flags, servers[i]);
+      co_return;
+    } catch (const Error&) {
+      failure = std::current_exception();
+    }
+    const bool is_still_ready = co_await is_ready_for_backup(flags, servers[i]);
+    if (is_still_ready) std::rethrow_exception(failure);
+  }
+  co_await back_up_from(flags, servers.back());  // if it is not ready, the backup says why
 }
 
 }  // namespace

@@ -2,7 +2,10 @@
 #include <spdlog/fmt/fmt.h>
 
 #include <cerrno>
+#include <charconv>
+#include <cstdint>
 #include <memory>
+#include <string>
 
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/commands/membership_flags.h>
@@ -11,7 +14,20 @@
 namespace coracle::service_detail {
 namespace {
 
-Task<> transfer_leadership(const MemberFlags& flags) {
+// In `transfer --servers A 2`, the list of servers has taken the id, which is never an address.
+MemberFlags with_id_from_servers(MemberFlags flags) {
+  if (flags.id != 0 || flags.servers.size() < 2) return flags;
+  const std::string& last = flags.servers.back();
+  const char* const end = last.data() + last.size();
+  std::uint64_t id = 0;
+  if (std::from_chars(last.data(), end, id).ptr != end || id == 0) return flags;
+  flags.id = id;
+  flags.servers.pop_back();
+  return flags;
+}
+
+Task<> transfer_leadership(const MemberFlags& parsed) {
+  const MemberFlags flags = with_id_from_servers(parsed);
   raft::Client client = flags.client();
   const raft::ServerId leader = co_await client.transfer_leadership(flags.id);
   fmt::print("leader={}\n", leader);

@@ -26,6 +26,12 @@ Task<> write_whole_file(std::string_view path, std::string_view content) {
   return write_file(std::string(path), content);
 }
 
+Task<> demand_folder_of(std::string path) {
+  if (path.empty()) co_return;
+  const bool has_folder = co_await file_exists(parent_directory(path));
+  if (!has_folder) throw Error(ENOENT, "write", path);
+}
+
 Task<> demand_own_page(std::string path) {
   const bool exists = co_await file_exists(path);
   if (!exists) co_return;

@@ -21,6 +21,11 @@ inline constexpr Duration kWriteTimeout = std::chrono::minutes(1);
 //   Borrows    `content` until it returns.
 [[nodiscard]] Task<> write_whole_file(std::string_view path, std::string_view content);
 
+// Call this before a run that writes `path` at its end, where the error would hide the run's
+// result.
+//   Throws     Error when the folder of `path` is missing. An empty path passes.
+[[nodiscard]] Task<> demand_folder_of(std::string path);
+
 // For a page whose name the user has not chosen.
 //   Throws     Error when there is a file of that name that is not one of our pages.
 [[nodiscard]] Task<> demand_own_page(std::string path);

@@ -131,6 +131,7 @@ int run_scenarios(const ScenarioFlags& flags) {
     if (!texts.contains(path)) texts[path] = read_script(path);
   }
   if (!flags.html.empty()) return write_scenario_pages(flags.files, texts, flags.html);
+  for (const std::string& path : {flags.trace, flags.history}) run_command(demand_folder_of(path));
   std::size_t passed = 0;
   for (const std::string& path : flags.files) {
     try {

@@ -317,12 +317,8 @@ Task<> run_seeds(const SimulateFlags& flags, Tally& tally, std::uint64_t& next) 
 }
 
 Task<> run_jobs(const SimulateFlags& flags, Tally& tally) {
-  // After the run, this error would hide what it has found.
-  for (const std::string* path : {&flags.trace, &flags.history, &flags.html}) {
-    if (path->empty()) continue;
-    const bool has_folder = co_await file_exists(parent_directory(*path));
-    if (!has_folder) throw Error(ENOENT, "write", *path);
-  }
+  for (const std::string* path : {&flags.trace, &flags.history, &flags.html})
+    co_await demand_folder_of(*path);
   const std::uint64_t jobs = flags.jobs == 0 ? available_processors() : flags.jobs;
   std::uint64_t next = flags.seed;
   co_await task_group([&](TaskGroup& group) -> Task<> {
