@@ -62,7 +62,7 @@ struct RunOptions {
   // Receives each log line, without a newline; if it throws, that line is lost. The default writes
   // to standard error and never blocks on a slow reader: it buffers 1 MiB of lines, then drops and
   // counts further ones. At its end, run() tries for up to a second to write the buffered lines.
-  std::function<void(std::string_view)> log_sink;
+  std::function<void(std::string_view)> log_sink{};
 };
 
 // Creates a loop on this thread and runs `main`, and everything it starts, until all have ended.
