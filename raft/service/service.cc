@@ -52,7 +52,7 @@ void Step::set_timer_to(std::string_view key, TimeSpan after, service_detail::Va
   }
   if (method->since > behaviour)
     throw std::logic_error("a timer for " + method->name +
-                           " must wait for its version: look at `behaviour`");
+                           " must wait for its version: look at service_version()");
   Command::set_timer(key, after, service_.command_for(*method, request.address, Caller()));
 }
 

@@ -25,14 +25,15 @@ struct UpgradeRehearsal {
   Serve before;
   Serve after;
   // Uses the service for a while, and throws if an answer is wrong. Called again whenever it has
-  // returned, and for the last time when all servers run `after`.
+  // returned. At least one whole call runs when all servers run `after`; the rehearsal may end in
+  // the middle of a later call.
   std::function<Task<>(std::vector<net::HostPort> servers)> use;
   std::size_t servers = 3;
 };
 
 // Performs a rolling upgrade, in random order: some servers are killed, some lose power, some shut
-// down gracefully, and some are downgraded to the earlier binary for a while. Links are slow, and
-// sometimes cut.
+// down gracefully, and some are downgraded to the earlier binary for a while. Now and then, a
+// server is cut off from the others.
 //   Throws     std::runtime_error, which names the seed, when `use` throws or does not return
 //              within a minute of simulated time, or when a server ends by itself.
 void rehearse_upgrade(const UpgradeRehearsal& rehearsal, std::uint64_t seed);

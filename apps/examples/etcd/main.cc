@@ -31,7 +31,8 @@ int main(int argc, char** argv) {
     serve.add("--operations-max", settings.operations_max, "Operations in one transaction")
         .at_least(1);
     serve.add("--progress-interval", settings.progress_interval,
-              "How often a watcher without events learns the revision, if it has asked for that");
+              "How often a watcher without events learns the revision, if it has asked for that; "
+              "as in etcd, less than 100ms counts as 100ms");
   });
   service.configure([&](raft::Options& options) {
     options.replication.command_bytes_max = settings.request_bytes_max.bytes + kSmallBytesMax;

@@ -156,7 +156,7 @@ Task<> check_run(const Definition& service, const Baseline& baseline,
     throw Mistake(fmt::format(
         "the behavior has changed without a new version: {} does something else than in the "
         "baseline{}\n"
-        "  Use version {}, and keep the old rules for commands whose `behaviour` is lower.{}",
+        "  Use version {}, and keep the old rules for commands whose service_version() is lower.{}",
         name_of(command), difference, baseline.version + 1,
         latest_of(service, std::span(log).first(at + 1))));
   }
