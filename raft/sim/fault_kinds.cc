@@ -1,6 +1,7 @@
 #include <coracle/raft/sim/fault_kinds.h>
 
 #include <spdlog/fmt/fmt.h>
+#include <spdlog/fmt/ranges.h>
 
 #include <algorithm>
 #include <array>

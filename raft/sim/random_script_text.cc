@@ -2,6 +2,7 @@
 #include <coracle/raft/sim/random_script_text.h>
 
 #include <spdlog/fmt/fmt.h>
+#include <spdlog/fmt/ranges.h>
 
 #include <algorithm>
 #include <iterator>

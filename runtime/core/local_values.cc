@@ -13,7 +13,9 @@ void Key::bind(std::shared_ptr<const void> value) const {
   Values& values = running_values();
   std::vector<Binding> list = values == nullptr ? std::vector<Binding>() : *values;
   const auto found = std::ranges::find(list, this, &Binding::key);
-  (found == list.end() ? list.emplace_back() : *found) = {this, std::move(value)};
+  Binding& binding = found == list.end() ? list.emplace_back() : *found;
+  binding.key = this;
+  binding.value = std::move(value);
   values = std::make_shared<const std::vector<Binding>>(std::move(list));
 }
 
