@@ -37,6 +37,10 @@ class Configurations {
   //            where the log begins.
   [[nodiscard]] const Membership& latest() const;
   [[nodiscard]] LogIndex latest_index() const { return all_.empty() ? 0 : all_.back().index; }
+  // Returns    the versions of the latest one, also in a restored log.
+  [[nodiscard]] const Release& release() const {
+    return (all_.empty() ? latest() : all_.back().membership).release;
+  }
   // Returns    the one that applies up to this entry.
   //   Requires   an index that is not before the log's beginning.
   [[nodiscard]] const Membership& at(LogIndex index) const;

@@ -349,6 +349,23 @@ class Differences(WithServers):
         self.until(lambda: self.command("status", *self.servers).count("results=same") == 2)
         self.assertNotIn("_differ", self.log())
 
+    def test_a_restored_server_knows_its_version_before_the_others_start(self):
+        self.begin("", "", "", program=JOBS_2)
+        self.command("call", "submit", '{"id": "a"}', *self.servers)
+        backup = self.folder / "backup"
+        self.command("backup", backup, *self.servers)
+        for server in self.ids:
+            self.cluster.stop(server)
+        (self.folder / "1").rename(self.folder / "old")
+        self.assertIn("restore it first", self.command("replay", backup, status=105))
+        self.command("restore", self.folder / "1", "--from", backup, "--id", 1)
+        self.cluster.start(1, program=JOBS_2, flags=["--keep-behaviour", "1"])
+        self.logged("keeps_no_behaviour behaviour=2")
+        (self.folder / "2").rename(self.folder / "old2")
+        self.cluster.start(2, program=JOBS_2, flags=["--keep-release", "3"])
+        self.cluster.await_answer(2, "status")
+        self.assertNotIn("keeps_no_release", self.log())
+
 
 if __name__ == "__main__":
     if len(sys.argv) < 6:

@@ -18,6 +18,8 @@
 #include <coracle/raft/service/struct_machine.h>
 #include <coracle/runtime/core/leaf.h>
 #include <coracle/runtime/core/scope_guard.h>
+#include <coracle/runtime/error.h>
+#include <coracle/runtime/file.h>
 
 namespace coracle::service_detail {
 namespace {
@@ -228,6 +230,13 @@ Task<> Replay::print_state() {
 
 Task<> replay_directory(const Definition& service, const ReplayFlags& flags) {
   if (flags.changes && !flags.query) throw FlagError("--changes", "it needs --query");
+  try {
+    static_cast<void>(co_await list_directory(flags.directory));
+  } catch (const Error& error) {
+    if (error.code() != std::errc::not_a_directory) throw;
+    throw FlagError("directory",
+                    flags.directory + " is a file. If it is a backup, restore it first");
+  }
   raft::StoredLog log = co_await raft::StoredLog::open(flags.directory);
   Replay replay(service, flags, log);
   co_await replay.carry_out();

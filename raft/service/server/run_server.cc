@@ -50,9 +50,10 @@ Task<net::Address> address_of(net::HostPort own) {
 
 // The operator may count on going back.
 void check_keeps_release(const raft::Node& node, const raft::Options& options) {
+  const raft::Configurations& known = node.state().configurations();
+  if (known.empty() && !known.is_restored()) return;  // a new server has no data to go back with
   const raft::Status status = node.status();
-  if (options.keep_behaviour > 0 && node.state().has_configuration() &&
-      status.release.behaviour > options.keep_behaviour) {
+  if (options.keep_behaviour > 0 && status.release.behaviour > options.keep_behaviour) {
     log_warn(
         "node={} event=keeps_no_behaviour behaviour={} note=\"--keep-behaviour {} comes too late: "
         "the upgrade is finalized, and earlier binaries refuse the data\"",
