@@ -18,6 +18,7 @@
 #include <coracle/net/address.h>
 #include <coracle/net/tls.h>
 #include <coracle/net/tls/certificate.h>
+#include <coracle/net/tls/certificate_names.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/quote.h>
@@ -215,5 +216,22 @@ IssuedCertificate CertificateAuthority::issue(const CertificateRequest& request)
 const IssuedCertificate& CertificateAuthority::own() const { return state_->own; }
 
 WallTime CertificateAuthority::expires() const { return expiry_of(state_->certificate.get()); }
+
+std::set<std::string> tls_detail::names_in_certificate(std::string_view pem) {
+  const UniqueBio in(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
+  const UniqueCertificate certificate(PEM_read_bio_X509(in.get(), nullptr, ask_nobody, nullptr));
+  ERR_clear_error();
+  if (certificate == nullptr) return {};
+  const std::unique_ptr<GENERAL_NAMES, Free<GENERAL_NAMES_free>> all(static_cast<GENERAL_NAMES*>(
+      X509_get_ext_d2i(certificate.get(), NID_subject_alt_name, nullptr, nullptr)));
+  STACK_OF(CONF_VALUE)* texts = i2v_GENERAL_NAMES(nullptr, all.get(), nullptr);
+  std::set<std::string> names;
+  for (int i = 0; i < sk_CONF_VALUE_num(texts); ++i) {
+    if (const char* const name = sk_CONF_VALUE_value(texts, i)->value) names.emplace(name);
+  }
+  sk_CONF_VALUE_pop_free(texts, X509V3_conf_free);
+  ERR_clear_error();
+  return names;
+}
 
 }  // namespace coracle::net

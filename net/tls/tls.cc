@@ -143,6 +143,7 @@ Task<Stream> Tls::shake_hands(Stream plain, std::optional<std::string> server, P
     SSL_set_verify(ssl.get(), SSL_VERIFY_PEER, nullptr);
     check_against(ssl.get(), name, options_.accepts_common_name);
   } else {
+    files_->warn_if_unfit();
     SSL_set_accept_state(ssl.get());
     const int demand =
         SSL_VERIFY_PEER | (purpose >= Purpose::optional ? 0 : SSL_VERIFY_FAIL_IF_NO_PEER_CERT);

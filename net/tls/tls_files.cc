@@ -242,6 +242,21 @@ std::string TlsFiles::trouble_with_peers(SSL_CTX* next) const {
   return {};
 }
 
+void TlsFiles::warn_if_unfit() {
+  if (std::exchange(has_checked_fitness_, true)) return;
+  if (!options_.clients_need_certificates || options_.server_name.empty()) return;
+  for (const int purpose : {X509_PURPOSE_SSL_SERVER, X509_PURPOSE_SSL_CLIENT}) {
+    const int verdict = check_own_chain(context_.get(), purpose, options_.server_name).verdict;
+    if (verdict != X509_V_ERR_INVALID_PURPOSE && reason_of(verdict) != TlsError::wrong_name)
+      continue;
+    log_warn("certificate_unfit certificate={} error={} advice={}", quote(options_.certificate),
+             quote(X509_verify_cert_error_string(verdict)),
+             quote("peers demand the name " + options_.server_name +
+                   ", and the purposes serverAuth and clientAuth"));
+    return;
+  }
+}
+
 void TlsFiles::offer_also(SSL* ssl, std::string_view protocol) const {
   std::vector<std::string> names = options_.protocols;
   names.emplace_back(protocol);

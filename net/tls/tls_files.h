@@ -38,6 +38,9 @@ class TlsFiles {
   [[nodiscard]] SSL_CTX* current();
   [[nodiscard]] WallTime expires();
   [[nodiscard]] WallTime renewal_due();
+  // For a server: warns once if its certificate lacks a purpose or the name that its peers demand.
+  // Otherwise only the logs of those peers would have the reason.
+  void warn_if_unfit();
   // Lets one client offer this protocol after those of the options.
   void offer_also(SSL* ssl, std::string_view protocol) const;
   // Lets one connection offer or choose `h2` first.
@@ -63,6 +66,7 @@ class TlsFiles {
   UniqueSslContext context_;
   std::optional<TimePoint> checked_;
   LogThrottle failures_;
+  bool has_checked_fitness_ = false;
 };
 
 }  // namespace coracle::net

@@ -116,6 +116,22 @@ TEST_F(EncryptedCluster, RenewsItsCertificatesWhileItRuns) {
   }
 }
 
+TEST(CertificatesCommand, WarnsOfNamesThatARenewalDrops) {
+  const TemporaryDirectory directory;
+  const auto issue = [&](const std::string& names) {
+    const Ended ended = coracle(
+        {"certificates", directory / "tls", "--server", "a", "--client", "b", "--name", names});
+    EXPECT_EQ(ended.status, 0) << ended.printed;
+    return ended.printed;
+  };
+  for (int i = 0; i < 2; ++i)
+    EXPECT_EQ(issue("a.test,b.test,127.0.0.9").find("loses"), std::string::npos);
+  const std::string printed = issue("a.test");
+  EXPECT_EQ(printed.find("a.test"), std::string::npos) << printed;
+  EXPECT_NE(printed.find("b.test"), std::string::npos) << printed;
+  EXPECT_NE(printed.find("127.0.0.9"), std::string::npos) << printed;
+}
+
 TEST(UnencryptedServer, ListensOnlyForItsOwnMachine) {
   const TemporaryDirectory directory;
   const std::vector<std::string> command{

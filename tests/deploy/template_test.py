@@ -65,6 +65,7 @@ class TemplateTest(unittest.TestCase):
 
     def test_shared_alerts_select_the_job(self):
         config = yaml.safe_load(read("monitoring/prometheus.yaml"))
+        self.assertEqual(config["scrape_configs"][0]["tls_config"]["server_name"], "member.coracle")
         [jobs] = set(re.findall('job=~"(.*?)"', read("monitoring/" + config["rule_files"][0])))
         self.assertRegex(config["scrape_configs"][0]["job_name"], f"^{jobs}$")
         dashboard = FOLDER / "monitoring/dashboard.json"

@@ -11,7 +11,7 @@ scrape_configs:
     scheme: https
     tls_config:
       ca_file: tls/ca.crt  # from `coracle certificates`
-      server_name: localhost  # which is in the certificate of each server
+      server_name: member.coracle  # which is in the certificate of each server
     static_configs:
       - targets: [db1.example:7180, db2.example:7180, db3.example:7180]
     # In Kubernetes, use this instead of static_configs. `default` is the namespace of the cluster.

@@ -4,18 +4,21 @@
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
+#include <cstdio>
 #include <exception>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include <coracle/net/certificate_authority.h>
+#include <coracle/net/tls/certificate_names.h>
 #include <coracle/raft/rpc_transport.h>
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/commands/whole_file.h>
 #include <coracle/raft/service/program_name.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
+#include <coracle/runtime/quote.h>
 #include <coracle/runtime/shielded.h>
 #include <coracle/runtime/wall_time.h>
 
@@ -85,6 +88,22 @@ Task<> store(const net::IssuedCertificate& issued, const std::string& authority,
   co_await replace_file(own + "/ca.crt", authority);
 }
 
+// A year after the first command, its --name is easily forgotten.
+Task<> warn_of_dropped_names(std::string file, const net::IssuedCertificate& next) {
+  std::string old;
+  try {
+    old = co_await read_file(file);
+  } catch (const Error&) {  // there is no certificate yet
+    co_return;
+  }
+  const auto kept = net::tls_detail::names_in_certificate(next.certificate);
+  for (const std::string& name : net::tls_detail::names_in_certificate(old)) {
+    if (kept.contains(name)) continue;
+    fmt::print(stderr, "{}: {} loses the name {}. If clients use that name, repeat with --name\n",
+               program_name(), file, quote(name));
+  }
+}
+
 Task<> issue(const net::CertificateAuthority& authority, std::string folder,
              net::CertificateRequest request) {
   if (request.subject.find('/') != request.subject.npos || request.subject.starts_with('.')) {
@@ -92,6 +111,7 @@ Task<> issue(const net::CertificateAuthority& authority, std::string folder,
   }
   const std::string own = folder + "/" + request.subject;
   const net::IssuedCertificate issued = authority.issue(request);
+  co_await warn_of_dropped_names(own + "/tls.crt", issued);
   co_await shielded(kWriteTimeout, store(issued, authority.own().certificate, own));
   fmt::print("{}: for a {}, until {}\n", own, request.for_servers ? "server" : "client",
              print_wall_time(request.until).substr(0, 10));

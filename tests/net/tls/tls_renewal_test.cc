@@ -174,5 +174,24 @@ TEST(TlsRenewal, MembersKeepCertificatesThatTheirPeersAccept) {
   }
 }
 
+TEST(TlsRenewal, AMemberWarnsOnceIfItStartsWithACertificateThatPeersRefuse) {
+  for (const std::string mistake : {"purpose", "mismatch", ""}) {
+    TlsWorld run;
+    run.certificates.issue("first", {.subject = "first",
+                                     .names = {mistake == "mismatch" ? "other.test" : "db.test"},
+                                     .for_clients = mistake != "purpose",
+                                     .from = kLongAgo,
+                                     .until = kFarAway});
+    TlsOptions member = run.certificates.options("first");
+    member.clients_need_certificates = true;
+    member.server_name = "db.test";
+    static_cast<void>(run.say(run.certificates.options("client"), member));
+    static_cast<void>(run.say(run.certificates.options("client")));
+    const std::size_t warning = run.logged.find("certificate_unfit");
+    EXPECT_EQ(warning == std::string::npos, mistake.empty()) << run.logged;
+    EXPECT_EQ(warning, run.logged.rfind("certificate_unfit")) << run.logged;
+  }
+}
+
 }  // namespace
 }  // namespace coracle::net
