@@ -289,7 +289,7 @@ NewServer complete(const NewServer& given, ServerId self, const Addresses& membe
   for (const auto& [id, address] : server.members()) ids.push_back(id);
   const std::string why = ids.empty() ? "it does not say who the members are: name them"
                           : server.self() == kNobody
-                              ? "choose which server this is to be: " + print_ids(ids)
+                              ? "choose which server this is to be, with --id: " + print_ids(ids)
                               : "server " + std::to_string(server.self()) +
                                     " is not among the members " + print_ids(ids);
   throw Error(EINVAL, "restore", server.directory() + " (" + why + ")");
@@ -319,6 +319,12 @@ Task<> refuse_existing(const NewServer& server) {
   if (!exists) co_return;
   const std::vector<std::string> names = co_await list_directory(server.directory());
   if (names.empty()) co_return;
+  if (std::ranges::count(names, "lost+found") > 0) {
+    throw Error(EEXIST, "make",
+                server.directory() +
+                    " (it is not empty, and seems to be a mount point: restore into a new "
+                    "directory below it)");
+  }
   throw Error(EEXIST, "make",
               server.directory() + " (it is not empty; keep it under another name, such as " +
                   server.directory() + ".old)");

@@ -223,9 +223,15 @@ class Jobs(WithService):
         self.assertIn('take {"worker":""}', self.command(*call, "expire", status=105))
         first = self.ask("/take", {}, key="k")
         self.command("backup", self.folder / "backup", "--servers", self.servers)
+        self.assertIn("standard output",
+                      self.command("backup", "-", "--servers", self.servers, status=105))
         self.cluster.stop(1)
         (self.folder / "1").rename(self.folder / "old")
-        self.command("restore", self.folder / "1", "--from", self.folder / "backup", "--id", 1)
+        (self.folder / "volume/lost+found").mkdir(parents=True)
+        source = ["--from", self.folder / "backup", "--id", 1]
+        self.assertIn("mount point",
+                      self.command("restore", self.folder / "volume", *source, status=1))
+        self.command("restore", self.folder / "1", *source)
         self.start(1)
         self.assertEqual(self.ask("/take", {}, key="k"), first)
         self.assertEqual(list(json.loads(self.command(*call, "list"))), ["a", "b"])

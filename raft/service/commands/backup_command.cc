@@ -45,6 +45,8 @@ Task<> back_up_from(const BackupFlags& flags, const net::HostPort& server) {
 // Skips each server that cannot answer a read, before its download or after a failed one. Any other
 // failure, such as a full disk here, ends the command: each attempt costs a server a snapshot.
 Task<> back_up(const BackupFlags& flags) {
+  if (flags.file == "-")
+    throw FlagError("file", "a backup cannot go to standard output; a file of that name is ./-");
   const std::vector<net::HostPort> servers = flags.servers.addresses();
   for (std::size_t i = 0; i + 1 < servers.size(); ++i) {
     const bool is_ready = co_await is_ready_for_backup(flags, servers[i]);
