@@ -71,32 +71,46 @@ class Finding:
     ours: float
     theirs: float
     peer: str
+    paired: float | None = None  # ours / theirs within rounds, if the table has such ratios
+    is_clear: bool = True  # false if the quartiles of those ratios lie on both sides of 1
 
     def verdict(self) -> str:
-        factor = max(self.ours, self.theirs) / min(self.ours, self.theirs)
+        """By the rules of method.md."""
+        ratio = self.paired or self.ours / self.theirs
+        factor = max(ratio, 1 / ratio)
         if factor <= NOISE:
             return "about equal"
-        is_better = (self.ours > self.theirs) == (self.comparison.unit == COMMITS)
-        return f"{factor:.1f} times {'better' if is_better else '**worse**'}"
+        if not self.is_clear or (ratio > 1) != (self.ours > self.theirs):
+            return "not clearly different"
+        is_better = (ratio > 1) == (self.comparison.unit == COMMITS)
+        return (f"{factor:.1f} times {'better' if is_better else '**worse**'}"
+                + (" (paired)" if self.paired else ""))
 
 
 def find(comparison: Comparison, record: Record) -> Finding | None:
     """None if the run lacks Coracle's figure, or the figures of all peers."""
-    ours, peers = (figures(comparison, record, who) for who in (comparison.ours, comparison.peers))
+    def figure(row: Mapping[str, str]) -> float:
+        return float(row[comparison.column].replace(",", ""))
+
+    ours, peers = (rows_of(comparison, record, who) for who in (comparison.ours, comparison.peers))
     if not ours or not peers:
         return None
-    best = max(peers) if comparison.unit == COMMITS else min(peers)
-    return Finding(comparison, ours[0][0], *best)
+    best = max(peers, key=figure) if comparison.unit == COMMITS else min(peers, key=figure)
+    found = Finding(comparison, figure(ours[0]), figure(best), best[comparison.names])
+    if comparison.unit != CPU or best.get("CPU ratio") != "1.00" or not ours[0].get("CPU ratio"):
+        return found  # the table's ratios, if any, are not to this peer
+    paired = float(ours[0]["CPU ratio"])
+    low, high = (float(ours[0].get(f"ratio {each}") or paired) for each in ("p25", "p75"))
+    return dataclasses.replace(found, paired=paired, is_clear=not low <= 1 <= high)
 
 
-def figures(comparison: Comparison, record: Record, who: str) -> list[tuple[float, str]]:
-    """The positive figures of all matching rows, with their names. A missing column is empty."""
+def rows_of(comparison: Comparison, record: Record, who: str) -> list[dict[str, str]]:
+    """All matching rows that have a positive figure. A missing column is empty."""
     wanted = {**comparison.rows, comparison.names: who, comparison.column: r"[0.]*[1-9][\d,.]*"}
     found = []
     for _, markdown in record.tables:
         headings, _rule, *rows = table.cells(markdown)
         for row in (dict(zip(headings, cells)) for cells in rows):
             if all(re.fullmatch(cell, row.get(heading, "")) for heading, cell in wanted.items()):
-                figure = float(row[comparison.column].replace(",", ""))
-                found.append((figure, row[comparison.names]))
+                found.append(row)
     return found

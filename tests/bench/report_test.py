@@ -115,6 +115,16 @@ class Page(InFolder):
         self.assertIn("Coracle: 9,000", pathlib.Path("bench/findings_commits.svg").read_text())
         self.assertIn("| Coracle, disk | own | 1 | 1,000 |\n| libraft |", rest)
 
+    def test_judges_by_the_paired_ratio(self) -> None:
+        headings = ["server", "CPU us/request", "CPU ratio", "ratio p25", "ratio p75"]
+        for ours, verdict in (([10.5, 1.2, 1.1, 1.3], "1.2 times **worse** (paired)"),
+                              ([8.0, 0.95, 0.9, 0.99], "about equal"),
+                              ([8.0, 0.8, 0.7, 1.1], "not clearly different"),
+                              ([12.0, 0.8, 0.7, 0.9], "not clearly different")):
+            page = self.page_of("http", headings, ["nginx", 10.0, 1.0, 1.0, 1.0],
+                                ["coracle", *ours])
+            self.assertIn(f"| nginx: 10.0 µs | {verdict} |", page)
+
     def test_compares_a_pause_with_the_best_setting_of_the_peer(self) -> None:
         for ours, verdict in ((50, "2.0 times better"), (105, "about equal"),
                               (300, "3.0 times **worse**")):
