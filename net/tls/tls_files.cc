@@ -156,7 +156,8 @@ struct OwnChain {
   }
 };
 
-OwnChain check_own_chain(SSL_CTX* context, int purpose, const std::string& name) {
+OwnChain check_own_chain(SSL_CTX* context, int purpose, std::string name,
+                         bool accepts_common_name = false) {
   X509* own = SSL_CTX_get0_certificate(context);
   if (own == nullptr) return {};
   STACK_OF(X509)* sent = chain_of(context);
@@ -169,7 +170,8 @@ OwnChain check_own_chain(SSL_CTX* context, int purpose, const std::string& name)
   X509_VERIFY_PARAM* rules = X509_STORE_CTX_get0_param(check.get());
   X509_VERIFY_PARAM_set_flags(rules, X509_V_FLAG_NO_CHECK_TIME);
   X509_VERIFY_PARAM_set_purpose(rules, purpose);
-  if (!name.empty()) demand_name(rules, name);
+  if (name.ends_with('.')) name.pop_back();
+  if (!name.empty()) demand_name(rules, name, accepts_common_name);
   X509_verify_cert(check.get());
   ERR_clear_error();
   OwnChain found{.verdict = X509_STORE_CTX_get_error(check.get())};
@@ -232,9 +234,11 @@ std::string TlsFiles::trouble_with_peers(SSL_CTX* next) const {
   for (const int purpose : {X509_PURPOSE_SSL_SERVER, X509_PURPOSE_SSL_CLIENT}) {
     const bool is_server = purpose == X509_PURPOSE_SSL_SERVER;
     const std::string name = is_server ? options_.server_name : "";
-    const int verdict = check_own_chain(next, purpose, name).verdict;
-    if (verdict == X509_V_OK || check_own_chain(context_.get(), purpose, name).verdict != X509_V_OK)
-      continue;
+    const auto verdict_on = [&](SSL_CTX* context) {
+      return check_own_chain(context, purpose, name, options_.accepts_common_name).verdict;
+    };
+    const int verdict = verdict_on(next);
+    if (verdict == X509_V_OK || verdict_on(context_.get()) != X509_V_OK) continue;
     return options_.certificate + " (peers with " + options_.authorities + " would refuse it for " +
            (is_server ? "the server " + name : "a client") + ": " +
            X509_verify_cert_error_string(verdict) + ")";
@@ -246,7 +250,9 @@ void TlsFiles::warn_if_unfit() {
   if (std::exchange(has_checked_fitness_, true)) return;
   if (!options_.clients_need_certificates || options_.server_name.empty()) return;
   for (const int purpose : {X509_PURPOSE_SSL_SERVER, X509_PURPOSE_SSL_CLIENT}) {
-    const int verdict = check_own_chain(context_.get(), purpose, options_.server_name).verdict;
+    const int verdict =
+        check_own_chain(context_.get(), purpose, options_.server_name, options_.accepts_common_name)
+            .verdict;
     if (verdict != X509_V_ERR_INVALID_PURPOSE && reason_of(verdict) != TlsError::wrong_name)
       continue;
     log_warn("certificate_unfit certificate={} error={} advice={}", quote(options_.certificate),

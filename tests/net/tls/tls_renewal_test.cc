@@ -193,5 +193,16 @@ TEST(TlsRenewal, AMemberWarnsOnceIfItStartsWithACertificateThatPeersRefuse) {
   }
 }
 
+TEST(TlsRenewal, AMemberChecksItsOwnNameAsItsPeersDo) {
+  TlsWorld run;
+  run.certificates.issue("old", {.subject = "db.test", .from = kLongAgo, .until = kFarAway});
+  TlsOptions member = run.certificates.options("old");
+  member.clients_need_certificates = true;
+  member.accepts_common_name = true;
+  member.server_name = "db.test.";
+  EXPECT_EQ(run.say(member, member).answer, "hello");
+  EXPECT_EQ(run.logged.find("certificate_unfit"), std::string::npos) << run.logged;
+}
+
 }  // namespace
 }  // namespace coracle::net
