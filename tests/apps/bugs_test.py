@@ -363,7 +363,7 @@ class Differences(WithServers):
         self.logged("keeps_no_behaviour behaviour=2")
         (self.folder / "2").rename(self.folder / "old2")
         self.cluster.start(2, program=JOBS_2, flags=["--keep-release", "3"])
-        self.cluster.await_answer(2, "status")
+        self.cluster.await_answer(2, self.cluster.status_method)
         self.assertNotIn("keeps_no_release", self.log())
 
 

@@ -216,7 +216,7 @@ std::optional<Json> gap_after(const std::string& fault) {
   });
   const double heard = static_cast<double>(last->when.time_since_epoch().count()) / 1e6;
   EXPECT_NEAR(gaps.front()["t"], heard, 0.02) << fault;
-  return gaps.front();
+  return std::optional<Json>(std::in_place, gaps.front());
 }
 
 TEST(Recorder, MeasuresHowLongThereIsNoLeader) {

@@ -292,8 +292,9 @@ TEST(WebSockets, BroadcastPastASlowClient) {
   });
   const auto slow = [](WebSocket& socket) -> Task<> {
     co_await sleep_for(20s);
-    for (int next = 0; const auto message = co_await socket.receive(); ++next)
-      EXPECT_EQ(std::stoi(message->data()), next);
+    int next = 0;
+    while (const auto message = co_await socket.receive())
+      EXPECT_EQ(std::stoi(message->data()), next++);
     EXPECT_EQ(socket.close_code(), 1008);
   };
   const auto fast = [](WebSocket& socket) -> Task<> {
