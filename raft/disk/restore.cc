@@ -323,7 +323,7 @@ Task<> refuse_existing(const NewServer& server) {
     throw Error(EEXIST, "make",
                 server.directory() +
                     " (it is not empty, and seems to be a mount point: restore into a new "
-                    "directory below it)");
+                    "directory below it, and use that as --data)");
   }
   throw Error(EEXIST, "make",
               server.directory() + " (it is not empty; keep it under another name, such as " +
