@@ -246,6 +246,10 @@ Flag& Flag::excludes(const std::string& other) {
 Flag& Flag::instead_of(Flag other) {
   option_.excludes(&other.option_);
   option_.each([other](const std::string&) { other.option_.required(false); });
+#if CLI11_VERSION_MAJOR * 100 + CLI11_VERSION_MINOR >= \
+    206  // earlier versions always use this order
+  option_.callback_priority(CLI::CallbackPriority::PreRequirementsCheck);
+#endif
   return *this;
 }
 
