@@ -160,12 +160,20 @@ struct Http2Session::Callbacks {
     return 0;
   }
 
+  // Resets the stream (RFC 9113, section 8.2.1). Some versions of nghttp2 would only drop the
+  // field.
+  static int invalid_header(Raw /*raw*/, const nghttp2_frame* /*frame*/, nghttp2_rcbuf* /*name*/,
+                            nghttp2_rcbuf* /*value*/, std::uint8_t /*flags*/, void* /*own*/) {
+    return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+  }
+
   static auto make() {
     nghttp2_session_callbacks* all = nullptr;
     if (nghttp2_session_callbacks_new(&all) != 0) throw std::bad_alloc();
     nghttp2_session_callbacks_set_on_begin_frame_callback(all, begin_frame);
     nghttp2_session_callbacks_set_on_begin_headers_callback(all, without_exceptions<begin_headers>);
     nghttp2_session_callbacks_set_on_header_callback(all, without_exceptions<header>);
+    nghttp2_session_callbacks_set_on_invalid_header_callback2(all, invalid_header);
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(all, without_exceptions<data>);
     nghttp2_session_callbacks_set_on_frame_recv_callback(all, without_exceptions<received>);
     nghttp2_session_callbacks_set_on_frame_send_callback(all, without_exceptions<sent>);
