@@ -40,7 +40,8 @@ def output_of(*command):
 
 
 def url_of(server):
-    return "http://127.0.0.1:" + server.stdout.readline().strip().removeprefix("port=")
+    port = int(server.stdout.readline().removeprefix("port="))  # raises if the server has failed
+    return f"http://127.0.0.1:{port}"
 
 
 class Programs(unittest.TestCase):
