@@ -90,7 +90,8 @@ struct TlsOptions {
 // those that exist continue. If the new files are unusable (perhaps the key is still missing), or
 // not valid now although the old ones are, those remain in use, and a warning is logged. With both
 // `server_name` and `clients_need_certificates`, the same holds for a certificate that peers with
-// these options would refuse.
+// these options would refuse, and a server warns if it has such a certificate. So a program that
+// calls a server with another name needs a second Tls for those calls.
 //
 // Sessions are not resumed, so that each connection checks the certificates. A certificate counts
 // as expired according to wall_time_now().

@@ -208,6 +208,7 @@ SSL_CTX* TlsFiles::current() {
     }
     context_ = std::move(next);
     stamps_ = present;
+    has_checked_fitness_ = false;
     log_info("certificates_renewed certificate={} valid_until={}", quote(options_.certificate),
              print_wall_time(expires()));
   } catch (const Error& error) {

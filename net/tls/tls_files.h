@@ -38,8 +38,8 @@ class TlsFiles {
   [[nodiscard]] SSL_CTX* current();
   [[nodiscard]] WallTime expires();
   [[nodiscard]] WallTime renewal_due();
-  // For a server: warns once if its certificate lacks a purpose or the name that its peers demand.
-  // Otherwise only the logs of those peers would have the reason.
+  // For a server: warns, once for each certificate, if it lacks a purpose or the name that its
+  // peers demand. Otherwise only the logs of those peers would have the reason.
   void warn_if_unfit();
   // Lets one client offer this protocol after those of the options.
   void offer_also(SSL* ssl, std::string_view protocol) const;

@@ -193,6 +193,27 @@ TEST(TlsRenewal, AMemberWarnsOnceIfItStartsWithACertificateThatPeersRefuse) {
   }
 }
 
+TEST(TlsRenewal, AMemberWarnsAgainIfARenewalMendsOnlyOneOfTwoMistakes) {
+  TlsWorld run;
+  const auto issue = [&](const std::string& name) {
+    run.certificates.issue("member", {.subject = "member",
+                                      .names = {name},
+                                      .for_clients = false,
+                                      .from = kLongAgo,
+                                      .until = kFarAway});
+  };
+  issue("another.test");
+  TlsOptions member = run.certificates.options("member");
+  member.clients_need_certificates = true;
+  member.server_name = "db.test";
+  static_cast<void>(run.say(run.certificates.options("client"), member));
+  issue("db.test");
+  EXPECT_EQ(run.say(run.certificates.options("client")).answer, "hello");
+  const std::size_t renewal = run.logged.find("certificates_renewed");
+  EXPECT_LT(run.logged.find("certificate_unfit"), renewal) << run.logged;
+  EXPECT_NE(run.logged.find("certificate_unfit", renewal), std::string::npos) << run.logged;
+}
+
 TEST(TlsRenewal, AMemberChecksItsOwnNameAsItsPeersDo) {
   TlsWorld run;
   run.certificates.issue("old", {.subject = "db.test", .from = kLongAgo, .until = kFarAway});
