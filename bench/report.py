@@ -84,8 +84,8 @@ def summary(run: Run, found: list[findings.Finding]) -> Iterator[str]:
         f"Medians over loopback; servers and clients share one machine (cores: "
         f"{run.machine.get('cores', 'unknown')}). Coracle has its default timeouts, and is "
         "compared with the best peer and setting that were measured; *etcd 50 ms* is etcd with "
-        "that election timeout. The last column uses the paired ratio to that peer if one was "
-        "measured, and otherwise divides the two figures. It calls a difference "
+        "that election timeout. The last column divides the two figures; a verdict marked "
+        "*(paired)* uses the paired ratio instead. It calls a difference "
         f"of up to {100 * (findings.NOISE - 1):.0f} % *about equal*. Each link leads to the "
         "conditions, and to more cases.")
     yield table.markdown(["measurement", "Coracle", "best peer", "Coracle is"], [
