@@ -22,6 +22,8 @@ import unittest.mock
 import uuid
 import warnings
 
+import msgpack
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/releases"))
 
@@ -178,32 +180,48 @@ class Jobs(WithService):
             results = {id: job["result"] for id, job in self.ask("/list", None, server)[1].items()}
             self.assertEqual(results, {job: job.upper() for job in submitted})
 
-    def relay_until(self, listener, method):
-        """Stands in for server 1, and goes down when it is asked for `method`."""
+    def relay(self, listener, method, fault):
+        """Stands in for server 1. Asked for `method`, it replies with `fault`, or goes down."""
         with listener:
             while True:
                 near = listener.accept()[0]
+                calls = msgpack.Unpacker()
                 with near, socket.create_connection(("127.0.0.1", self.cluster.ports[1])) as far:
                     while data := (source := select.select([near, far], [], [])[0][0]).recv(65536):
-                        if method in data:
-                            return
-                        (far if source is near else near).sendall(data)
+                        if source is far:
+                            near.sendall(data)
+                            continue
+                        calls.feed(data)
+                        for call in calls:
+                            if method not in call[2]:
+                                far.sendall(msgpack.packb(call))
+                            elif fault:
+                                near.sendall(msgpack.packb([1, call[1], fault, None]))
+                            else:
+                                return
 
-    def test_backup_moves_on_only_if_its_server_has_gone_down(self):
+    def start_relay(self, method, fault=None):
+        listener = socket.create_server(("127.0.0.1", 0))
+        threading.Thread(target=self.relay, args=(listener, method, fault), daemon=True).start()
+        return f"127.0.0.1:{listener.getsockname()[1]}"
+
+    def test_backup_moves_on_if_its_server_goes_down_but_not_for_a_local_error(self):
         self.begin(1)
         self.ask("/submit", {"id": "a"})
-        listener = socket.create_server(("127.0.0.1", 0))
-        dying = f"127.0.0.1:{listener.getsockname()[1]}"
-        relay = threading.Thread(target=self.relay_until, args=(listener, b"read_backup"),
-                                 daemon=True)
-        relay.start()
+        dying = self.start_relay("read_backup")
         servers = ["--timeout", "1m", "--servers", dying, self.servers]
         said = self.command("backup", self.folder / "missing/backup", *servers, status=1)
         self.assertNotIn("skipping", said)
         said = self.command("backup", self.folder / "backup", *servers)
         self.assertRegex(said, f"(?s)with all entries.*skipping {dying}")
-        relay.join(PATIENCE)
-        self.assertFalse(relay.is_alive())
+
+    def test_backup_moves_on_if_a_ready_server_cannot_make_an_image(self):
+        self.begin(1)
+        self.ask("/submit", {"id": "a"})
+        damaged = self.start_relay("_backup", ["failed", "the database is malformed"])
+        said = self.command("backup", self.folder / "backup", "--timeout", "1m",
+                            "--servers", damaged, self.servers)
+        self.assertRegex(said, f"(?s)with all entries.*skipping {damaged}.*malformed")
 
     def test_the_id_for_transfer_may_follow_the_servers(self):
         self.begin(1)
@@ -345,9 +363,9 @@ class Outbox(WithService):
 class Careless(WithService):
     name = "../tests/apps/careless_service"
 
-    def simulate(self, mistake, *flags, status=1):
+    def simulate(self, mistake, *flags, seeds=2, status=1):
         self.enterContext(unittest.mock.patch.dict("os.environ", MISTAKE=mistake))
-        return self.command("simulate", "--seeds", 2, "--time", "5s", *flags, status=status)
+        return self.command("simulate", "--seeds", seeds, "--time", "5s", *flags, status=status)
 
     def test_finds_what_is_the_same_within_one_process(self):
         for mistake in ("order", "seconds"):
@@ -393,6 +411,22 @@ class Careless(WithService):
         self.assertIn("few picks", self.command("scenario", script, status=1))
         self.assertIn("few picks", self.command("scenario", "-", status=1,
                                                 text="cluster 3\nclients 2\nrun 3s\n"))
+
+    def test_a_file_that_cannot_be_written_hides_no_failed_seed(self):
+        (self.folder / "file").touch()
+        for seeds, flag, path in ((2, "--html", self.folder / "file"), (1, "--html", self.folder),
+                                  (1, "--trace", self.folder)):
+            said = self.simulate("invariant", flag, path, seeds=seeds)
+            self.assertRegex(said, r'(?s)# the invariant "few picks".*0 passed, [1-9] failed')
+            self.assertIn(str(self.folder), said)
+
+    def test_reports_a_missing_folder_before_it_records_a_baseline(self):
+        said = self.simulate("invariant", "--save-baseline", self.folder / "no/baseline")
+        self.assertIn("no/baseline: No such file", said)
+
+    def test_a_single_seed_takes_a_folder_for_its_replay(self):
+        self.simulate("invariant", "--html", f"{self.folder}/failed/", seeds=1)
+        self.assertIn("few picks", (self.folder / "failed/seed-1.html").read_text("utf-8"))
 
 
 class Store(WithService):

@@ -106,6 +106,17 @@ TEST(ScenarioCommand, RefusesAMissingFolderBeforeItRuns) {
   }
 }
 
+TEST(ScenarioCommand, GivesItsVerdictEvenIfAFileCannotBeWritten) {
+  const TextFile bad("bad.txt", "# B.\ncluster 3 names=A,B,C\nelect A\nexpect leader B\n");
+  const std::string folder = std::filesystem::path(bad.path()).parent_path();
+  for (const char* flag : {"--trace", "--history", "--html"}) {
+    const Ended ended = coracle({"scenario", flag, folder, bad.path()});
+    EXPECT_EQ(ended.status, 1);
+    EXPECT_TRUE(contains(ended.printed, "expected leader B")) << ended.printed;
+    EXPECT_TRUE(contains(ended.printed, "Is a directory")) << ended.printed;
+  }
+}
+
 TEST(SimulateCommand, RunsSeedsInProcessesOfTheirOwn) {
   const Ended ended = coracle({"simulate", "--seeds", "12", "--time", "3s", "--jobs", "2"});
   EXPECT_EQ(ended.status, 0) << ended.printed;
@@ -269,6 +280,7 @@ TEST(SimulateCommand, RefusesWhatDoesNotFitTogether) {
   EXPECT_NE(coracle({"simulate", "--faults", "earthquake"}).status, 0);
   EXPECT_NE(coracle({"simulate", "--seeds", "2", "--trace", "a"}).status, 0);
   EXPECT_NE(coracle({"simulate", "--seeds", "2", "--shrink"}).status, 0);
+  EXPECT_TRUE(contains(coracle({"simulate", "--shrink", "--html", "a/"}).printed, "not a folder"));
 }
 
 // ---- check ----

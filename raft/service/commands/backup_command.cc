@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include <coracle/net/rpc_fault.h>
 #include <coracle/raft/client_backup.h>
 #include <coracle/raft/servers_flags.h>
 #include <coracle/raft/service/commands/commands.h>
@@ -25,12 +26,16 @@ struct BackupFlags {
   raft::TlsFlag tls;
 };
 
+void say_skipped(const net::HostPort& server, const Error& error) {
+  fmt::print(stderr, "{}: skipping {}: {}\n", program_name(), server.to_string(), error.what());
+}
+
 Task<bool> is_ready_for_backup(const BackupFlags& flags, const net::HostPort& server) {
   try {
     co_await ask_if_ready(server, flags.timeout, flags.tls.encryption());
     co_return true;
   } catch (const Error& error) {
-    fmt::print(stderr, "{}: skipping {}: {}\n", program_name(), server.to_string(), error.what());
+    say_skipped(server, error);
   }
   co_return false;
 }
@@ -42,8 +47,9 @@ Task<> back_up_from(const BackupFlags& flags, const net::HostPort& server) {
              backup.last_index);
 }
 
-// Skips each server that cannot answer a read, before its download or after a failed one. Any other
-// failure, such as a full disk here, ends the command: each attempt costs a server a snapshot.
+// Skips each server that reports a failure, or that cannot answer a read, before its download or
+// after a failed one. Any other failure, such as a full disk here, ends the command: each attempt
+// costs a server a snapshot.
 Task<> back_up(const BackupFlags& flags) {
   if (flags.file == "-")
     throw FlagError("file", "a backup cannot go to standard output; a file of that name is ./-");
@@ -55,6 +61,9 @@ Task<> back_up(const BackupFlags& flags) {
     try {
       co_await back_up_from(flags, servers[i]);
       co_return;
+    } catch (const net::RpcError& refusal) {
+      say_skipped(servers[i], refusal);
+      continue;
     } catch (const Error&) {
       failure = std::current_exception();
     }

@@ -21,8 +21,7 @@ inline constexpr Duration kWriteTimeout = std::chrono::minutes(1);
 //   Borrows    `content` until it returns.
 [[nodiscard]] Task<> write_whole_file(std::string_view path, std::string_view content);
 
-// Call this before a run that writes `path` at its end, where the error would hide the run's
-// result.
+// Call this before a long run that writes `path` at its end.
 //   Throws     Error when the folder of `path` is missing. An empty path passes.
 [[nodiscard]] Task<> demand_folder_of(std::string path);
 

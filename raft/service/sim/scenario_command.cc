@@ -20,6 +20,7 @@
 #include <coracle/raft/sim/script/narrator.h>
 #include <coracle/raft/sim/script/scenario.h>
 #include <coracle/raft/sim/script/statements.h>
+#include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
 
 namespace coracle::service_detail {
@@ -68,6 +69,20 @@ void explain_line(const raft::sim::Scenario& scenario, std::string_view line) {
   fmt::print("            > {}\n", line);
 }
 
+void print_verdict(const raft::sim::Scenario& scenario, const raft::sim::Scenario::Outcome& outcome,
+                   raft::sim::ScenarioRun& stage) {
+  fmt::print("{} {}\n", outcome.passed ? "passed" : "FAILED", scenario.name());
+  if (outcome.passed) return;
+  if (mistake_or_all(outcome.failure) != outcome.failure) {  // which the events do not explain
+    fmt::print("{}\n", outcome.failure);
+    return;
+  }
+  std::ostringstream tail;
+  if (stage.begun()) stage.cluster().world().trace().write_tail(tail, kEventsShown);
+  fmt::print("{}\n  the last events before the failure (--trace FILE writes all of them):\n{}",
+             outcome.failure, tail.str());
+}
+
 // Plays one script.
 //   Returns    whether it passed.
 bool play_scenario(const ScenarioFlags& flags, const std::string& path, const std::string& text) {
@@ -104,25 +119,21 @@ bool play_scenario(const ScenarioFlags& flags, const std::string& path, const st
   narrator.settle();
   if (flags.records) recorder.end(outcome.failure);
   if (stage.begun()) stage.cluster().world().trace().observe({});
-  if (writes_trace && stage.begun()) {
-    const std::string trace = trace_of(stage, flags.trace);
-    run_command(write_whole_file(flags.trace, trace));
+  try {
+    if (writes_trace && stage.begun()) {
+      const std::string trace = trace_of(stage, flags.trace);
+      run_command(write_whole_file(flags.trace, trace));
+    }
+    if (!flags.history.empty()) {
+      const std::string history = clients->history_lines();
+      run_command(write_whole_file(flags.history, history));
+    }
+  } catch (const Error&) {
+    print_verdict(scenario, outcome, stage);
+    throw;
   }
-  if (!flags.history.empty()) {
-    const std::string history = clients->history_lines();
-    run_command(write_whole_file(flags.history, history));
-  }
-  fmt::print("{} {}\n", outcome.passed ? "passed" : "FAILED", scenario.name());
-  if (outcome.passed) return true;
-  if (mistake_or_all(outcome.failure) != outcome.failure) {  // which the events do not explain
-    fmt::print("{}\n", outcome.failure);
-    return false;
-  }
-  std::ostringstream tail;
-  if (stage.begun()) stage.cluster().world().trace().write_tail(tail, kEventsShown);
-  fmt::print("{}\n  the last events before the failure (--trace FILE writes all of them):\n{}",
-             outcome.failure, tail.str());
-  return false;
+  print_verdict(scenario, outcome, stage);
+  return outcome.passed;
 }
 
 int run_scenarios(const ScenarioFlags& flags) {

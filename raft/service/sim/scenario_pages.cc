@@ -16,6 +16,7 @@
 #include <coracle/raft/service/recorder/recording.h>
 #include <coracle/raft/service/sim/script_process.h>
 #include <coracle/raft/sim/script/scenario.h>
+#include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
 
 namespace coracle::service_detail {
@@ -62,9 +63,15 @@ Task<bool> write_scenario_page(std::string path, std::string text, std::string p
   const PlayedScript played = co_await play_script(text, {}, &recording);
   const std::string failure = failure_of(played);
   const std::string html = recording.page();
-  co_await write_whole_file(page, html);
   const bool has_passed = failure.empty();
-  fmt::print("{} {}: {}\n{}", has_passed ? "passed" : "FAILED", path, page, failure);
+  const char* const verdict = has_passed ? "passed" : "FAILED";
+  try {
+    co_await write_whole_file(page, html);
+  } catch (const Error&) {
+    fmt::print("{} {}\n{}", verdict, path, failure);
+    throw;
+  }
+  fmt::print("{} {}: {}\n{}", verdict, path, page, failure);
   std::fflush(stdout);
   co_return has_passed;
 }

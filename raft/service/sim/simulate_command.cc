@@ -71,7 +71,7 @@ struct SimulateFlags {
                 "Writes every event of a single seed to this file, whether it passes or fails");
     command.add("--html", html,
                 "Writes an HTML file that replays a single seed in the browser; for several "
-                "seeds, a folder that gets a file for each seed that fails");
+                "seeds, or as FOLDER/, a folder that gets a file for each seed that fails");
     command.add("--shrink", shrinks,
                 named("Finds which faults make a single seed fail, and prints a script for "
                       "`coracle scenario` "
@@ -97,6 +97,9 @@ struct SimulateFlags {
     if (prints && !html.empty()) {
       throw FlagError("--html", "shows a run, but --print runs nothing");
     }
+    if (shrinks && html.ends_with('/')) {
+      throw FlagError("--html", "must name a file with --shrink, not a folder");
+    }
     if (!(baseline + new_baseline).empty() &&
         (prints || shrinks || !(html + history + trace).empty())) {
       throw FlagError("--baseline, --save-baseline",
@@ -110,6 +113,8 @@ struct SimulateFlags {
     if (shrinks) throw FlagError("--shrink", "shrinks one seed, not " + many);
     if (prints) throw FlagError("--print", "prints the script of one seed, not of " + many);
   }
+
+  [[nodiscard]] bool has_folder_of_pages() const { return seeds > 1 || html.ends_with('/'); }
 
   [[nodiscard]] RandomScript drawn(std::uint64_t from_seed) const {
     return script_for(*service, {.seed = from_seed,
@@ -138,6 +143,8 @@ struct Outcome {
   bool is_mistake = false;  // of the service
   std::string script{};     // the file with its shrunk script, if there is one
   std::string page{};       // the file that replays it, if there is one
+  std::string trace{};      // the contents of the files that write_files() makes
+  std::string html{};
 };
 
 Outcome outcome_of(const PlayedScript& played) {
@@ -156,17 +163,21 @@ Task<Outcome> play(const SimulateFlags& flags, std::uint64_t seed, std::string s
   if (!flags.html.empty()) recording.emplace("Seed " + std::to_string(seed), script);
   const PlayedScript played =
       co_await play_script(script, arguments, recording ? &*recording : nullptr);
+  Outcome outcome = outcome_of(played);
   if (!flags.trace.empty()) {
     const std::string_view printed = played.output;
     const std::size_t passed = printed.rfind("passed script\n");
     const std::size_t end = std::min({printed.size(), passed, printed.rfind("FAILED script\n")});
-    co_await write_whole_file(flags.trace, printed.substr(0, end));
+    outcome.trace = printed.substr(0, end);
   }
-  if (recording) {
-    const std::string page = recording->page();
-    co_await write_whole_file(flags.html, page);
-  }
-  co_return outcome_of(played);
+  if (recording) outcome.html = recording->page();
+  co_return outcome;
+}
+
+// Apart from play(), so that a file that cannot be written does not hide the outcome.
+Task<> write_files(const SimulateFlags& flags, const Outcome& outcome) {
+  if (!flags.trace.empty()) co_await write_whole_file(flags.trace, outcome.trace);
+  if (!flags.html.empty()) co_await write_whole_file(flags.html, outcome.html);
 }
 
 // ---- Shrinking ----
@@ -211,12 +222,14 @@ Task<int> shrink(const SimulateFlags& flags) {
   const Outcome outcome = co_await play(flags, flags.seed, flags.drawn(flags.seed).text());
   if (outcome.failure.empty()) {
     fmt::print("# {} passes: there is nothing to shrink.\n", flags.command_for(flags.seed));
+    co_await write_files(flags, outcome);
     co_return 0;
   }
   const std::string script = co_await shrunk_script(flags, outcome.failure);
   fmt::print("{}", script);
   if (!flags.trace.empty() || !flags.history.empty() || !flags.html.empty()) {
-    co_await play(flags, flags.seed, script);
+    const Outcome shrunk = co_await play(flags, flags.seed, script);
+    co_await write_files(flags, shrunk);
   }
   co_return 1;
 }
@@ -287,13 +300,23 @@ Task<std::string> write_page(SimulateFlags flags, std::uint64_t seed) {
   co_await make_directory(flags.html);
   flags.html += "/seed-" + std::to_string(seed) + ".html";
   co_await demand_own_page(flags.html);
-  co_await play(flags, seed, flags.drawn(seed).text());
+  const Outcome outcome = co_await play(flags, seed, flags.drawn(seed).text());
+  co_await write_files(flags, outcome);
   co_return flags.html;
+}
+
+Task<std::string> write_shrunk_script(SimulateFlags flags, std::uint64_t seed,
+                                      const Outcome& outcome) {
+  flags.seed = seed;
+  const std::string script = co_await shrunk_script(flags, outcome.failure);
+  const std::string path = outcome.page.substr(0, outcome.page.rfind('.')) + ".txt";
+  co_await write_whole_file(path, script);
+  co_return path;
 }
 
 Task<> run_seeds(const SimulateFlags& flags, Tally& tally, std::uint64_t& next) {
   SimulateFlags plain = flags;
-  if (flags.seeds > 1) plain.html.clear();
+  if (flags.has_folder_of_pages()) plain.html.clear();
   while (next - flags.seed < flags.seeds) {
     const std::uint64_t seed = next++;
     Outcome outcome = co_await play(plain, seed, flags.drawn(seed).text());
@@ -301,16 +324,18 @@ Task<> run_seeds(const SimulateFlags& flags, Tally& tally, std::uint64_t& next) 
         outcome.failure.ends_with(LastWords::kHangs);  // each further run would take as long
     if (hangs) next = flags.seed + flags.seeds;
     const bool has_page = !outcome.failure.empty() && !flags.html.empty();
-    if (has_page && flags.seeds > 1) {
-      outcome.page = co_await write_page(flags, seed);
-      if (outcome.is_mistake && !hangs && tally.take_turn_to_shrink()) {
-        plain.seed = seed;
-        const std::string script = co_await shrunk_script(plain, outcome.failure);
-        outcome.script = outcome.page.substr(0, outcome.page.rfind('.')) + ".txt";
-        co_await write_whole_file(outcome.script, script);
+    try {
+      co_await write_files(plain, outcome);
+      if (has_page && flags.has_folder_of_pages()) {
+        outcome.page = co_await write_page(flags, seed);
+        if (outcome.is_mistake && !hangs && tally.take_turn_to_shrink())
+          outcome.script = co_await write_shrunk_script(flags, seed, outcome);
+      } else if (has_page) {
+        outcome.page = flags.html;
       }
-    } else if (has_page) {
-      outcome.page = flags.html;
+    } catch (...) {  // also when it is interrupted
+      tally.ended(seed, outcome);
+      throw;
     }
     tally.ended(seed, outcome);
   }
@@ -351,6 +376,7 @@ std::optional<int> check_service(const SimulateFlags& flags) {
   if (const std::string why = why_not_simulated(service); !why.empty()) throw std::logic_error(why);
   if (!flags.baseline.empty()) return compare_with_baseline(service, flags.baseline);
   if (!flags.new_baseline.empty()) {
+    run_command(demand_folder_of(flags.new_baseline));
     std::vector<std::string> scripts;
     while (scripts.size() < flags.seeds)
       scripts.push_back(flags.drawn(flags.seed + scripts.size()).text());
