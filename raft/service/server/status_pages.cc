@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -53,6 +54,15 @@ Task<HttpResponse> readiness_of(raft::Node& node) {
   }
 }
 
+// The two differ after a renewal that browsers accept, but peers would refuse.
+WallTime first_expiry(const StatusPagesSetup& setup) {
+  std::optional<WallTime> first;
+  for (const net::Encryption* each : {setup.encryption, setup.http_encryption}) {
+    if (each != nullptr) first = std::min(first.value_or(WallTime::max()), each->expires());
+  }
+  return first.value_or(WallTime());
+}
+
 }  // namespace
 
 void add_health_checks(net::HttpServer& server, raft::Node& node) {
@@ -62,8 +72,8 @@ void add_health_checks(net::HttpServer& server, raft::Node& node) {
 
 StatusPages::StatusPages(raft::Node& node, net::Metrics& metrics, const StatusPagesSetup& setup)
     : node_(node), setup_(setup), metrics_(metrics) {
-  metrics_.add([encryption = setup.http_encryption](net::MetricWriter& out) {
-    const WallTime expiry = encryption == nullptr ? WallTime() : encryption->expires();
+  metrics_.add([this](net::MetricWriter& out) {
+    const WallTime expiry = first_expiry(setup_);
     out.gauge("coracle_certificate_expiry_timestamp_seconds",
               "When this server's certificate expires: seconds since 1970; 0 without --tls",
               std::chrono::floor<std::chrono::seconds>(expiry).time_since_epoch().count());
