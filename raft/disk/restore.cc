@@ -344,7 +344,7 @@ Task<Restored> restore_backup(std::string file, NewServer server) {
   const std::string damage = co_await find_damage(file);
   if (!damage.empty()) {
     throw Error(EBADMSG, "restore",
-                damage + ", so it is no complete backup: was it cut off, or compressed?");
+                damage + ", so it is no complete backup: was it cut off, compressed or damaged?");
   }
   const Membership old = co_await members_in(file);
   server = complete(server, kNobody, old.addresses());

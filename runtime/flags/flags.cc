@@ -203,6 +203,25 @@ std::string help_text(const CLI::App* app, const std::string& command, CLI::AppF
   return text;
 }
 
+// A list takes the words that follow it, so that an argument seems to be missing or wrong.
+// Returns    `error`, with that explanation if it is about an argument that a list may have taken.
+std::string with_hint_on_lists(const CLI::App& app, const std::string& error) {
+  const std::vector<CLI::App*> chosen = app.get_subcommands();
+  if (!chosen.empty()) return with_hint_on_lists(*chosen.front(), error);
+  const CLI::Option* list = nullptr;
+  bool is_about_argument = false;
+  for (const CLI::Option* option : app.get_options()) {
+    if (option->get_positional()) {
+      is_about_argument |= error.substr(0, error.find_first_of(" :")) == option->get_name();
+    } else if (option->get_allow_extra_args() && option->count() > 1) {
+      list = option;
+    }
+  }
+  if (!is_about_argument || list == nullptr) return error;
+  return error + "\nWrite the arguments before " + list->get_name() +
+         ", which takes the words that follow it.";
+}
+
 }  // namespace
 
 // ---- Flag ----
@@ -328,7 +347,10 @@ std::optional<int> Flags::parse(int argc, const char* const* argv) {
     return std::nullopt;
   } catch (const CLI::RequiredError& error) {
     const bool lacks_command = app_->get_require_subcommand_min() > app_->get_subcommands().size();
-    if (!lacks_command || argc < 2) return finish_output(app_->exit(error));
+    if (!lacks_command || argc < 2) {
+      return finish_output(app_->exit(CLI::RequiredError(with_hint_on_lists(*app_, error.what()),
+                                                         CLI::ExitCodes::RequiredError)));
+    }
     std::string text = "There is no command " + quote(argv[1]) + ". The commands are:";
     for (const CLI::App* command : app_->get_subcommands({})) {
       if (!command->get_group().empty()) text += " " + command->get_name();
@@ -339,7 +361,7 @@ std::optional<int> Flags::parse(int argc, const char* const* argv) {
   } catch (const MissingFlag& missing) {
     return finish_output(app_->exit(CLI::RequiredError(missing.what())));
   } catch (const FlagError& error) {
-    return finish_output(app_->exit(CLI::ValidationError(error.what())));
+    return finish_output(app_->exit(CLI::ValidationError(with_hint_on_lists(*app_, error.what()))));
   }
 }
 

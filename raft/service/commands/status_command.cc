@@ -3,6 +3,7 @@
 #include <cstdio>
 #include <memory>
 #include <string>
+#include <system_error>
 #include <vector>
 
 #include <coracle/raft/servers_flags.h>
@@ -42,7 +43,10 @@ Task<int> show_each_status(const StatusFlags& flags) {
       co_await show_status(flags, server, encryption);
     } catch (const Error& error) {
       const std::string which = servers.size() > 1 ? server.to_string() + ": " : "";
-      fmt::print(stderr, "{}: {}{}\n", program_name(), which, error.what());
+      const bool is_turned_away =
+          encryption == nullptr && error.code() == std::errc::connection_reset;
+      fmt::print(stderr, "{}: {}{}{}\n", program_name(), which, error.what(),
+                 is_turned_away ? "; does the server need TLS?" : "");
       exit_code = 1;
     }
   }
