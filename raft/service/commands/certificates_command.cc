@@ -88,20 +88,36 @@ Task<> store(const net::IssuedCertificate& issued, const std::string& authority,
   co_await replace_file(own + "/ca.crt", authority);
 }
 
+// Returns    nothing for the files of a first run.
+Task<std::string> old_content(std::string file) {
+  try {
+    co_return co_await read_file(file);
+  } catch (const Error&) {
+    co_return std::string();
+  }
+}
+
 // A year after the first command, its --name is easily forgotten.
 Task<> warn_of_dropped_names(std::string file, const net::IssuedCertificate& next) {
-  std::string old;
-  try {
-    old = co_await read_file(file);
-  } catch (const Error&) {  // there is no certificate yet
-    co_return;
-  }
+  const std::string old = co_await old_content(file);
   const auto kept = net::tls_detail::names_in_certificate(next.certificate);
   for (const std::string& name : net::tls_detail::names_in_certificate(old)) {
     if (kept.contains(name)) continue;
-    fmt::print(stderr, "{}: {} loses the name {}. If clients use that name, repeat with --name\n",
-               program_name(), file, quote(name));
+    fmt::print(stderr, "{}: {} loses the name {}. If clients use that name, repeat with {}\n",
+               program_name(), file, quote(name), kept.empty() ? "--server" : "--name");
   }
+}
+
+// The operator may have appended another CA or a revocation list.
+Task<> save_if_extended(std::string folder, std::string own, const std::string& authority) {
+  const std::string file = own + "/ca.crt";
+  const std::string old = co_await old_content(file);
+  if (authority.find(old) != std::string::npos) co_return;
+  co_await replace_file(file + ".old", old);
+  fmt::print(stderr,
+             "{0}: {1} had other content, which is now in {1}.old. To keep a revocation list or "
+             "another CA, append it to {2}/ca.crt, and repeat\n",
+             program_name(), file, folder);
 }
 
 Task<> issue(const net::CertificateAuthority& authority, std::string folder,
@@ -112,6 +128,7 @@ Task<> issue(const net::CertificateAuthority& authority, std::string folder,
   const std::string own = folder + "/" + request.subject;
   const net::IssuedCertificate issued = authority.issue(request);
   co_await warn_of_dropped_names(own + "/tls.crt", issued);
+  co_await save_if_extended(folder, own, authority.own().certificate);
   co_await shielded(kWriteTimeout, store(issued, authority.own().certificate, own));
   fmt::print("{}: for a {}, until {}\n", own, request.for_servers ? "server" : "client",
              print_wall_time(request.until).substr(0, 10));
@@ -148,9 +165,8 @@ void add_certificates(Flags& program) {
   command.add("folder", flags->folder, "Where to write them; made if necessary").required();
   command.add("--server", flags->servers, "Names of servers, such as db1,db2,db3");
   command.add("--client", flags->clients, "Names of people or programs that use the cluster");
-  command.add(
-      "--name", flags->names,
-      "DNS names and IP addresses where browsers and Prometheus reach the servers (--http)");
+  command.add("--name", flags->names,
+              "DNS names and IP addresses at which HTTP clients reach --api and --http");
   command.add("--days", flags->days, "How long the certificates are valid").between(1, 3650);
   command.explain(named(
       "The first run also makes the CA that issues all certificates of this cluster:\n"
