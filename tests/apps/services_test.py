@@ -3,6 +3,7 @@
 usage: services_test.py FOLDER_OF_THE_PROGRAMS [TEST...]
 """
 import concurrent.futures
+import contextlib
 import http.client
 import http.server
 import json
@@ -488,6 +489,37 @@ class Store(WithService):
             self.skipTest("there are no mount namespaces")
         self.begin(1)
         self.until(lambda: re.search("memory_fills_up .* limit=2MiB", self.cluster.logs()))
+
+    def test_a_refused_renewal_does_not_move_the_metric_for_expiry(self):
+        for authority, days in (("old", 30), ("foreign", 900)):
+            self.command("certificates", self.folder / authority, "--server", "db", "--days", days)
+        pages = free_ports(1)[0]
+        self.begin(1, ["--tls", str(self.folder / "old/db"), "--http", f"127.0.0.1:{pages}"])
+        self.api[1], self.tls = pages, ssl.create_default_context()
+        for authority in ("old", "foreign"):
+            self.tls.load_verify_locations(self.folder / authority / "ca.crt")
+
+        def days_left():
+            with contextlib.suppress(ConnectionRefusedError):
+                metrics = self.open("/metrics").read().decode()
+                expiry = re.search(r"^coracle_certificate_expiry\S+ (\S+)", metrics, re.M)[1]
+                return round((float(expiry) - time.time()) / 86400)
+
+        self.assertEqual(self.until(days_left), 30)
+        for name in ("tls.key", "tls.crt"):
+            (self.folder / "foreign/db" / name).replace(self.folder / "old/db" / name)
+        self.until(lambda: days_left() and "certificates_renewed" in self.cluster.logs())
+        self.assertEqual(days_left(), 30)
+
+    def test_says_that_a_list_has_taken_the_arguments(self):
+        for status, words, flag in (
+                (105, "replace --servers a:1 2 b:1", "--servers"),
+                (106, "remove --servers=a:1 9 --timeout 3s", "--servers"),
+                (106, "certificates --server db1 folder --days 5", "--server")):
+            self.assertIn(f"the arguments before {flag},",
+                          self.command(*words.split(), status=status))
+        for status, words in ((106, "remove --servers a:1"), (105, "remove 1 --servers a:1 b")):
+            self.assertNotIn("the arguments before", self.command(*words.split(), status=status))
 
     def test_reports_a_missing_folder_before_it_simulates(self):
         said = self.command("simulate", "--time", "24h", "--html", self.folder / "no/page.html",

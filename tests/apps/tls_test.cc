@@ -2,6 +2,8 @@
 // are renewed.
 #include <gtest/gtest.h>
 
+#include <fstream>
+#include <iterator>
 #include <memory>
 #include <string>
 #include <vector>
@@ -86,6 +88,8 @@ TEST_F(EncryptedCluster, ServesOnlyClientsWithACertificate) {
   ended = as("", {"get", "x", "--timeout", "1s"});
   EXPECT_NE(ended.status, 0) << ended.printed;
   EXPECT_NE(ended.printed.find("does the server need TLS?"), std::string::npos) << ended.printed;
+  ended = as("", {"status", "--timeout", "1m"});
+  EXPECT_NE(ended.printed.find("does the server need TLS?"), std::string::npos) << ended.printed;
   ended = coracle({"certificates", folder("foreign"), "--client", "client"});
   ended = as("../foreign/client", {"get", "x", "--timeout", "1s"});
   EXPECT_NE(ended.status, 0) << ended.printed;
@@ -130,6 +134,34 @@ TEST(CertificatesCommand, WarnsOfNamesThatARenewalDrops) {
   EXPECT_EQ(printed.find("a.test"), std::string::npos) << printed;
   EXPECT_NE(printed.find("b.test"), std::string::npos) << printed;
   EXPECT_NE(printed.find("127.0.0.9"), std::string::npos) << printed;
+}
+
+TEST(CertificatesCommand, SaysHowToGetTheNamesOfAServerBack) {
+  const TemporaryDirectory directory;
+  ASSERT_EQ(coracle({"certificates", directory / "tls", "--server", "a"}).status, 0);
+  const Ended ended = coracle({"certificates", directory / "tls", "--client", "a"});
+  EXPECT_NE(ended.printed.find("repeat with --server"), std::string::npos) << ended.printed;
+}
+
+TEST(CertificatesCommand, LosesNothingThatWasAppendedToTheCopyOfTheAuthority) {
+  const TemporaryDirectory directory;
+  const auto issue = [&] {
+    const Ended ended = coracle({"certificates", directory / "tls", "--server", "a"});
+    EXPECT_EQ(ended.status, 0) << ended.printed;
+    return ended.printed.find("ca.crt.old") != std::string::npos;
+  };
+  const auto content = [&](const std::string& name) {
+    std::ifstream file(directory / name);
+    return std::string(std::istreambuf_iterator<char>(file), {});
+  };
+  EXPECT_FALSE(issue());
+  EXPECT_FALSE(issue());
+  std::ofstream(directory / "tls/a/ca.crt", std::ios::app) << "revoked\n";
+  EXPECT_TRUE(issue());
+  EXPECT_TRUE(content("tls/a/ca.crt.old").ends_with("revoked\n"));
+  std::ofstream(directory / "tls/ca.crt", std::ios::app) << "revoked\n";
+  EXPECT_FALSE(issue());
+  EXPECT_TRUE(content("tls/a/ca.crt").ends_with("revoked\n"));
 }
 
 TEST(UnencryptedServer, ListensOnlyForItsOwnMachine) {
