@@ -106,7 +106,13 @@ TEST_P(Shortage, ServeGoesOnWhenDescriptorsAreFreeAgain) {
   const auto about = [&](const char* event) {
     return std::ranges::count_if(lines, [&](const auto& line) { return is_about(line, event); });
   };
-  EXPECT_EQ(about("cannot_accept connections=2 error=\"accept "), 1);
+  // Each client that leaves begins another shortage, which may have two connections as well.
+  const auto first_end =
+      std::ranges::find_if(lines, [](const auto& line) { return is_about(line, "accepts_again"); });
+  const auto is_pause = [](const auto& line) {
+    return is_about(line, "cannot_accept connections=2 error=\"accept ");
+  };
+  EXPECT_EQ(std::count_if(lines.begin(), first_end, is_pause), 1);
   EXPECT_EQ(about("Too many open files"), about("cannot_accept")) << "once per shortage";
   EXPECT_GE(about("accepts_again"), 1);
 }
