@@ -212,7 +212,7 @@ function(coracle_test name)
   coracle_test_part(long:slow PROGRAMS ${name})
   # A test that hangs fails, too. Suites named Long* run only in tests/long, and may take longer.
   set(seconds 120)
-  if(CMAKE_CROSSCOMPILING_EMULATOR)
+  if(CMAKE_CROSSCOMPILING_EMULATOR OR CORACLE_SANITIZE)
     set(seconds 900)
   elseif(test_PART MATCHES "^long:")
     set(seconds 300)  # some need 20 s of CPU time, and share their core

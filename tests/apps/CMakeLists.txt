@@ -61,7 +61,7 @@ add_dependencies(documents_test sqlite_documents)
 coracle_app(careless_service SOURCES careless_service.cc USES service)
 add_test(NAME apps:services COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/services_test.py
   $<TARGET_FILE_DIR:coracle>)
-set_tests_properties(apps:services PROPERTIES TIMEOUT 900)
+set_tests_properties(apps:services PROPERTIES TIMEOUT 1800)
 coracle_test_part(long:examples PROGRAMS bank careless_service coracle jobs outbox TESTS apps:services)
 
 set(callers_test /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/callers_test.py $<TARGET_FILE_DIR:coracle>)
@@ -74,7 +74,7 @@ coracle_test_part(long:browser PROGRAMS coracle feature_flags TESTS apps:web_cal
 if(TARGET etcd_server)
   add_test(NAME apps:etcd COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/etcd_test.py
     $<TARGET_FILE_DIR:coracle>)
-  set_tests_properties(apps:etcd PROPERTIES TIMEOUT 900)
+  set_tests_properties(apps:etcd PROPERTIES TIMEOUT 1800)
   coracle_test_part(long:examples PROGRAMS etcd_server TESTS apps:etcd)
 endif()
 

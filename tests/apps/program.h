@@ -95,24 +95,25 @@ class Program {
     return printed_;
   }
 
-  // Waits until the program ends, or prints nothing for a minute.
+  // Waits until the program ends, and reads its output.
   //   Returns    its exit code, or 128 + the signal that killed it.
   int wait() {
     while (read_on()) {
     }
     int status = 0;
     waitpid(std::exchange(pid_, -1), &status, 0);
+    while (read_on(0)) {  // what it has printed after a silent minute
+    }
     return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
   }
 
   [[nodiscard]] const std::string& printed() const { return printed_; }
 
   // Reads the next output.
-  //   Returns    false at the end of the output, and if there is none for a minute.
-  bool read_on() {
-    constexpr int kMinute = 60'000;
+  //   Returns    false at the end of the output, and if there is none in time.
+  bool read_on(int timeout_ms = 60'000) {
     pollfd readable{output_, POLLIN, 0};
-    if (poll(&readable, 1, kMinute) <= 0) return false;
+    if (poll(&readable, 1, timeout_ms) <= 0) return false;
     std::array<char, 4096> part;
     const ssize_t bytes = read(output_, part.data(), part.size());
     if (bytes > 0) printed_.append(part.data(), static_cast<std::size_t>(bytes));

@@ -30,6 +30,8 @@ sys.path.insert(0, str(ROOT / "tests/releases"))
 
 from cluster import PATIENCE, Cluster, free_ports  # noqa: E402
 
+SIMULATION_SECONDS_MAX = 1200  # with sanitizers, the longest simulation takes over 300 s
+
 
 class WithService(unittest.TestCase):
     def setUp(self):
@@ -81,7 +83,7 @@ class WithService(unittest.TestCase):
 
     def command(self, *arguments, status=0, text=None):
         ended = subprocess.run([self.program, *map(str, arguments)], input=text, text=True,
-                               capture_output=True, timeout=5 * PATIENCE)
+                               capture_output=True, timeout=SIMULATION_SECONDS_MAX)
         self.assertEqual(ended.returncode, status, ended.stdout + ended.stderr)
         return ended.stdout + ended.stderr
 

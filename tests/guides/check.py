@@ -26,7 +26,7 @@ import page as pages
 import source
 
 CHANGED = "tests/releases/changed.txt"
-TIMEOUT = 60  # seconds, for one program; the slowest needs 15, under sanitizers
+TIMEOUT = 240  # seconds, for one program; the slowest needs over 60, with sanitizers
 
 
 def matches(expected, actual):
