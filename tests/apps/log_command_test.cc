@@ -135,7 +135,7 @@ TEST(LogCommand, ChecksTheLogAgainstHardState) {
 }
 
 // All files below a directory, with their contents.
-std::map<std::string, std::string> contents_of(const std::string& directory) {
+std::map<std::string, std::string> contents_of_files(const std::string& directory) {
   std::map<std::string, std::string> contents;
   for (const auto& entry : std::filesystem::recursive_directory_iterator(directory)) {
     contents[entry.path()] = "";
@@ -154,12 +154,12 @@ TEST(LogCommand, LeavesTheDirectoryAsItIs) {
     file.seekp(4230);
     file.put('\x7f');
     file.close();
-    const auto before = contents_of(directory);
+    const auto before = contents_of_files(directory);
     const Said said = coracle_log({directory, "--records"});
     EXPECT_EQ(said.status, 0);
     EXPECT_NE(said.text.find("torn: 000000000000002.log is cut at byte 4224"), std::string::npos)
         << said.text;
-    EXPECT_TRUE(contents_of(directory) == before);
+    EXPECT_TRUE(contents_of_files(directory) == before);
   });
 }
 

@@ -205,23 +205,26 @@ class Jobs(WithService):
 
     def start_relay(self, method, fault=None):
         listener = socket.create_server(("127.0.0.1", 0))
-        threading.Thread(target=self.relay, args=(listener, method, fault), daemon=True).start()
-        return f"127.0.0.1:{listener.getsockname()[1]}"
+        relay = threading.Thread(target=self.relay, args=(listener, method, fault), daemon=True)
+        relay.start()
+        return f"127.0.0.1:{listener.getsockname()[1]}", relay
 
     def test_backup_moves_on_if_its_server_goes_down_but_not_for_a_local_error(self):
         self.begin(1)
         self.ask("/submit", {"id": "a"})
-        dying = self.start_relay("read_backup")
+        dying, relay = self.start_relay("read_backup")
         servers = ["--timeout", "1m", "--servers", dying, self.servers]
         said = self.command("backup", self.folder / "missing/backup", *servers, status=1)
         self.assertNotIn("skipping", said)
         said = self.command("backup", self.folder / "backup", *servers)
         self.assertRegex(said, f"(?s)with all entries.*skipping {dying}")
+        relay.join(PATIENCE)
+        self.assertFalse(relay.is_alive())
 
     def test_backup_moves_on_if_a_ready_server_cannot_make_an_image(self):
         self.begin(1)
         self.ask("/submit", {"id": "a"})
-        damaged = self.start_relay("_backup", ["failed", "the database is malformed"])
+        damaged, _ = self.start_relay("_backup", ["failed", "the database is malformed"])
         said = self.command("backup", self.folder / "backup", "--timeout", "1m",
                             "--servers", damaged, self.servers)
         self.assertRegex(said, f"(?s)with all entries.*skipping {damaged}.*malformed")

@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include <fstream>
-#include <iterator>
 #include <memory>
 #include <string>
 #include <vector>
@@ -150,18 +149,14 @@ TEST(CertificatesCommand, LosesNothingThatWasAppendedToTheCopyOfTheAuthority) {
     EXPECT_EQ(ended.status, 0) << ended.printed;
     return ended.printed.find("ca.crt.old") != std::string::npos;
   };
-  const auto content = [&](const std::string& name) {
-    std::ifstream file(directory / name);
-    return std::string(std::istreambuf_iterator<char>(file), {});
-  };
   EXPECT_FALSE(issue());
   EXPECT_FALSE(issue());
   std::ofstream(directory / "tls/a/ca.crt", std::ios::app) << "revoked\n";
   EXPECT_TRUE(issue());
-  EXPECT_TRUE(content("tls/a/ca.crt.old").ends_with("revoked\n"));
+  EXPECT_TRUE(contents_of(directory / "tls/a/ca.crt.old").ends_with("revoked\n"));
   std::ofstream(directory / "tls/ca.crt", std::ios::app) << "revoked\n";
   EXPECT_FALSE(issue());
-  EXPECT_TRUE(content("tls/a/ca.crt").ends_with("revoked\n"));
+  EXPECT_TRUE(contents_of(directory / "tls/a/ca.crt").ends_with("revoked\n"));
 }
 
 TEST(UnencryptedServer, ListensOnlyForItsOwnMachine) {
