@@ -96,17 +96,31 @@ class Steps(InTree):
 
 
 class Release(InTree):
+    AFTER_FUZZ = [f"seeds --first {first} --count 2500 --folder build/checks/seeds-{first}"
+                  for first in range(1, 10_001, 2500)] + ["mutants --quick"]
+
     def setUp(self):
         super().setUp()
-        self.stand_in("bin/git", 'cat "$1" 2>/dev/null; true')  # answers from files
+        (self.tree / "bin/git").unlink()
         self.stand_in("bin/cmake", "exit 1")
         self.stand_in("tests/releases/lookup", "echo 0.1.0 a; echo 0.2.0 b")
-        (self.tree / "rev-parse").write_text("first")
+        (self.tree / ".gitignore").write_text("/build\n/calls\n/tmp.*\n")
+        self.git("init")
         self.in_fuzz("true")
 
+    def git(self, *words):
+        subprocess.run(["git", "-c", "user.name=test", "-c", "user.email=test@example.org", *words],
+                       cwd=self.tree, check=True, capture_output=True,
+                       env={"PATH": os.environ["PATH"]})
+
+    def commit(self, name, script):
+        self.stand_in(name, script)
+        self.git("add", "--all")
+        self.git("commit", "--message", name)
+
     def in_fuzz(self, script):
-        self.stand_in("tests/long", f'echo "$*" >>calls; [ $1 != fuzz ] || {script}\n'
-                                    'echo "2 passed, 0 failed"')
+        self.commit("tests/long", f'echo "$*" >>calls; [ $1 != fuzz ] || {script}\n'
+                                  'echo "2 passed, 0 failed"')
 
     def calls_of(self, *command):
         (self.tree / "calls").write_text("")
@@ -115,6 +129,7 @@ class Release(InTree):
 
     def test_each_part_is_run_by_the_command_that_contributing_names(self):
         runs = {call.split()[0]: ".ci/release" for call in self.calls_of(".ci/release")}
+        self.stand_in("bin/git", "")  # lists the files for the linters
         runs |= dict.fromkeys(" ".join(self.calls_of(".ci/run")).split(), ".ci/run")
         self.assertCountEqual(runs, self.parts())
         page = (ROOT / "CONTRIBUTING.md").read_text(encoding="utf-8")
@@ -123,20 +138,21 @@ class Release(InTree):
     def test_upgrades_each_release_and_shortens_nothing(self):
         with_words = [call for call in self.calls_of(".ci/release") if " " in call]
         self.assertEqual(with_words, ["upgrade 0.1.0", "upgrade 0.2.0"] + [
-            f"compilers {name}" for name in ("clang", "bookworm", "trixie", "forky")])
+            f"compilers {name}" for name in ("clang", "bookworm", "trixie", "forky")
+        ] + self.AFTER_FUZZ)
 
     def test_continues_after_an_interruption(self):
         for name in ("INT", "TERM", "KILL"):
             with self.subTest(name):
-                (self.tree / "rev-parse").write_text(name)
+                self.commit("a.cc", name)
                 self.in_fuzz(f"kill -{name} 0")
                 before = self.calls_of(".ci/release")
                 self.assertEqual(before[-1], "fuzz")
                 self.assertNotEqual(self.status, 0)
                 self.in_fuzz("true")
-                self.assertEqual(self.calls_of(".ci/release"), ["fuzz", "seeds", "mutants"])
+                self.assertEqual(self.calls_of(".ci/release"), ["fuzz", *self.AFTER_FUZZ])
                 self.assertEqual((self.status, self.lines[-1]),
-                                 (0, f"{2 * (len(before) + 2)} passed, 0 failed"))
+                                 (0, f"{2 * len(before + self.AFTER_FUZZ)} passed, 0 failed"))
 
     def test_goes_on_after_a_failure_and_repeats_only_that_step(self):
         self.in_fuzz("exit 1")
@@ -151,18 +167,49 @@ class Release(InTree):
         self.calls_of(".ci/release")
         self.assertIn("failed steps: browser", self.lines[-2])
 
-    def test_results_count_only_for_their_commit_and_not_if_they_were_short(self):
-        short = self.calls_of(".ci/release", "--short")
-        self.assertIn("fuzz 3", short)
-        self.assertEqual(len(self.calls_of(".ci/release")), len(short))
-        (self.tree / "rev-parse").write_text("second")
-        self.assertEqual(len(self.calls_of(".ci/release")), len(short))
+    def passed_steps(self, *flags):
+        self.assertEqual(self.calls_of(".ci/release", "--list", *flags), [])
+        return [line.split(":")[0] for line in self.lines if "has passed" in line]
+
+    def test_a_short_run_does_not_count(self):
+        self.assertEqual(self.calls_of(".ci/release", "--short", "fuzz"), ["fuzz 3"])
+        self.assertEqual((self.passed_steps("--short"), self.passed_steps()), (["fuzz"], []))
+
+    def test_a_result_counts_until_the_product_changes(self):
+        self.calls_of(".ci/release", "fuzz")
+        for name in ("README.md", "docs/a.md", "bench/a.svg", "tests/a.cc"):
+            self.commit(name, "")
+        for name in ("raft/a.cc", "raft/lesson.md", "cmake/a", "CMakeLists.txt"):
+            self.assertEqual(self.passed_steps(), ["fuzz"])
+            self.commit(name, "")
+            self.assertEqual(self.passed_steps(), [], name)
+            self.calls_of(".ci/release", "fuzz")
+
+    def test_results_count_in_another_clone(self):
+        self.assertEqual(self.calls_of(".ci/release", "fuzz", "slow"), ["slow", "fuzz"])
+        self.commit("README.md", "")
+        self.git("clone", ".", "build/other")
+        self.tree /= "build/other"
+        self.assertEqual(self.passed_steps(), ["slow", "fuzz"])
+
+    def test_a_result_of_an_unknown_commit_does_not_count(self):
+        (self.tree / ".ci/passed.tsv").write_text("fuzz\t0123456789ab\t2\t1\n")
+        self.assertEqual(self.passed_steps(), [])
+
+    def test_a_named_step_runs_again_and_loses_its_result_if_it_fails(self):
+        self.calls_of(".ci/release", "fuzz", "slow")
+        self.in_fuzz("exit 1")
+        self.assertEqual((self.calls_of(".ci/release", "fuzz"), self.status), (["fuzz"], 1))
+        self.assertEqual(self.passed_steps(), ["slow"])
+
+    def test_refuses_an_unknown_step(self):
+        self.assertEqual((self.calls_of(".ci/release", "slow", "fuz"), self.status), ([], 2))
 
     def test_a_step_does_not_count_if_a_source_has_changed(self):
-        self.in_fuzz("echo ' M a.cc' >status")
+        self.in_fuzz("touch a.cc")
         self.assertEqual((self.calls_of(".ci/release")[-1], self.status), ("fuzz", 2))
         self.assertEqual((self.calls_of(".ci/release"), self.status), ([], 2))
-        (self.tree / "status").unlink()
+        (self.tree / "a.cc").unlink()
         self.assertEqual(self.calls_of(".ci/release"), ["fuzz"])
 
 
