@@ -157,6 +157,10 @@ TEST(CertificatesCommand, LosesNothingThatWasAppendedToTheCopyOfTheAuthority) {
   std::ofstream(directory / "tls/ca.crt", std::ios::app) << "revoked\n";
   EXPECT_FALSE(issue());
   EXPECT_TRUE(contents_of(directory / "tls/a/ca.crt").ends_with("revoked\n"));
+  const std::string saved = contents_of(directory / "tls/a/ca.crt.old");
+  std::ofstream(directory / "tls/a/ca.crt") << "another\n";
+  EXPECT_TRUE(issue());
+  EXPECT_EQ(contents_of(directory / "tls/a/ca.crt.old"), saved + "another\n");
 }
 
 TEST(UnencryptedServer, ListensOnlyForItsOwnMachine) {

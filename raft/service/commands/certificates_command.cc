@@ -113,7 +113,9 @@ Task<> save_if_extended(std::string folder, std::string own, const std::string& 
   const std::string file = own + "/ca.crt";
   const std::string old = co_await old_content(file);
   if (authority.find(old) != std::string::npos) co_return;
-  co_await replace_file(file + ".old", old);
+  std::string saved = co_await old_content(file + ".old");
+  if (saved.find(old) == std::string::npos) saved += old;
+  co_await replace_file(file + ".old", saved);
   fmt::print(stderr,
              "{0}: {1} had other content, which is now in {1}.old. To keep a revocation list or "
              "another CA, append it to {2}/ca.crt, and repeat\n",
