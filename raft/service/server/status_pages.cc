@@ -72,8 +72,8 @@ void add_health_checks(net::HttpServer& server, raft::Node& node) {
 
 StatusPages::StatusPages(raft::Node& node, net::Metrics& metrics, const StatusPagesSetup& setup)
     : node_(node), setup_(setup), metrics_(metrics) {
-  metrics_.add([this](net::MetricWriter& out) {
-    const WallTime expiry = first_expiry(setup_);
+  metrics_.add([setup](net::MetricWriter& out) {
+    const WallTime expiry = first_expiry(setup);
     out.gauge("coracle_certificate_expiry_timestamp_seconds",
               "When this server's certificate expires: seconds since 1970; 0 without --tls",
               std::chrono::floor<std::chrono::seconds>(expiry).time_since_epoch().count());
