@@ -9,6 +9,7 @@
 #include <cmath>
 #include <concepts>
 #include <limits>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -203,17 +204,31 @@ std::string help_text(const CLI::App* app, const std::string& command, CLI::AppF
   return text;
 }
 
+// Returns    whether a word that is no option follows the first value of `list`.
+bool has_second_word(const CLI::Option& list, std::span<const char* const> words) {
+  for (std::size_t at = 1; at < words.size(); ++at) {
+    const std::string word = words[at];
+    const std::string name = word.substr(0, word.find('='));
+    if (!name.starts_with('-') || !list.check_name(name)) continue;
+    const std::size_t second = at + (name == word ? 2 : 1);
+    if (second < words.size() && words[second][0] != '-') return true;
+  }
+  return false;
+}
+
 // A list takes the words that follow it, so that an argument seems to be missing or wrong.
 // Returns    `error`, with that explanation if it is about an argument that a list may have taken.
-std::string with_hint_on_lists(const CLI::App& app, const std::string& error) {
+std::string with_hint_on_lists(const CLI::App& app, std::span<const char* const> words,
+                               const std::string& error) {
   const std::vector<CLI::App*> chosen = app.get_subcommands();
-  if (!chosen.empty()) return with_hint_on_lists(*chosen.front(), error);
+  if (!chosen.empty()) return with_hint_on_lists(*chosen.front(), words, error);
   const CLI::Option* list = nullptr;
   bool is_about_argument = false;
   for (const CLI::Option* option : app.get_options()) {
     if (option->get_positional()) {
       is_about_argument |= error.substr(0, error.find_first_of(" :")) == option->get_name();
-    } else if (option->get_allow_extra_args() && option->count() > 1) {
+    } else if (option->get_allow_extra_args() && option->count() > 1 &&
+               has_second_word(*option, words)) {
       list = option;
     }
   }
@@ -342,14 +357,15 @@ void Flags::add_version(const std::string& line) {
 void Flags::explain(const std::string& text) { app_->footer(text); }
 
 std::optional<int> Flags::parse(int argc, const char* const* argv) {
+  const std::span words(argv, static_cast<std::size_t>(argc));
   try {
     app_->parse(argc, argv);
     return std::nullopt;
   } catch (const CLI::RequiredError& error) {
     const bool lacks_command = app_->get_require_subcommand_min() > app_->get_subcommands().size();
     if (!lacks_command || argc < 2) {
-      return finish_output(app_->exit(CLI::RequiredError(with_hint_on_lists(*app_, error.what()),
-                                                         CLI::ExitCodes::RequiredError)));
+      return finish_output(app_->exit(CLI::RequiredError(
+          with_hint_on_lists(*app_, words, error.what()), CLI::ExitCodes::RequiredError)));
     }
     std::string text = "There is no command " + quote(argv[1]) + ". The commands are:";
     for (const CLI::App* command : app_->get_subcommands({})) {
@@ -361,7 +377,8 @@ std::optional<int> Flags::parse(int argc, const char* const* argv) {
   } catch (const MissingFlag& missing) {
     return finish_output(app_->exit(CLI::RequiredError(missing.what())));
   } catch (const FlagError& error) {
-    return finish_output(app_->exit(CLI::ValidationError(with_hint_on_lists(*app_, error.what()))));
+    return finish_output(
+        app_->exit(CLI::ValidationError(with_hint_on_lists(*app_, words, error.what()))));
   }
 }
 

@@ -82,8 +82,9 @@ class WithService(unittest.TestCase):
         return response.status, json.load(response) if is_json else response.read().decode()
 
     def command(self, *arguments, status=0, text=None):
+        limit = SIMULATION_SECONDS_MAX if "simulate" in arguments else 5 * PATIENCE
         ended = subprocess.run([self.program, *map(str, arguments)], input=text, text=True,
-                               capture_output=True, timeout=SIMULATION_SECONDS_MAX)
+                               capture_output=True, timeout=limit)
         self.assertEqual(ended.returncode, status, ended.stdout + ended.stderr)
         return ended.stdout + ended.stderr
 
@@ -421,10 +422,18 @@ class Careless(WithService):
     def test_a_file_that_cannot_be_written_hides_no_failed_seed(self):
         (self.folder / "file").touch()
         for seeds, flag, path in ((2, "--html", self.folder / "file"), (1, "--html", self.folder),
-                                  (1, "--trace", self.folder)):
+                                  (1, "--trace", self.folder), (1, "--history", self.folder)):
             said = self.simulate("invariant", flag, path, seeds=seeds)
             self.assertRegex(said, r'(?s)# the invariant "few picks".*0 passed, [1-9] failed')
             self.assertIn(str(self.folder), said)
+
+    def test_writes_the_files_of_a_seed_before_it_shrinks(self):
+        trace = self.folder / "trace"
+        said = self.simulate("invariant", "--shrink", "--trace", trace, "--html", self.folder,
+                             seeds=1)
+        self.assertRegex(said, r'(?s)fails:\n#   the invariant "few picks".*Is a directory')
+        self.assertNotIn("fails with only", said)
+        self.assertTrue(trace.read_text("utf-8"))
 
     def test_reports_a_missing_folder_before_it_records_a_baseline(self):
         said = self.simulate("invariant", "--save-baseline", self.folder / "no/baseline")
@@ -523,13 +532,22 @@ class Store(WithService):
                 (106, "certificates --server db1 folder --days 5", "--server")):
             self.assertIn(f"the arguments before {flag},",
                           self.command(*words.split(), status=status))
-        for status, words in ((106, "remove --servers a:1"), (105, "remove 1 --servers a:1 b")):
+        for status, words in ((106, "remove --servers a:1"), (105, "remove 1 --servers a:1 b"),
+                              (105, "remove abc --servers a:1,b:1"),
+                              (106, "remove --servers=a:1,b:1 --timeout 3s")):
             self.assertNotIn("the arguments before", self.command(*words.split(), status=status))
 
     def test_reports_a_missing_folder_before_it_simulates(self):
-        said = self.command("simulate", "--time", "24h", "--html", self.folder / "no/page.html",
-                            status=1)
-        self.assertIn("no/page.html: No such file", said)
+        for flags in ([], ["--shrink"]):
+            said = self.command("simulate", "--time", "24h", "--html", self.folder / "no/page.html",
+                                *flags, status=1)
+            self.assertIn("no/page.html: No such file", said)
+
+    def test_a_history_that_cannot_be_written_fails_no_seed(self):
+        for flags, verdict in (([], "1 passed, 0 failed"), (["--shrink"], "nothing to shrink")):
+            said = self.command("simulate", "--time", "2s", "--history", self.folder, *flags,
+                                status=1)
+            self.assertRegex(said, f"(?s){verdict}.*Is a directory")
 
     def test_api_leaves_descriptors_to_other_ports(self):
         self.limit("ulimit -n 128")

@@ -145,7 +145,20 @@ struct Outcome {
   std::string page{};       // the file that replays it, if there is one
   std::string trace{};      // the contents of the files that write_files() makes
   std::string html{};
+  std::string history_error{};  // why the script's process could not write the history
 };
+
+// After its verdict, `coracle scenario` ends with an error if it cannot write `path`.
+//   Returns    that error; empty if there is none.
+std::string write_error_in(const PlayedScript& played, const std::string& path) {
+  if (path.empty() || played.status.success() || played.status.signal != 0) return {};
+  std::string_view line = played.errors;
+  if (line.ends_with('\n')) line.remove_suffix(1);
+  line.remove_prefix(line.rfind('\n') + 1);
+  const std::string prefix = program_name() + ": ";
+  if (!line.starts_with(prefix) || line.find(path) == line.npos) return {};
+  return std::string(line.substr(prefix.size()));
+}
 
 Outcome outcome_of(const PlayedScript& played) {
   const std::string failure = mistake_or_all(failure_of(played));
@@ -163,7 +176,11 @@ Task<Outcome> play(const SimulateFlags& flags, std::uint64_t seed, std::string s
   if (!flags.html.empty()) recording.emplace("Seed " + std::to_string(seed), script);
   const PlayedScript played =
       co_await play_script(script, arguments, recording ? &*recording : nullptr);
-  Outcome outcome = outcome_of(played);
+  const std::string history_error = write_error_in(played, flags.history);
+  Outcome outcome;
+  if (history_error.empty() || !played.output.ends_with("passed script\n"))
+    outcome = outcome_of(played);
+  outcome.history_error = history_error;
   if (!flags.trace.empty()) {
     const std::string_view printed = played.output;
     const std::size_t passed = printed.rfind("passed script\n");
@@ -174,10 +191,16 @@ Task<Outcome> play(const SimulateFlags& flags, std::uint64_t seed, std::string s
   co_return outcome;
 }
 
+Task<> demand_folders(const SimulateFlags& flags) {
+  for (const std::string* path : {&flags.trace, &flags.history, &flags.html})
+    co_await demand_folder_of(*path);
+}
+
 // Apart from play(), so that a file that cannot be written does not hide the outcome.
 Task<> write_files(const SimulateFlags& flags, const Outcome& outcome) {
   if (!flags.trace.empty()) co_await write_whole_file(flags.trace, outcome.trace);
   if (!flags.html.empty()) co_await write_whole_file(flags.html, outcome.html);
+  if (!outcome.history_error.empty()) throw std::runtime_error(outcome.history_error);
 }
 
 // ---- Shrinking ----
@@ -219,11 +242,18 @@ Task<std::string> shrunk_script(const SimulateFlags& flags, std::string failure)
 // The whole output is a valid script, so it can be saved as one.
 //   Returns    the exit code.
 Task<int> shrink(const SimulateFlags& flags) {
+  co_await demand_folders(flags);
   const Outcome outcome = co_await play(flags, flags.seed, flags.drawn(flags.seed).text());
   if (outcome.failure.empty()) {
     fmt::print("# {} passes: there is nothing to shrink.\n", flags.command_for(flags.seed));
     co_await write_files(flags, outcome);
     co_return 0;
+  }
+  try {
+    co_await write_files(flags, outcome);  // shrinking takes long, and may be interrupted
+  } catch (...) {
+    fmt::print("# {} fails:\n#   {}\n", flags.command_for(flags.seed), outcome.failure);
+    throw;
   }
   const std::string script = co_await shrunk_script(flags, outcome.failure);
   fmt::print("{}", script);
@@ -342,8 +372,7 @@ Task<> run_seeds(const SimulateFlags& flags, Tally& tally, std::uint64_t& next) 
 }
 
 Task<> run_jobs(const SimulateFlags& flags, Tally& tally) {
-  for (const std::string* path : {&flags.trace, &flags.history, &flags.html})
-    co_await demand_folder_of(*path);
+  co_await demand_folders(flags);
   const std::uint64_t jobs = flags.jobs == 0 ? available_processors() : flags.jobs;
   std::uint64_t next = flags.seed;
   co_await task_group([&](TaskGroup& group) -> Task<> {
