@@ -400,6 +400,10 @@ class Careless(WithService):
                 said, rf"--seed 3 .*# apply\(\) of entry {last['entry']} \(pick .*\) {ending}")
             self.assertIn(before[0]["command"] + ") -> 1", said)
 
+    def test_says_if_the_history_of_a_crash_is_lost(self):
+        said = self.simulate("assertion", "--seed", 3, "--history", self.folder, seeds=1)
+        self.assertIn(f"cannot write the history to {self.folder}", said)
+
     def test_the_other_process_understands_all_flags(self):
         said = self.simulate("refusal", "--faults", "", "--seed", 2**64 - 2, status=0)
         self.assertIn("2 passed, 0 failed", said)

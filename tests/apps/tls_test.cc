@@ -158,9 +158,11 @@ TEST(CertificatesCommand, LosesNothingThatWasAppendedToTheCopyOfTheAuthority) {
   EXPECT_FALSE(issue());
   EXPECT_TRUE(contents_of(directory / "tls/a/ca.crt").ends_with("revoked\n"));
   const std::string saved = contents_of(directory / "tls/a/ca.crt.old");
-  std::ofstream(directory / "tls/a/ca.crt") << "another\n";
-  EXPECT_TRUE(issue());
-  EXPECT_EQ(contents_of(directory / "tls/a/ca.crt.old"), saved + "another\n");
+  for (const char* content : {"without a line end", "another\n"}) {
+    std::ofstream(directory / "tls/a/ca.crt") << content;
+    EXPECT_TRUE(issue());
+  }
+  EXPECT_EQ(contents_of(directory / "tls/a/ca.crt.old"), saved + "without a line end\nanother\n");
 }
 
 TEST(UnencryptedServer, ListensOnlyForItsOwnMachine) {

@@ -113,7 +113,10 @@ Task<> save_if_extended(std::string folder, std::string own, const std::string& 
   const std::string file = own + "/ca.crt";
   const std::string old = co_await old_content(file);
   if (authority.find(old) != std::string::npos) co_return;
-  std::string saved = co_await old_content(file + ".old");
+  std::string saved;
+  const bool has_saved = co_await file_exists(file + ".old");
+  if (has_saved) saved = co_await read_file(file + ".old", kAnySize);
+  if (!saved.empty() && !saved.ends_with('\n')) saved += '\n';
   if (saved.find(old) == std::string::npos) saved += old;
   co_await replace_file(file + ".old", saved);
   fmt::print(stderr,
