@@ -202,6 +202,19 @@ class Release(InTree):
         self.assertEqual((self.calls_of(".ci/release", "fuzz"), self.status), (["fuzz"], 1))
         self.assertEqual(self.passed_steps(), ["slow"])
 
+    def test_named_steps_lose_their_results_before_the_first_runs(self):
+        self.calls_of(".ci/release", "mutants")
+        self.in_fuzz("kill -KILL 0")
+        self.assertEqual(self.passed_steps(), ["mutants"])
+        self.assertIn("changed since: tests/long", self.lines[-1])
+        self.assertEqual(self.calls_of(".ci/release", "fuzz", "mutants"), ["fuzz"])
+        self.assertEqual(self.passed_steps(), [])
+
+    def test_the_results_may_be_committed_while_a_step_runs(self):
+        self.in_fuzz("{ git add .ci; git -c user.name=a -c user.email=a commit -m results; }")
+        self.calls_of(".ci/release", "slow", "fuzz")
+        self.assertEqual(self.passed_steps(), ["slow", "fuzz"])
+
     def test_refuses_an_unknown_step(self):
         self.assertEqual((self.calls_of(".ci/release", "slow", "fuz"), self.status), ([], 2))
 
