@@ -233,9 +233,9 @@ TEST(Clients, AreNeededForWhatTheySay) {
 
 // ---- Seeds ----
 
-// Two hundred seeds, forty in each test, with 3, 5 and 7 servers in turn. Fewer with a sanitizer;
+// Two hundred seeds, ten in each test, with 3, 5 and 7 servers in turn. Fewer with a sanitizer;
 // `tests/long sanitizers` has a separate, longer run for that.
-constexpr std::uint64_t kSeeds = kSanitized ? 3 : 40;
+constexpr std::uint64_t kSeeds = kSanitized ? 1 : 10;
 
 class RandomRuns : public testing::TestWithParam<int> {};
 
@@ -243,7 +243,7 @@ class RandomRuns : public testing::TestWithParam<int> {};
 // own, because a violated invariant aborts. Each seed that fails leaves a page that replays it.
 TEST_P(RandomRuns, FindNothing) {
   const std::uint64_t first = 1 + kSeeds * static_cast<std::uint64_t>(GetParam());
-  const std::string pages = std::filesystem::absolute("failed-seeds");
+  const std::string pages = std::filesystem::absolute("failed-seeds/");
   const Ended ended =
       coracle({"simulate", "--seed", std::to_string(first), "--seeds", std::to_string(kSeeds),
                "--time", "10s", "--jobs", "1", "--html", pages});
@@ -263,8 +263,8 @@ TEST(RandomRun, LetsClientsWrite) {
   EXPECT_GT(writes, kPlayed * kWritesOfEach);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, RandomRuns, testing::Values(0));
-INSTANTIATE_TEST_SUITE_P(LongSeeds, RandomRuns, testing::Range(1, 5));
+INSTANTIATE_TEST_SUITE_P(Seeds, RandomRuns, testing::Range(0, 4));
+INSTANTIATE_TEST_SUITE_P(LongSeeds, RandomRuns, testing::Range(4, 20));
 
 }  // namespace
 }  // namespace coracle::app
