@@ -37,6 +37,8 @@ SIMULATED = ["network", "setting", "write ms", "pause ms", "p90 pause ms", "fail
 OVERLOADED = ["setting", "clients", "seconds", "needless elections", "required"]
 FIRST_WRITE = "priority A 2\nrun until leader A within 60s\nrun 10s\nsession B as s\nrun 5s\n"
 WRITE = "propose B x={0} session=s number={0} as w\nrun until answer w is=done within 60s\n"
+# A write, or the opening of its session, has failed because there was no leader for too long.
+NO_LEADER = "found: (not_leader|unknown)|no session s is open"
 
 
 def parse() -> argparse.Namespace:
@@ -66,19 +68,22 @@ def times_of(pattern: str, story: str) -> list[float]:
 
 
 def simulate(chosen: argparse.Namespace, program: str, network: str, setting: str) -> list[object]:
-    writes, pauses = [], []
+    writes, pauses, good_seeds = [], [], []
     for seed in range(1, chosen.trials + 1):
         try:
             story = play(program, network, setting, seed, "pause A\n" + WRITE.format(2))
         except subprocess.CalledProcessError as failure:
-            if not re.search("found: (not_leader|unknown)", failure.stdout + failure.stderr):
+            if not re.search(NO_LEADER, failure.stdout + failure.stderr):
                 raise
-            continue  # a write has failed, because there was no leader for too long
+            continue
+        good_seeds.append(seed)
         asked, answered = times_of("asks B: put", story), times_of("client: done", story)
         writes.append(answered[0] - asked[0])
         pauses.append(answered[1] - asked[1])
+    if not good_seeds:
+        return [network, setting, None, None, None, chosen.trials, None]
     load = f"propose B y=1 times={10 * chosen.seconds} every=100ms\nrun {chosen.seconds}s\n"
-    story = play(program, network, setting, 1, load)
+    story = play(program, network, setting, good_seeds[0], load)
     began = times_of("client: done", story)[0]
     elections = sum(elected > began for elected in times_of("and leads term", story))
     return [network, setting, statistics.median(writes), statistics.median(pauses),
