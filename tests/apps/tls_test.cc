@@ -2,6 +2,7 @@
 // are renewed.
 #include <gtest/gtest.h>
 
+#include <filesystem>
 #include <fstream>
 #include <memory>
 #include <string>
@@ -163,6 +164,22 @@ TEST(CertificatesCommand, LosesNothingThatWasAppendedToTheCopyOfTheAuthority) {
     EXPECT_TRUE(issue());
   }
   EXPECT_EQ(contents_of(directory / "tls/a/ca.crt.old"), saved + "without a line end\nanother\n");
+  std::ofstream(directory / "tls/a/ca.crt") << std::string(std::size_t{17} << 20, 'x');
+  EXPECT_TRUE(issue()) << "it is longer than the default limit of read_file()";
+}
+
+TEST(CertificatesCommand, DoesNotReplaceASavedCopyThatItCannotRead) {
+  const TemporaryDirectory directory;
+  const std::vector<std::string> command{"certificates", directory / "tls", "--server", "a"};
+  ASSERT_EQ(coracle(command).status, 0);
+  std::ofstream(directory / "tls/a/ca.crt", std::ios::app) << "revoked\n";
+  const std::string saved = directory / "tls/a/ca.crt.old";
+  std::filesystem::create_symlink("ca.crt.old", saved);  // a loop, which even root cannot read
+  const Ended ended = coracle(command);
+  EXPECT_EQ(ended.status, 1);
+  EXPECT_NE(ended.printed.find(saved), std::string::npos) << ended.printed;
+  EXPECT_TRUE(std::filesystem::is_symlink(saved));
+  EXPECT_TRUE(contents_of(directory / "tls/a/ca.crt").ends_with("revoked\n"));
 }
 
 TEST(UnencryptedServer, ListensOnlyForItsOwnMachine) {

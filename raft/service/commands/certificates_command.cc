@@ -91,7 +91,7 @@ Task<> store(const net::IssuedCertificate& issued, const std::string& authority,
 // Returns    nothing for the files of a first run.
 Task<std::string> old_content(std::string file) {
   try {
-    co_return co_await read_file(file);
+    co_return co_await read_file(file, kAnySize);
   } catch (const Error&) {
     co_return std::string();
   }
