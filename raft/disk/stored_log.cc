@@ -1,29 +1,15 @@
 #include <coracle/raft/disk/stored_log.h>
 
 #include <cerrno>
+#include <chrono>
 #include <limits>
 
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
+#include <coracle/runtime/sleep.h>
 
 namespace coracle::raft {
 namespace {
-
-// Reads a segment that its server may be writing to. Such a read can mix old and new data, and look
-// torn or damaged. So this reads again until the segment is whole, or has stopped changing.
-Task<std::string> read_segment(std::string path) {
-  std::string before;
-  for (int again = 0; again < 100; ++again) {
-    std::string content = co_await read_file(path, kAnySize);
-    const auto file = std::as_bytes(std::span(content));
-    std::string why;
-    const auto header = read_segment_header(file, why);
-    const bool is_whole = header && !scan_segment(file, *header, {}).torn();
-    if (is_whole || content == before) co_return content;
-    before = std::move(content);
-  }
-  co_return before;
-}
 
 [[noreturn]] void refuse_to_read(const std::string& path, const std::string& why) {
   throw Error(EBADMSG, "read", path + " (" + why + ")");
@@ -37,18 +23,49 @@ Task<ReadHardState> read_hard_state_in(std::string directory, ServerId owner) {
   co_return found;
 }
 
+// Reads a segment that a scan has seen.
+//   Returns    false if its server has deleted it since.
+Task<bool> read_again(std::string path, const SegmentHeader& header,
+                      std::vector<std::byte>& bytes) {
+  try {
+    File file = co_await File::open(path, OpenMode::read);
+    bytes.resize(header.size);
+    const std::size_t count = co_await file.read_at(bytes, 0);
+    bytes.resize(count);
+  } catch (const Error& error) {
+    if (error.code() != std::errc::no_such_file_or_directory) throw;
+    co_return false;
+  }
+  co_return true;
+}
+
 }  // namespace
+
+Task<> read_beside_server(std::string directory, std::function<Task<>()> read) {
+  constexpr int kAttemptsMax = 100;
+  std::string last_error;
+  for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
+    try {
+      co_await read();
+      co_return;
+    } catch (const Error& error) {
+      if (error.what() == last_error) throw;
+      last_error = error.what();
+    }
+  }
+  throw Error(EAGAIN, "read", directory + " (its server changes it faster than it can be read)");
+}
 
 // The server may be running. So hard_state is read twice: the log must contain what hard_state knew
 // about it before, and what the log knows about hard_state must be in hard_state afterwards.
 Task<StoredLog> StoredLog::open(std::string directory, const VisitSegment* visit) {
   SegmentFiles files(directory + "/log");
   const ServerId owner = co_await files.owner();
-  const SegmentNames names = co_await files.list();
   const ReadHardState before = co_await read_hard_state_in(directory, owner);
+  const SegmentNames names = co_await files.list();
   LogScan scan(before.record);
   for (const std::string& name : names.segments) {
-    const std::string content = co_await read_segment(files.directory() + "/" + name);
+    const std::string content = co_await read_file(files.directory() + "/" + name, kAnySize);
     const auto file = std::as_bytes(std::span(content));
     if (visit != nullptr) (*visit)(name, file);
     if (!scan.add(name, file)) refuse_to_read(files.directory(), scan.refusal());
@@ -64,6 +81,17 @@ Task<StoredLog> StoredLog::open(std::string directory, const VisitSegment* visit
   co_return StoredLog(std::move(files), std::move(after.record), std::move(scan));
 }
 
+Task<std::vector<std::string>> StoredLog::torn_writes() const {
+  if (!scan_.tail().torn()) co_return std::vector<std::string>();
+  co_await sleep_for(std::chrono::seconds(1));
+  const SegmentHeader& header = scan_.current_header();
+  std::vector<std::byte> bytes;
+  const bool exists = co_await read_again(files_.path_of(header.number), header, bytes);
+  bytes.resize(header.size);
+  if (exists && scan_segment(bytes, header, {}).end == scan_.tail().end) co_return scan_.repairs();
+  co_return std::vector<std::string>();
+}
+
 Task<Entry> StoredLog::read(LogIndex index) {
   constexpr std::size_t kBytesAtOnce = std::size_t{1} << 20;
   if (index >= first_ && index - first_ < entries_.size()) co_return entries_[index - first_];
@@ -72,11 +100,11 @@ Task<Entry> StoredLog::read(LogIndex index) {
   const std::uint64_t number = range.rows.front().place.segment;
   if (number != loaded_) {
     const SegmentHeader& header = scan_.headers()[number - scan_.headers().front().number];
-    File file = co_await File::open(files_.path_of(number), OpenMode::read);
+    const std::string path = files_.path_of(number);
+    const bool exists = co_await read_again(path, header, segment_.bytes);
+    if (!exists)
+      throw Error(ENOENT, "read", path + " (its server has compacted the log meanwhile)");
     segment_.seed = header.seed();
-    segment_.bytes.resize(header.size);
-    const std::size_t bytes = co_await file.read_at(segment_.bytes, 0);
-    segment_.bytes.resize(bytes);
     loaded_ = number;
   }
   first_ = index;

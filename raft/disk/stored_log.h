@@ -12,18 +12,29 @@
 
 namespace coracle::raft {
 
+// A running server appends, begins files and deletes them while its directory is read, which can
+// look like damage. Real damage is found at the same place again. So this repeats `read` until it
+// succeeds, or throws the same Error twice in a row.
+//   Throws     that Error; another one if the directory changes during each of many attempts.
+[[nodiscard]] Task<> read_beside_server(std::string directory, std::function<Task<>()> read);
+
 class StoredLog {
  public:
   using VisitSegment = std::function<void(const std::string& name, std::span<const std::byte>)>;
 
   // Checks all segments. `visit`, unless it is null, sees each of them first; only then must they
   // also fit hard_state, which may be older or newer in a copy of a running server.
-  //   Throws     Error when the log is damaged, or the disk fails.
+  //   Throws     Error when the log is damaged, or the disk fails; see read_beside_server().
   [[nodiscard]] static Task<StoredLog> open(std::string directory,
                                             const VisitSegment* visit = nullptr);
 
   [[nodiscard]] const HardStateRecord& server() const { return server_; }
   [[nodiscard]] const LogScan& scan() const { return scan_; }
+
+  // Returns    the writes that a crash has interrupted, one sentence each. A write in progress
+  //            looks the same, so if scan() has found one, this gives it a second to end.
+  //   Throws     Error when the disk fails.
+  [[nodiscard]] Task<std::vector<std::string>> torn_writes() const;
 
   // Returns    an entry; quickly if it follows the last one.
   //   Throws     Error, also if its server has deleted it meanwhile.

@@ -102,6 +102,9 @@ TEST(LogCommand, SaysWhatIsWrongAndWritesNothing) {
     for (int i = 0; i < 2; ++i) {
       const Said said = coracle_log({directory});
       EXPECT_EQ(said.status, 1);
+      const std::size_t segment = said.text.find("000000000000001.log bytes=");
+      EXPECT_NE(segment, std::string::npos) << said.text;
+      EXPECT_EQ(segment, said.text.rfind("000000000000001.log bytes=")) << said.text;
       EXPECT_NE(said.text.find("coracle: read " + directory +
                                "/log (byte 4096 of 000000000000001.log is damaged: "
                                "000000000000002.log was written after it)"),
@@ -163,8 +166,8 @@ TEST(LogCommand, LeavesTheDirectoryAsItIs) {
   });
 }
 
-// The server keeps writing meanwhile. The command shows a log that the server had at some time,
-// never a damaged or torn one.
+// The server keeps writing meanwhile, and its log never looks damaged. Whether a write looks torn
+// depends on how long it takes, so stored_log_test.cc tests that on virtual time.
 TEST(LogCommand, ReadsTheLogOfAServerThatRuns) {
   std::string directory;
   const auto program = [&]() -> Task<> {
@@ -189,7 +192,6 @@ TEST(LogCommand, ReadsTheLogOfAServerThatRuns) {
       for (int i = 0; i < 10; ++i) {
         const Said said = co_await run_blocking([&] { return coracle_log({directory}); });
         EXPECT_EQ(said.status, 0) << said.text;
-        EXPECT_EQ(said.text.find("torn"), std::string::npos) << said.text;
       }
       over = true;
     };

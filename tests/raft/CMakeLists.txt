@@ -16,6 +16,7 @@ coracle_test(raft_tests
     disk/restore_test.cc
     disk/snapshot_test.cc
     disk/storage_history.cc
+    disk/stored_log_test.cc
     identity/incarnations_test.cc
     identity/verdict_test.cc
     limits_test.cc

@@ -1,7 +1,10 @@
 #include <spdlog/fmt/fmt.h>
 
 #include <algorithm>
+#include <cstdio>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -11,6 +14,7 @@
 #include <coracle/raft/membership.h>
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/commands/entry_json.h>
+#include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
 
@@ -50,8 +54,9 @@ std::string describe(const LogRecord& record) {
                      raft::to_string(record.entry_kind), record.data.size());
 }
 
-// Shows one segment by itself.
-void show_segment(const std::string& name, std::span<const std::byte> file, bool records) {
+// Adds the lines about one segment to `text`.
+void describe_segment(const std::string& name, std::span<const std::byte> file, bool records,
+                      std::string& text) {
   std::string why;
   const auto header = raft::read_segment_header(file, why);
   if (!header) return;  // the scan of all segments reports what is wrong
@@ -60,10 +65,11 @@ void show_segment(const std::string& name, std::span<const std::byte> file, bool
   const auto tail = raft::scan_segment(file, *header, [&](const LogRecord& record, std::size_t at) {
     if (record.kind == RecordKind::entry) ++entries;
     if (record.kind == RecordKind::truncation) ++truncations;
-    if (records) fmt::print("  byte={} change={} {}\n", at, record.change, describe(record));
+    if (records)
+      text += fmt::format("  byte={} change={} {}\n", at, record.change, describe(record));
   });
-  fmt::print("{} bytes={} used={} entries={} truncations={}\n", name, header->size, tail.end,
-             entries, truncations);
+  text += fmt::format("{} bytes={} used={} entries={} truncations={}\n", name, header->size,
+                      tail.end, entries, truncations);
 }
 
 void show_end(const raft::HardStateRecord& server, const raft::LogScan& scan) {
@@ -76,39 +82,60 @@ void show_end(const raft::HardStateRecord& server, const raft::LogScan& scan) {
              log.beginning().index + 1, log.last_index(), log.last().term, scan.change());
 }
 
-Task<> show_snapshots(std::string folder) {
+Task<> describe_snapshots(std::string folder, std::string& text) {
   const bool exists = co_await file_exists(folder);
   if (!exists) co_return;
   const std::vector<std::string> names = co_await list_directory(folder);
   for (const std::string& name : names) {
     const std::string damage = co_await raft::find_damage(folder + "/" + name);
-    if (damage.empty()) fmt::print("{} is complete\n", name);
-    if (!damage.empty()) fmt::print("{} is damaged, or being written: {}\n", name, damage);
+    if (damage.empty()) text += fmt::format("{} is complete\n", name);
+    if (!damage.empty()) text += fmt::format("{} is damaged, or being written: {}\n", name, damage);
   }
 }
 
-Task<> show_log(const LogFlags& flags) {
-  const raft::StoredLog::VisitSegment show = [&flags](const std::string& name, auto file) {
-    show_segment(name, file, flags.records);
+// Prints the text of the last attempt to read the directory, even if that attempt has failed.
+Task<> show_last_attempt(std::string directory, std::function<Task<>(std::string& text)> read) {
+  std::string text;
+  const ScopeGuard at_end([&text] { std::fwrite(text.data(), 1, text.size(), stdout); });
+  const auto attempt = [&] {
+    text.clear();
+    return read(text);
   };
-  const raft::StoredLog log = co_await raft::StoredLog::open(flags.directory, &show);
-  for (const std::string& damage : log.scan().repairs()) fmt::print("torn: {}\n", damage);
-  show_end(log.server(), log.scan());
-  co_await show_snapshots(flags.directory + "/snapshots");
+  co_await raft::read_beside_server(directory, attempt);
+}
+
+Task<> show_log(const LogFlags& flags) {
+  std::optional<raft::StoredLog> log;
+  const auto segments = [&](std::string& text) -> Task<> {
+    const raft::StoredLog::VisitSegment visit = [&](const std::string& name, auto file) {
+      describe_segment(name, file, flags.records, text);
+    };
+    log = co_await raft::StoredLog::open(flags.directory, &visit);
+  };
+  co_await show_last_attempt(flags.directory, segments);
+  const std::vector<std::string> torn = co_await log->torn_writes();
+  for (const std::string& write : torn) fmt::print("torn: {}\n", write);
+  show_end(log->server(), log->scan());
+  const auto snapshots = [&](std::string& text) {
+    return describe_snapshots(flags.directory + "/snapshots", text);
+  };
+  co_await show_last_attempt(flags.directory, snapshots);
 }
 
 Task<> show_commands(const Definition& service, const LogFlags& flags) {
-  raft::StoredLog log = co_await raft::StoredLog::open(flags.directory);
-  const raft::LogIndex first = log.scan().terms().beginning().index + 1;
-  const raft::LogIndex last = log.scan().terms().last_index();
+  std::optional<raft::StoredLog> log;
+  const auto open = [&]() -> Task<> { log = co_await raft::StoredLog::open(flags.directory); };
+  co_await raft::read_beside_server(flags.directory, open);
+  const raft::LogIndex first = log->scan().terms().beginning().index + 1;
+  const raft::LogIndex last = log->scan().terms().last_index();
   const raft::LogIndex from = flags.from.value_or(first);
   const raft::LogIndex until = flags.until.value_or(last);
   if (std::min(from, until) < first || std::max(from, until) > last)
     fmt::print(stderr, "The log has only the entries after {}, up to {}.\n", first - 1, last);
   for (raft::LogIndex index = std::max(from, first); index <= std::min(until, last); ++index) {
-    const raft::Entry entry = co_await log.read(index);
+    const raft::Entry entry = co_await log->read(index);
     EntryJson line(service, index, entry);
-    if (index > log.scan().committed()) line.add("may_be_uncommitted", "true");
+    if (index > log->scan().committed()) line.add("may_be_uncommitted", "true");
     line.print();
   }
 }

@@ -74,7 +74,7 @@ class Replay final : private raft::StateMachine {
     if (service.state != nullptr) static_cast<StructMachine&>(*machine_).report_to(call_);
   }
 
-  Task<> carry_out();
+  Task<> carry_out(const raft::SnapshotFolder& folder);
 
  private:
   Task<std::vector<raft::SharedBytes>> apply(std::span<const raft::Command> commands) override {
@@ -98,7 +98,7 @@ class Replay final : private raft::StateMachine {
   }
 
   [[nodiscard]] raft::Membership members_at(raft::LogIndex index) const;
-  Task<> begin(raft::LogIndex last);
+  Task<> begin(const raft::SnapshotFolder& folder, raft::LogIndex last);
   Task<> apply_next();
   Task<> commit(raft::LogIndex index);
   Task<std::string> answer();
@@ -123,9 +123,9 @@ raft::Membership Replay::members_at(raft::LogIndex index) const {
   return {.release = raft::release_0_0::kRelease};
 }
 
-Task<> Replay::carry_out() {
+Task<> Replay::carry_out(const raft::SnapshotFolder& folder) {
   const raft::LogIndex last = flags_.until.value_or(log_.scan().terms().last_index());
-  co_await begin(last);
+  co_await begin(folder, last);
   while (applied_ < last) co_await apply_next();
   if (flags_.state) co_await print_state();
   if (!query_ || flags_.changes) co_return;
@@ -133,10 +133,8 @@ Task<> Replay::carry_out() {
   fmt::print("{}\n", json);
 }
 
-Task<> Replay::begin(raft::LogIndex last) {
+Task<> Replay::begin(const raft::SnapshotFolder& folder, raft::LogIndex last) {
   const raft::TermRuns& terms = log_.scan().terms();
-  const raft::SnapshotFolder folder = co_await raft::SnapshotFolder::open_to_copy(
-      flags_.directory, log_.scan().members().cluster, terms);
   for (const std::string& damage : folder.repairs()) fmt::print(stderr, "Not used: {}\n", damage);
   const raft::LogIndex earliest = folder.earliest_state(terms.beginning());
   raft::LogIndex start = raft::check_cut(earliest, terms.last_index(), last, flags_.skipped);
@@ -237,9 +235,16 @@ Task<> replay_directory(const Definition& service, const ReplayFlags& flags) {
     throw FlagError("directory",
                     flags.directory + " is a file. If it is a backup, restore it first");
   }
-  raft::StoredLog log = co_await raft::StoredLog::open(flags.directory);
-  Replay replay(service, flags, log);
-  co_await replay.carry_out();
+  std::optional<raft::StoredLog> log;
+  std::optional<raft::SnapshotFolder> snapshots;
+  const auto open = [&]() -> Task<> {
+    log = co_await raft::StoredLog::open(flags.directory);
+    snapshots.emplace(co_await raft::SnapshotFolder::open_to_copy(
+        flags.directory, log->scan().members().cluster, log->scan().terms()));
+  };
+  co_await raft::read_beside_server(flags.directory, open);
+  Replay replay(service, flags, *log);
+  co_await replay.carry_out(*snapshots);
 }
 
 }  // namespace
