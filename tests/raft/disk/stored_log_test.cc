@@ -53,7 +53,10 @@ TEST(StoredLog, TheLogOfARunningServerNeverLooksDamaged) {
       EXPECT_GE(log.scan().terms().last_index(), before);
     };
     const auto look = [&]() -> Task<> {
-      for (; durable < kEntries; ++scans) co_await read_beside_server("/data", scan);
+      while (durable < kEntries) {
+        co_await read_beside_server("/data", scan);
+        ++scans;
+      }
     };
     const auto program = [&]() -> Task<> {
       DiskStorage storage = co_await DiskStorage::open("/data", /*self=*/3, kSmall);
