@@ -41,21 +41,6 @@ Task<bool> read_again(std::string path, const SegmentHeader& header,
 
 }  // namespace
 
-Task<> read_beside_server(std::string directory, std::function<Task<>()> read) {
-  constexpr int kAttemptsMax = 100;
-  std::string last_error;
-  for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
-    try {
-      co_await read();
-      co_return;
-    } catch (const Error& error) {
-      if (error.what() == last_error) throw;
-      last_error = error.what();
-    }
-  }
-  throw Error(EAGAIN, "read", directory + " (its server changes it faster than it can be read)");
-}
-
 // The server may be running. So hard_state is read twice: the log must contain what hard_state knew
 // about it before, and what the log knows about hard_state must be in hard_state afterwards.
 Task<StoredLog> StoredLog::open(std::string directory, const VisitSegment* visit) {

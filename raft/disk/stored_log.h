@@ -1,22 +1,39 @@
 // Reads the log in a server's directory, and neither locks nor changes it. The server may run.
 #pragma once
 
+#include <cerrno>
 #include <functional>
 #include <string>
+#include <type_traits>
 #include <vector>
 
 #include <coracle/raft/disk/hard_state.h>
 #include <coracle/raft/disk/log_scan.h>
 #include <coracle/raft/disk/segment_files.h>
 #include <coracle/raft/disk/segment_slice.h>
+#include <coracle/runtime/error.h>
 
 namespace coracle::raft {
 
 // A running server appends, begins files and deletes them while its directory is read, which can
 // look like damage. Real damage is found at the same place again. So this repeats `read` until it
 // succeeds, or throws the same Error twice in a row.
+//   Returns    the result of `read`, a function that returns a Task.
 //   Throws     that Error; another one if the directory changes during each of many attempts.
-[[nodiscard]] Task<> read_beside_server(std::string directory, std::function<Task<>()> read);
+template <class Read>
+[[nodiscard]] std::invoke_result_t<Read> read_beside_server(std::string directory, Read read) {
+  constexpr int kAttemptsMax = 100;
+  std::string last_error;
+  for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
+    try {
+      co_return co_await read();
+    } catch (const Error& error) {
+      if (error.what() == last_error) throw;
+      last_error = error.what();
+    }
+  }
+  throw Error(EAGAIN, "read", directory + " (its server changes it faster than it can be read)");
+}
 
 class StoredLog {
  public:

@@ -52,6 +52,11 @@ struct Shop {
   std::map<std::string, int> totals;
   int hidden = 0;
 
+  // `replay` makes the state after it has listed the files, and before it reads them.
+  Shop() {
+    if (kBug.starts_with("delete ")) unlink(kBug.substr(7).c_str());
+  }
+
   int apply(const Sell& sell, raft::Step& step) {
     misbehave(sell.item);
     if (kBug == "hidden") ++hidden;

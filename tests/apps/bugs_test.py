@@ -269,6 +269,24 @@ class Replays(WithServers):
         self.command("log", self.folder / "1", status=1)
         self.assertEqual(self.lines("replay", "--query", "total"), [3])
 
+    def test_say_when_the_server_has_deleted_a_file_meanwhile(self):
+        self.begin("")
+        self.post("/sell", cents=3)
+        last = int(self.command("backup", self.folder / "backup", *self.servers).split()[-1])
+        self.cluster.kill(1)
+        directory = self.folder / "1"
+        for files, first in (("snapshots/*.snapshot", last + 1), ("log/*.log", 1)):
+            file = min(directory.glob(files))
+            with with_bug(f"delete {file}"):
+                self.assertIn(f"{file} (its server has compacted the log meanwhile)",
+                              self.command("replay", directory, "--from", first, status=1))
+
+    def test_check_the_query_before_they_read_the_directory(self):
+        self.program = SHOP
+        with tempfile.TemporaryDirectory() as empty:
+            self.assertIn("is a command",
+                          self.command("replay", empty, "--query", "sell", status=105))
+
     def test_give_way_to_commands_of_the_service(self):
         self.program = SHOP
         with with_bug("own"):

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <cstdio>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
 #include <string>
+#include <type_traits>
 #include <vector>
 
 #include <coracle/raft/disk/snapshot_file.h>
@@ -94,28 +94,28 @@ Task<> describe_snapshots(std::string folder, std::string& text) {
 }
 
 // Prints the text of the last attempt to read the directory, even if that attempt has failed.
-Task<> show_last_attempt(std::string directory, std::function<Task<>(std::string& text)> read) {
+template <class Read>
+std::invoke_result_t<Read, std::string&> show_last_attempt(std::string directory, Read read) {
   std::string text;
   const ScopeGuard at_end([&text] { std::fwrite(text.data(), 1, text.size(), stdout); });
   const auto attempt = [&] {
     text.clear();
     return read(text);
   };
-  co_await raft::read_beside_server(directory, attempt);
+  co_return co_await raft::read_beside_server(directory, attempt);
 }
 
 Task<> show_log(const LogFlags& flags) {
-  std::optional<raft::StoredLog> log;
-  const auto segments = [&](std::string& text) -> Task<> {
+  const auto segments = [&](std::string& text) -> Task<raft::StoredLog> {
     const raft::StoredLog::VisitSegment visit = [&](const std::string& name, auto file) {
       describe_segment(name, file, flags.records, text);
     };
-    log = co_await raft::StoredLog::open(flags.directory, &visit);
+    co_return co_await raft::StoredLog::open(flags.directory, &visit);
   };
-  co_await show_last_attempt(flags.directory, segments);
-  const std::vector<std::string> torn = co_await log->torn_writes();
+  const raft::StoredLog log = co_await show_last_attempt(flags.directory, segments);
+  const std::vector<std::string> torn = co_await log.torn_writes();
   for (const std::string& write : torn) fmt::print("torn: {}\n", write);
-  show_end(log->server(), log->scan());
+  show_end(log.server(), log.scan());
   const auto snapshots = [&](std::string& text) {
     return describe_snapshots(flags.directory + "/snapshots", text);
   };
@@ -123,19 +123,18 @@ Task<> show_log(const LogFlags& flags) {
 }
 
 Task<> show_commands(const Definition& service, const LogFlags& flags) {
-  std::optional<raft::StoredLog> log;
-  const auto open = [&]() -> Task<> { log = co_await raft::StoredLog::open(flags.directory); };
-  co_await raft::read_beside_server(flags.directory, open);
-  const raft::LogIndex first = log->scan().terms().beginning().index + 1;
-  const raft::LogIndex last = log->scan().terms().last_index();
+  const auto open = [&] { return raft::StoredLog::open(flags.directory); };
+  raft::StoredLog log = co_await raft::read_beside_server(flags.directory, open);
+  const raft::LogIndex first = log.scan().terms().beginning().index + 1;
+  const raft::LogIndex last = log.scan().terms().last_index();
   const raft::LogIndex from = flags.from.value_or(first);
   const raft::LogIndex until = flags.until.value_or(last);
   if (std::min(from, until) < first || std::max(from, until) > last)
     fmt::print(stderr, "The log has only the entries after {}, up to {}.\n", first - 1, last);
   for (raft::LogIndex index = std::max(from, first); index <= std::min(until, last); ++index) {
-    const raft::Entry entry = co_await log->read(index);
+    const raft::Entry entry = co_await log.read(index);
     EntryJson line(service, index, entry);
-    if (index > log->scan().committed()) line.add("may_be_uncommitted", "true");
+    if (index > log.scan().committed()) line.add("may_be_uncommitted", "true");
     line.print();
   }
 }

@@ -63,14 +63,33 @@ class PrintedRecords final : public raft::SnapshotSink {
   std::string whole_;
 };
 
+struct ReplayedFiles {
+  raft::StoredLog log;
+  raft::SnapshotFolder snapshots;
+};
+
+Task<ReplayedFiles> open_files(std::string directory) {
+  raft::StoredLog log = co_await raft::StoredLog::open(directory);
+  raft::SnapshotFolder snapshots = co_await raft::SnapshotFolder::open_to_copy(
+      directory, log.scan().members().cluster, log.scan().terms());
+  co_return ReplayedFiles{std::move(log), std::move(snapshots)};
+}
+
+Task<raft::SnapshotFileReader> reopen_snapshot(std::string path) {
+  try {
+    co_return co_await raft::SnapshotFileReader::open(path);
+  } catch (const Error& error) {
+    if (error.code() != std::errc::no_such_file_or_directory) throw;
+    throw Error(ENOENT, "read", path + " (its server has compacted the log meanwhile)");
+  }
+}
+
 // It stands between the Applier and the state machine, to see the commands of timers.
 class Replay final : private raft::StateMachine {
  public:
-  Replay(const Definition& service, const ReplayFlags& flags, raft::StoredLog& log)
-      : service_(service), flags_(flags), log_(log) {
-    if (flags.query) query_ = parse_call(service, *flags.query, flags.request);
-    if (query_ && query_->method->kind != Method::Kind::query)
-      throw FlagError("--query", *flags.query + " is a command");
+  Replay(const Definition& service, const ReplayFlags& flags, std::optional<ParsedCall> query,
+         raft::StoredLog& log)
+      : service_(service), flags_(flags), log_(log), query_(std::move(query)) {
     if (service.state != nullptr) static_cast<StructMachine&>(*machine_).report_to(call_);
   }
 
@@ -157,7 +176,7 @@ Task<> Replay::begin(const raft::SnapshotFolder& folder, raft::LogIndex last) {
   if (flags_.from && (*flags_.from <= earliest || *flags_.from > last + 1))
     fmt::print(stderr, "Entry {} is not among them.\n", *flags_.from);
   if (!snapshot) co_return;
-  raft::SnapshotFileReader file = co_await folder.read(*snapshot);
+  raft::SnapshotFileReader file = co_await reopen_snapshot(folder.path_of(*snapshot));
   raft::SnapshotReader in(file, snapshot->header.release.behaviour);
   co_await as("restore", applier_.restore(in));
   co_await commit(0);
@@ -235,16 +254,14 @@ Task<> replay_directory(const Definition& service, const ReplayFlags& flags) {
     throw FlagError("directory",
                     flags.directory + " is a file. If it is a backup, restore it first");
   }
-  std::optional<raft::StoredLog> log;
-  std::optional<raft::SnapshotFolder> snapshots;
-  const auto open = [&]() -> Task<> {
-    log = co_await raft::StoredLog::open(flags.directory);
-    snapshots.emplace(co_await raft::SnapshotFolder::open_to_copy(
-        flags.directory, log->scan().members().cluster, log->scan().terms()));
-  };
-  co_await raft::read_beside_server(flags.directory, open);
-  Replay replay(service, flags, *log);
-  co_await replay.carry_out(*snapshots);
+  std::optional<ParsedCall> query;
+  if (flags.query) query = parse_call(service, *flags.query, flags.request);
+  if (query && query->method->kind != Method::Kind::query)
+    throw FlagError("--query", *flags.query + " is a command");
+  const auto open = [&] { return open_files(flags.directory); };
+  ReplayedFiles files = co_await raft::read_beside_server(flags.directory, open);
+  Replay replay(service, flags, std::move(query), files.log);
+  co_await replay.carry_out(files.snapshots);
 }
 
 }  // namespace
