@@ -16,6 +16,18 @@ inline void forbid_new_threads() {
   setrlimit(RLIMIT_NPROC, &none);
 }
 
+// False in a user namespace whose only user is root outside of it.
+inline bool can_forbid_new_threads() {
+  const pid_t child = fork();
+  if (child == 0) {
+    forbid_new_threads();
+    _exit(fork() < 0 ? 0 : 1);  // the limit counts processes and threads alike
+  }
+  int status = -1;
+  waitpid(child, &status, 0);
+  return status == 0;
+}
+
 // Runs `in_child` in a new process, and returns its result. This loop stands still meanwhile.
 template <class Check>
 Task<bool> passes_after_fork(Check in_child) {

@@ -176,6 +176,7 @@ TEST_F(LogWriterTest, GoesOnAfterAForkAlsoWhereTheRingIsRefused) {
 
 TEST_F(LogWriterTest, GivesUpARingThatGetsNoThread) {
   if (lacks_ring()) GTEST_SKIP() << obstacle_;
+  if (!can_forbid_new_threads()) GTEST_SKIP() << "no limit on threads holds for this user";
   const auto without_threads = [&](LogWriter& writer) -> Task<> {
     forbid_new_threads();
     alarm(60);

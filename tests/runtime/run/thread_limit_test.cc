@@ -24,6 +24,7 @@ Task<> exit_with_count_of_errors() {
 }
 
 TEST(ThreadLimitDeathTest, BlockingCallsAndFileOperationsThrow) {
+  if (!can_forbid_new_threads()) GTEST_SKIP() << "no limit on threads holds for this user";
   EXPECT_EXIT(run(exit_with_count_of_errors()), testing::ExitedWithCode(2), "");
 }
 
