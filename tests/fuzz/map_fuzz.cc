@@ -33,10 +33,7 @@ void decode_all(std::span<const std::byte> bytes) {
     CORACLE_CHECK(is_same(encode(*change)), "a change of a session must have only one encoding");
   }
   if (const auto keyed = decode_keyed(bytes)) {
-    IdempotencyKey key(keyed->key, keyed->lifetime);
-    key.fingerprint = keyed->fingerprint;
-    CORACLE_CHECK(is_same(encode_keyed(key, keyed->command)),
-                  "a command with a key must have only one encoding");
+    CORACLE_CHECK(is_same(encode(*keyed)), "a command with a key must have only one encoding");
   }
   if (const auto command = decode_command(bytes)) {
     CORACLE_CHECK(is_same(encode(*command, bytes.subspan(kSessionCommandBytes))),
