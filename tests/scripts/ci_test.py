@@ -88,6 +88,17 @@ class Steps(InTree):
         for words in ("guides seeds", "includes guides"):
             self.assertEqual(self.run_in_tree("tests/long", *words.split())[0], 2, words)
 
+    def test_no_check_learns_of_the_cluster_of_the_user(self):
+        for name in ("cmake/setup", "cmake/build"):
+            self.stand_in(name, 'echo "sees [$CORACLE_SERVERS$CORACLE_TLS]"; exit 1')
+        (self.tree / "bench").mkdir()
+        for command in ("tests/run", "tests/long", ".ci/run", "bench/run micro"):
+            with self.subTest(command):
+                script = command.split()[0]
+                shutil.copy(ROOT / script, self.tree / script)
+                lines = self.run_in_tree("-c", f"CORACLE_SERVERS=a:1 CORACLE_TLS=b {command}")[1]
+                self.assertEqual(lines[0], "sees []")
+
     def test_each_label_of_slow_tests_is_a_part(self):
         files = [*ROOT.glob("tests/**/CMakeLists.txt"), *ROOT.glob("tests/**/*.cmake")]
         labels = {name for file in files for name in re.findall(r"long:(\w+)", file.read_text())}
