@@ -1,9 +1,11 @@
 """Checks that the test of the guides fails when it should: for pages that violate a rule, and for
 programs whose output differs from their page."""
 
+import os
 import pathlib
 import re
 import stat
+import subprocess
 import tempfile
 import types
 import unittest
@@ -179,6 +181,19 @@ class Running(unittest.TestCase):
     def test_a_command_runs_the_program(self):
         self.assertEqual(self.failures("cat; echo $1", block("cpp", TASK),
                                        block("console", "$ echo in | ./main", "in", "2")), "")
+
+
+class Curl(unittest.TestCase):
+    def test_attempts_before_the_server_listens_print_nothing(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (folder / "curl").write_text("""#!/bin/sh
+            [ -e tried ] || { touch tried; echo; echo refused >&2; exit 7; }
+            echo answer; echo warning >&2; exit 22""", encoding="utf-8")
+        (folder / "curl").chmod(0o755)
+        ours = pathlib.Path(__file__).resolve().parent / "bin"
+        done = subprocess.run([ours / "curl"], cwd=folder, capture_output=True, text=True,
+                              env={"PATH": f"{ours}:{folder}:{os.environ['PATH']}"}, check=False)
+        self.assertEqual((done.returncode, done.stdout, done.stderr), (22, "answer\n", "warning\n"))
 
 
 if __name__ == "__main__":
