@@ -36,19 +36,20 @@ def pause(what: str, rows: Mapping[str, str]) -> Comparison:
                       {"servers": "3", **rows}, "etcd.*", "system")
 
 
-def commits(what: str, clients: str, in_flight: int) -> Comparison:
-    return Comparison(f"{what}, {in_flight} in flight", COMMITS, "commit", "per second",
-                      {"clients": clients, "in flight": str(in_flight)}, "libraft|etcd",
-                      "storage", "disk")
+def commits(in_flight: int) -> Comparison:
+    return Comparison(f"durable commits, {in_flight} in flight", COMMITS, "commit", "per second",
+                      {"clients": "own", "in flight": str(in_flight)}, "libraft", "storage", "disk")
 
 
 COMPARISONS = [
     pause("after kill -9, small state", {"fault": "kill -9", "state MiB": ""}),
     pause("after kill -9, 1 GiB of state", {"fault": "kill -9", "state MiB": "1,024"}),
     pause("when the leader hangs", {"fault": "SIGSTOP"}),
-    commits("durable commits", "own", 1),
-    commits("durable commits", "own", 64),
-    commits("durable commits over RPC", "rpc", 64),
+    commits(1),
+    commits(64),
+    # Not from `commit`, where etcd stores each value and Coracle applies nothing.
+    Comparison("puts with etcd's API, 256 clients", COMMITS, "etcd", "operations/s",
+               {"operation": "put, 256 clients"}, "etcd.*", "system"),
     Comparison("CPU per TCP echo, 64 connections", CPU, "echo", "CPU us/request",
                {"bytes": "64", "connections": "64"}, "libuv|asio"),
     Comparison("CPU per new TCP connection", CPU, "echo", "CPU us/request",

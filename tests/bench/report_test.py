@@ -102,18 +102,25 @@ class Page(InFolder):
         recorded = Record(tables=[("Ratio to coracle", table.markdown(headings, rows))])
         return re.sub(" +", " ", self.page({benchmark: Result("2030-01-02", recorded)}))
 
-    def test_begins_with_wins_losses_and_missing_comparisons(self) -> None:
+    def test_begins_with_wins_and_losses(self) -> None:
         first, rest = self.page_of(
             "commit", ["storage", "clients", "in flight", "per second"],
             ["memory", "own", 1, 9000], ["disk", "own", 1, 1000], ["libraft", "own", 1, 2000],
             ["disk", "own", 64, 9000], ["libraft", "own", 64, 3000],
-            ["disk", "rpc", 64, 5000], ["etcd", "rpc", 64, 0]).split("## All results")
+            ["disk", "rpc", 64, 5000], ["etcd", "rpc", 64, 1000]).split("## All results")
         self.assertIn("1,000 per second | libraft: 2,000 per second | 2.0 times **worse**", first)
         self.assertIn("9,000 per second | libraft: 3,000 per second | 3.0 times better", first)
-        self.assertIn("no comparison for: durable commits over RPC, 64 in flight.", first)
+        self.assertNotIn("5,000", first)
         self.assertEqual(re.findall(r"\w+\.svg", first), ["findings_commits.svg"])
         self.assertIn("Coracle: 9,000", pathlib.Path("bench/findings_commits.svg").read_text())
         self.assertIn("| Coracle, disk | own | 1 | 1,000 |\n| libraft |", rest)
+
+    def test_compares_with_etcd_on_its_own_api_or_names_the_missing_comparison(self) -> None:
+        for theirs, text in ((1000, "| etcd (3.5): 1,000 per second | 2.0 times better |"),
+                             (0, "no comparison for: puts with etcd's API, 256 clients.")):
+            self.assertIn(text, self.page_of("etcd", ["operation", "system", "operations/s"],
+                                             ["put, 256 clients", "coracle", 2000],
+                                             ["put, 256 clients", "etcd (3.5)", theirs]))
 
     def test_judges_by_the_paired_ratio(self) -> None:
         headings = ["server", "CPU us/request", "CPU ratio", "ratio p25", "ratio p75"]
