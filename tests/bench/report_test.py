@@ -118,9 +118,10 @@ class Page(InFolder):
     def test_compares_with_etcd_on_its_own_api_or_names_the_missing_comparison(self) -> None:
         for theirs, text in ((1000, "| etcd (3.5): 1,000 per second | 2.0 times better |"),
                              (0, "no comparison for: puts with etcd's API, 256 clients.")):
-            self.assertIn(text, self.page_of("etcd", ["operation", "system", "operations/s"],
-                                             ["put, 256 clients", "coracle", 2000],
-                                             ["put, 256 clients", "etcd (3.5)", theirs]))
+            page = self.page_of("etcd", ["operation", "system", "operations/s"],
+                                ["put, 256 clients", "coracle", 2000],
+                                ["put, 256 clients", "etcd (3.5)", theirs])
+            self.assertIn(text, page.split("## All results")[0])
 
     def test_judges_by_the_paired_ratio(self) -> None:
         headings = ["server", "CPU us/request", "CPU ratio", "ratio p25", "ratio p75"]
