@@ -5,8 +5,12 @@ find_package(Python3 COMPONENTS Interpreter REQUIRED)
 # coracle_guide(http docs/guide/http.md USES http json): the page, from the root of the tree, and
 # the libraries that only this page uses. RECORDED: the page of a release, from the folder in which
 # the releases are unpacked. DEPENDS: its archive, because unpacked files keep their old time.
+# PART: of the tests; by default long:guides.
 function(coracle_guide name page)
-  cmake_parse_arguments(PARSE_ARGV 2 guide "" "RECORDED" "DEPENDS;USES")
+  cmake_parse_arguments(PARSE_ARGV 2 guide "" "RECORDED;PART" "DEPENDS;USES")
+  if(NOT guide_PART)
+    set(guide_PART long:guides)
+  endif()
   set(folder ${PROJECT_SOURCE_DIR}/tests/guides)
   set(checker ${folder}/check.py)
   set(made ${CMAKE_CURRENT_BINARY_DIR}/guide_${name}.cc)
@@ -37,7 +41,7 @@ function(coracle_guide name page)
       --build ${PROJECT_BINARY_DIR} ${options})
   # If the kernel does not allow private networks, the tests share port 7000 and run one at a time.
   set_tests_properties(guides:${page} PROPERTIES TIMEOUT 300 RESOURCE_LOCK guides)
-  coracle_test_part(long:guides PROGRAMS guide_${name} TESTS guides:${page})
+  coracle_test_part(${guide_PART} PROGRAMS guide_${name} TESTS guides:${page})
 endfunction()
 
 coracle_guide(root README.md)

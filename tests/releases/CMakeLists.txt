@@ -1,19 +1,26 @@
 # What was written against a release works with the next one. Each folder holds what the users of one
 # release relied on, as `freeze` recorded it. The build unpacks it into the same folder of its own tree.
+# The programs of the newest release are compiled before each merge, and open the data of all
+# releases. Those of the others belong to the part `older`, so that a release adds little to .ci/run.
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
 
 # coracle_released_program(NAME SOURCE... USES service): a program in apps/ of the release
-# `version`, with today's libraries, as its author builds it after an upgrade.
+# `version`, with today's libraries, as its author builds it after an upgrade. Does nothing if that
+# release does not have the program yet.
 function(coracle_released_program name)
   cmake_parse_arguments(PARSE_ARGV 1 program "" "" "USES")
   set(target release_${version}_${name})
   list(TRANSFORM program_UNPARSED_ARGUMENTS PREPEND ${unpacked}/apps/ OUTPUT_VARIABLE sources)
+  list(GET sources 0 first)
+  if(NOT EXISTS ${first})
+    return()
+  endif()
   coracle_app(${target} SOURCES ${sources} USES ${program_USES})
   target_include_directories(${target} BEFORE PRIVATE ${unpacked})
   target_compile_options(${target} PRIVATE ${coracle_test_options})
   set_target_properties(${target} PROPERTIES OUTPUT_NAME ${name} RUNTIME_OUTPUT_DIRECTORY ${programs})
-  coracle_test_part(long:releases PROGRAMS ${target})
+  coracle_test_part(${services_part} PROGRAMS ${target})
 endfunction()
 
 function(coracle_released_services version unpacked)
@@ -22,6 +29,9 @@ function(coracle_released_services version unpacked)
   file(CREATE_LINK ${PROJECT_BINARY_DIR}/apps/coracle ${programs}/coracle SYMBOLIC)
   coracle_released_program(jobs examples/jobs/jobs.cc USES service)
   coracle_released_program(bank examples/bank.cc USES service)
+  coracle_released_program(outbox examples/outbox.cc USES service)
+  coracle_released_program(feature_flags examples/feature_flags/feature_flags.cc USES service)
+  coracle_released_program(sqlite_jobs examples/jobs/sqlite_jobs.cc USES service sqlite)
   coracle_released_program(counter template/counter.cc USES service)
   coracle_released_program(sqlite_documents examples/sqlite_documents.cc examples/documents.cc
     USES raft flags sqlite)
@@ -33,12 +43,20 @@ function(coracle_released_services version unpacked)
   set(prefix releases:${version})
   add_test(NAME ${prefix}:service_api
     COMMAND /usr/bin/python3 -B ${here}/service_api.py check ${programs} ${unpacked}/service_api.json)
-  add_test(NAME ${prefix}:service_data
-    COMMAND /usr/bin/python3 -B ${here}/service_data.py check ${programs} ${unpacked}/services)
   add_test(NAME ${prefix}:template COMMAND ${programs}/counter simulate --seeds 2 --time 5s)
-  set(tests ${prefix}:service_api ${prefix}:service_data ${prefix}:template)
-  set_tests_properties(${tests} PROPERTIES TIMEOUT 600)
-  coracle_test_part(long:releases TESTS ${tests})
+  set(tests ${prefix}:service_api ${prefix}:template)
+  set(open_data /usr/bin/python3 -B ${here}/service_data.py check)
+  if(NOT version STREQUAL newest)
+    add_test(NAME ${prefix}:service_data_by_own_programs
+      COMMAND ${open_data} ${programs} ${unpacked}/services)
+    list(APPEND tests ${prefix}:service_data_by_own_programs)
+  endif()
+  coracle_test_part(${services_part} PROGRAMS coracle TESTS ${tests})
+
+  add_test(NAME ${prefix}:service_data
+    COMMAND ${open_data} ${CMAKE_CURRENT_BINARY_DIR}/${newest}-programs ${unpacked}/services)
+  coracle_test_part(long:releases TESTS ${prefix}:service_data)
+  set_tests_properties(${tests} ${prefix}:service_data PROPERTIES TIMEOUT 600)
 endfunction()
 
 function(coracle_release version)
@@ -58,6 +76,12 @@ function(coracle_release version)
   set_tests_properties(releases:${version}:program releases:${version}:data PROPERTIES TIMEOUT 300)
   coracle_test_part(long:releases TESTS releases:${version}:program releases:${version}:data)
 
+  set(services_part long:older)
+  set(guides_part long:older)
+  if(version STREQUAL newest)
+    set(services_part long:releases)
+    set(guides_part long:guides)
+  endif()
   set(protos ${unpacked}/apps/examples/grpc)
   if(version VERSION_GREATER_EQUAL 0.3)
     coracle_released_services(${version} ${unpacked})
@@ -75,7 +99,7 @@ function(coracle_release version)
       endif()
       list(APPEND uses http2)
     endif()
-    coracle_guide(${name} ${page} RECORDED ${CMAKE_CURRENT_BINARY_DIR}
+    coracle_guide(${name} ${page} RECORDED ${CMAKE_CURRENT_BINARY_DIR} PART ${guides_part}
       DEPENDS ${here}/${version}/recorded.tar.xz USES ${uses})
     if(page MATCHES "/grpc.md$")
       coracle_add_grpc(guide_${name} ${protos}/ticker.proto IMPORT_DIRS ${protos})
@@ -89,8 +113,10 @@ if(NOT CORACLE_SANITIZE)
   if(NOT archives)  # brackets in the path do that, too
     message(FATAL_ERROR "no recorded release was found in ${here}")
   endif()
-  foreach(archive IN LISTS archives)
-    cmake_path(GET archive PARENT_PATH version)
+  list(TRANSFORM archives REPLACE /.* "" OUTPUT_VARIABLE versions)
+  list(SORT versions COMPARE NATURAL)
+  list(GET versions -1 newest)
+  foreach(version IN LISTS versions)
     coracle_release(${version})
   endforeach()
   coracle_test_part(long:guides PROGRAMS coracle)  # the root pages of releases show its output

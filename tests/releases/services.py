@@ -10,6 +10,7 @@ import itertools
 import json
 import pathlib
 import re
+import subprocess
 import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
@@ -106,11 +107,26 @@ class ServiceCluster(Cluster):
             with connection.getresponse() as response:
                 yield response
 
+    def servers_flag(self) -> str:
+        return ",".join(self.members().values())
+
+    def run(self, *words: str) -> str:
+        """The output of a command of the program, which must succeed."""
+        return subprocess.run([self.program, *words], check=True, stdout=subprocess.PIPE,
+                              encoding="utf-8", timeout=PATIENCE).stdout
+
     # ---- Requests. Recorded files have their names and arguments. ----
 
     def route(self, server: int, path: str, body: Any = None, key: str = "") -> list[Any]:
         """The status and the body."""
-        with self.send(self.api[server], path, body, {"Idempotency-Key": key} if key else {}) as r:
+        return self.route_with(server, "", path, body, key)
+
+    def route_with(self, server: int, token: str, path: str, body: Any = None,
+                   key: str = "") -> list[Any]:
+        headers = {"Idempotency-Key": key} if key else {}
+        if token:
+            headers["Authorization"] = f"Bearer {token}"
+        with self.send(self.api[server], path, body, headers) as r:
             if r.status in (503, 504):
                 raise Unavailable(r.read())
             return [r.status, body_of(r)]
@@ -151,6 +167,37 @@ class ServiceCluster(Cluster):
         with self.send(self.pages[server], "/metrics") as response:
             text = response.read().decode()
         return [float(value) for value in re.findall(rf"^{name}\b.* (\S+)$", text, re.M)]
+
+    def entries(self, server: int, first: int, last: int | None = None) -> list[dict[str, Any]]:
+        """What `log --commands` prints of the server's directory."""
+        try:
+            said = self.run("log", str(self.directory / str(server)), "--commands")
+        except subprocess.CalledProcessError as error:  # it may be getting a snapshot
+            raise Unavailable(error) from error
+        return [{name: value for name, value in entry.items() if name != "may_be_uncommitted"}
+                for entry in map(json.loads, said.splitlines())
+                if first <= entry["index"] <= (last or entry["index"])]
+
+    def verify(self, server: int) -> int:
+        """The exit status."""
+        return subprocess.run([self.program, "verify", "--servers", self.servers_flag()],
+                              check=False, stdout=subprocess.DEVNULL, timeout=PATIENCE).returncode
+
+
+class FlagsCluster(ServiceCluster):
+    """Servers of feature_flags, with the tokens of two users of one team."""
+
+    def arguments(self, server: int) -> list[str]:
+        tokens = self.directory / "tokens.json"
+        if not tokens.exists():
+            tokens.write_text('{"ann": "red/ann", "bob": "red/bob"}', encoding="utf-8")
+        return [*super().arguments(server), "--tokens", str(tokens)]
+
+    def position(self, server: int) -> str:
+        with self.send(self.api[server], "/list", None, {"Authorization": "Bearer ann"}) as answer:
+            if answer.status != 200:
+                raise Unavailable(answer.read())
+            return answer.headers["Watch-Position"]
 
 
 class DocumentsCluster(ServiceCluster):

@@ -16,7 +16,7 @@ class Table(unittest.TestCase):
     def test_each_release_is_recorded(self):
         listed = {line.split()[0] for line in lookup().stdout.splitlines()}
         self.assertEqual(listed, {path.parent.name for path in RELEASES.glob("*/recorded.tar.xz")})
-        self.assertLessEqual({"0.0.0", "0.1.0", "0.2.0", "0.3.0"}, listed)
+        self.assertLessEqual({"0.0.0", "0.1.0", "0.2.0", "0.3.0", "0.4.0"}, listed)
 
     def test_a_release_is_named_by_its_version_or_its_commit(self):
         for name in ("0.2.0", "0.2", "v0.2.0", "e4ea9af", "E4EA9AF", "e4ea9af0123"):
