@@ -25,6 +25,7 @@ coracle_library(net
     core/udp_core.cc
     core/unix.cc
     core/unix_core.cc
+    msgpack/codec.cc
     msgpack/describe_value.cc
     msgpack/named_fields.cc
     msgpack/outline.cc

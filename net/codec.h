@@ -140,6 +140,12 @@ struct Packed {
 
 // ---- Mechanism: the codecs of the types in the table above ----
 
+// Failures of many codecs. They are not inline, because each codec would compile their texts again.
+namespace codec_detail {
+bool fail_duplicate(Unpacker& in, std::string_view kind, std::size_t number);
+bool fail_too_few(Unpacker& in, std::size_t required, std::size_t present);
+}  // namespace codec_detail
+
 template <>
 struct Codec<Packed> {
   static void pack(Packer& out, const Packed& value) { out.packed(value.bytes); }
@@ -301,7 +307,7 @@ struct Codec<std::vector<T>> {
     value.reserve(std::min(elements, kReservedMax));
     for (std::uint32_t i = 0; i < elements; ++i) {
       T element{};
-      if (!unpack_value(in, element)) return in.fail_in("element " + std::to_string(i + 1));
+      if (!unpack_value(in, element)) return in.fail_in("element", i + 1);
       value.push_back(std::move(element));
     }
     return true;
@@ -325,7 +331,7 @@ struct Codec<std::array<T, n>> {
                      std::to_string(elements));
     }
     for (std::size_t i = 0; i < n; ++i) {
-      if (!unpack_value(in, value[i])) return in.fail_in("element " + std::to_string(i + 1));
+      if (!unpack_value(in, value[i])) return in.fail_in("element", i + 1);
     }
     return true;
   }
@@ -349,10 +355,10 @@ struct Codec<std::map<Key, Value>> {
     for (std::uint32_t i = 0; i < pairs; ++i) {
       Key key{};
       Value mapped{};
-      if (!unpack_value(in, key)) return in.fail_in("key " + std::to_string(i + 1));
-      if (!unpack_value(in, mapped)) return in.fail_in("value " + std::to_string(i + 1));
+      if (!unpack_value(in, key)) return in.fail_in("key", i + 1);
+      if (!unpack_value(in, mapped)) return in.fail_in("value", i + 1);
       if (!value.emplace(std::move(key), std::move(mapped)).second) {
-        return in.fail("key " + std::to_string(i + 1) + " is a duplicate");
+        return codec_detail::fail_duplicate(in, "key", i + 1);
       }
     }
     return true;
@@ -385,9 +391,9 @@ struct ElementsCodec {
     value.clear();
     for (std::uint32_t i = 0; i < elements; ++i) {
       Element element{};
-      if (!unpack_value(in, element)) return in.fail_in("element " + std::to_string(i + 1));
+      if (!unpack_value(in, element)) return in.fail_in("element", i + 1);
       value.insert(value.end(), std::move(element));
-      if (value.size() == i) return in.fail("element " + std::to_string(i + 1) + " is a duplicate");
+      if (value.size() == i) return codec_detail::fail_duplicate(in, "element", i + 1);
     }
     return true;
   }
@@ -459,29 +465,37 @@ template <typename... Field>
   return required;
 }
 
+namespace codec_detail {
+
+template <typename Tuple, std::size_t... I>
+void pack_all([[maybe_unused]] Packer& out, const Tuple& fields, std::index_sequence<I...>) {
+  (pack_value(out, std::get<I>(fields)), ...);
+}
+
+template <typename T>
+bool unpack_if_present(Unpacker& in, T& field, bool is_present) {
+  if (is_present) return unpack_value(in, field);
+  if constexpr (is_optional<T>) field.reset();
+  return true;
+}
+
+// Reads the first `present` fields. The rest keep their values, except that optional ones become
+// empty.
+//   Returns    the number of the field that has failed, from 1; or 0.
+template <typename Tuple, std::size_t... I>
+std::size_t unpack_all([[maybe_unused]] Unpacker& in, [[maybe_unused]] std::size_t present,
+                       Tuple& fields, std::index_sequence<I...>) {
+  std::size_t number = 0;
+  return (unpack_if_present(in, std::get<I>(fields), ++number <= present) && ...) ? 0 : number;
+}
+
+}  // namespace codec_detail
+
 // Appends an array of the fields.
 template <typename... Field>
 void pack_fields(Packer& out, const std::tuple<Field&...>& fields) {
   out.array(sizeof...(Field));
-  std::apply([&out](const auto&... field) { (pack_value(out, field), ...); }, fields);
-}
-
-// Reads the first `present` fields. The rest keep their values, except that optional ones become
-// empty. `place(index)` names a field in an error ("field 2").
-//   Returns    false after a failure.
-template <typename Place, typename... Field>
-bool unpack_each(Unpacker& in, std::uint32_t present, Place place,
-                 const std::tuple<Field&...>& fields) {
-  std::size_t index = 0;
-  const auto unpack_one = [&]<typename T>(T& field) {
-    if (index++ < present) {
-      if (!unpack_value(in, field)) return in.fail_in(place(index));
-    } else if constexpr (is_optional<T>) {
-      field.reset();
-    }
-    return true;
-  };
-  return std::apply([&](auto&... field) { return (unpack_one(field) && ...); }, fields);
+  codec_detail::pack_all(out, fields, std::index_sequence_for<Field...>());
 }
 
 // Reads an array of the fields, of which at least `required` must be present.
@@ -491,12 +505,10 @@ bool unpack_fields(Unpacker& in, const std::tuple<Field&...>& fields,
                    std::size_t required = required_fields<Field...>()) {
   std::uint32_t elements = 0;
   if (!in.array(elements)) return false;
-  if (elements < required) {
-    return in.fail("expected array of at least " + std::to_string(required) + ", got " +
-                   std::to_string(elements));
-  }
-  const auto place = [](std::size_t index) { return "field " + std::to_string(index); };
-  if (!unpack_each(in, elements, place, fields)) return false;
+  if (elements < required) return codec_detail::fail_too_few(in, required, elements);
+  const std::size_t failed =
+      codec_detail::unpack_all(in, elements, fields, std::index_sequence_for<Field...>());
+  if (failed > 0) return in.fail_in("field", failed);
   return elements <= sizeof...(Field) || in.skip_unknown_fields(elements - sizeof...(Field));
 }
 
@@ -538,5 +550,15 @@ struct Codec<T> {
     }
   }
 };
+
+// For the codecs of earlier releases: reads the first `present` fields, like unpack_fields().
+// `place(number)` names a field in an error ("field 2").
+template <typename Place, typename... Field>
+bool unpack_each(Unpacker& in, std::uint32_t present, Place place,
+                 const std::tuple<Field&...>& fields) {
+  const std::size_t failed =
+      codec_detail::unpack_all(in, present, fields, std::index_sequence_for<Field...>());
+  return failed == 0 || in.fail_in(place(failed));
+}
 
 }  // namespace coracle::net

@@ -116,6 +116,7 @@ class Unpacker {
   //   Returns    false.
   //   Requires   failed().
   bool fail_in(std::string_view where);
+  bool fail_in(std::string_view kind, std::size_t number);  // the same for ("element", 7)
 
   [[nodiscard]] bool failed() const { return failed_; }
   // Returns why; empty before a failure.

@@ -3,6 +3,7 @@ coracle_library(runtime
   SOURCES
     basics/duration_text.cc
     basics/error.cc
+    basics/format_into.cc
     basics/histogram.cc
     basics/plain_text.cc
     basics/quote.cc

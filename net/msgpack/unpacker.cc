@@ -222,6 +222,10 @@ bool Unpacker::fail_in(std::string_view where) {
   return false;
 }
 
+bool Unpacker::fail_in(std::string_view kind, std::size_t number) {
+  return fail_in(std::string(kind) + " " + std::to_string(number));
+}
+
 bool Unpacker::next(ValueHeader& head) {
   if (failed_) return false;
   last_ = offset_;

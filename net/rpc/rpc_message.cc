@@ -4,6 +4,7 @@
 #include <limits>
 
 #include <coracle/runtime/check.h>
+#include <coracle/runtime/log.h>
 
 namespace coracle::net {
 namespace {
@@ -131,5 +132,28 @@ bool check_param_count(std::string_view method, std::size_t present, std::size_t
   why += std::to_string(present);
   return false;
 }
+
+namespace codec_detail {
+
+bool begin_params(Unpacker& in, std::string_view method, std::size_t required, std::size_t known,
+                  std::uint32_t& present, std::string& why) {
+  if (in.array(present)) return check_param_count(method, present, required, known, why);
+  why = "parameters: " + in.take_error();
+  return false;
+}
+
+bool fail_in_param(Unpacker& in, std::string_view method, std::size_t number, std::string& why) {
+  in.fail_in("parameter " + std::to_string(number) + " of `" + std::string(method) + "`");
+  why = in.take_error();
+  return false;
+}
+
+bool fail_with_current_exception(std::string_view method, std::string& why) {
+  why = "parameters of `" + std::string(method) +
+        "`: " + describe_exception(std::current_exception());
+  return false;
+}
+
+}  // namespace codec_detail
 
 }  // namespace coracle::net

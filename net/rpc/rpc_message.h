@@ -79,25 +79,33 @@ void pack_result(Packer& out, std::uint32_t id, const Result& result) {
 [[nodiscard]] bool check_param_count(std::string_view method, std::size_t present,
                                      std::size_t required, std::size_t known, std::string& why);
 
+namespace codec_detail {
+
+// Each of these returns false after it has set `why`.
+bool begin_params(Unpacker& in, std::string_view method, std::size_t required, std::size_t known,
+                  std::uint32_t& present, std::string& why);
+bool fail_in_param(Unpacker& in, std::string_view method, std::size_t number, std::string& why);
+bool fail_with_current_exception(std::string_view method, std::string& why);
+
+// unpack_params() for a tuple of values or of references.
+template <typename... Param, typename Tuple>
+bool unpack_params_into(Unpacker& in, std::string_view method, Tuple& values, std::string& why) {
+  std::uint32_t present = 0;
+  constexpr std::size_t kRequired = required_fields<Param...>();
+  if (!begin_params(in, method, kRequired, sizeof...(Param), present, why)) return false;
+  const std::size_t failed = unpack_all(in, present, values, std::index_sequence_for<Param...>());
+  return failed == 0 || fail_in_param(in, method, failed, why);
+}
+
+}  // namespace codec_detail
+
 // Decodes the parameters of a call of `method`; optional ones at the end may be missing.
 //   Returns    true; or false, and `why` reads "parameter 2 of `vote`: expected integer, got
 //              string" or "`vote` takes 3 parameters, got 2".
 template <typename... Param>
 [[nodiscard]] bool unpack_params(Unpacker& in, std::string_view method,
                                  const std::tuple<Param&...>& values, std::string& why) {
-  std::uint32_t present = 0;
-  if (!in.array(present)) {
-    why = "parameters: " + in.take_error();
-    return false;
-  }
-  constexpr std::size_t kRequired = required_fields<Param...>();
-  if (!check_param_count(method, present, kRequired, sizeof...(Param), why)) return false;
-  const auto place = [method](std::size_t index) {
-    return "parameter " + std::to_string(index) + " of `" + std::string(method) + "`";
-  };
-  if (unpack_each(in, present, place, values)) return true;
-  why = in.take_error();
-  return false;
+  return codec_detail::unpack_params_into<Param...>(in, method, values, why);
 }
 
 template <typename... Param>

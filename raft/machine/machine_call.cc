@@ -1,6 +1,8 @@
 #include <coracle/raft/machine/machine_call.h>
 
-#include <spdlog/fmt/fmt.h>
+#include <span>
+
+#include <coracle/runtime/basics/format_into.h>
 
 namespace coracle::raft {
 namespace {
@@ -18,14 +20,16 @@ std::string_view MachineCall::describe(Room& room) const {
   const bool is_query = function() == "query";
   const LogIndex first = first_.load(kRelaxed);
   const LogIndex last = last_.load(kRelaxed);
-  char* end = fmt::format_to(room.data(), "{}", function().substr(0, 32));
-  if (first > 0) end = fmt::format_to(end, " {}={}", is_query ? "after_entry" : "entry", first);
-  if (last > first) end = fmt::format_to(end, "..{}", last);
+  std::span<char> rest = room;
+  const auto keep = [&rest](std::string_view text) { rest = rest.subspan(text.size()); };
+  keep(format_into(rest, "{}", function().substr(0, 32)));
+  if (first > 0) keep(format_into(rest, " {}={}", is_query ? "after_entry" : "entry", first));
+  if (last > first) keep(format_into(rest, "..{}", last));
   if (const char* const name = name_.load(kRelaxed)) {
-    end = fmt::format_to(end, " {}={}", is_query ? "query" : "command",
-                         std::string_view(name).substr(0, 128));
+    keep(format_into(rest, " {}={}", is_query ? "query" : "command",
+                     std::string_view(name).substr(0, 128)));
   }
-  return {room.data(), end};
+  return {room.data(), rest.data()};
 }
 
 MachineCall::LongRead::LongRead(MachineCall* call, const char* query) : call_(call) {

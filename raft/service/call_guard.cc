@@ -5,6 +5,8 @@
 
 #include <cstdlib>
 
+#include <coracle/runtime/basics/format_into.h>
+
 namespace coracle::service_detail {
 namespace {
 
@@ -18,8 +20,7 @@ template <class... Values>
 void log_directly(std::string_view level, fmt::format_string<const Values&...> format,
                   const Values&... values) {
   std::array<char, 768> line{};
-  char* const end = fmt::format_to_n(line.data(), line.size(), format, values...).out;
-  LastWords::log(level, {line.data(), end});
+  LastWords::log(level, format_into(line, format, values...));
 }
 
 }  // namespace

@@ -47,8 +47,8 @@ class Host {
   //   Requires   that no process is running.
   template <class Function, class... Args>
   void start(Function function, Args... args) {
-    main_ = [function = std::move(function), args = std::make_tuple(std::move(args)...)] {
-      return std::apply(function, args);
+    main_ = [function = std::move(function), ... args = std::move(args)] {
+      return std::invoke(function, static_cast<const std::unwrap_reference_t<Args>&>(args)...);
     };
     restart();
   }

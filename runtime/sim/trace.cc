@@ -99,10 +99,14 @@ std::string seconds(Duration at, const char* form) {
                      nanoseconds % kNanosecondsPerSecond);
 }
 
+std::string print_json(const nlohmann::ordered_json& value) {
+  return value.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
+}
+
 // Puts a text with blanks or quotes in quotation marks, so that programs can parse the line.
 std::string quoted(const std::string& text) {
   if (!text.empty() && text.find_first_of(" \t\n\"=") == std::string::npos) return text;
-  return nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  return print_json(text);
 }
 
 }  // namespace
@@ -133,9 +137,7 @@ std::string TraceEvent::to_json() const {
       object[name] = std::get<std::string>(value);
     }
   }
-  const std::string rest =
-      object.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
-  return seconds(at, "{{\"time\":{}.{:09},") + rest.substr(1);
+  return seconds(at, "{{\"time\":{}.{:09},") + print_json(object).substr(1);
 }
 
 void Trace::add(TimePoint at, std::string_view host, std::string_view event,

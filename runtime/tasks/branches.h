@@ -27,9 +27,12 @@ void finish_branches(TaskGroup& group, bool complete);
 // The same for when_any(). If there is a winner, an Error of another branch is logged.
 void finish_race(TaskGroup& group, bool has_winner);
 
+// The root of a branch's fiber. It is compiled once for each pair of types, so `AtEnd` is one of
+// the structs below: a lambda would be another type in each call of when_all() or when_any().
 template <Awaitable A, class AtEnd>
 struct Branch {
-  static Task<> run(A* awaitable, std::optional<AwaitedValue<A>>* result, AtEnd at_end) {
+  static SpawnedTask run(const SpawnPlace& /*place: for the promise*/, A* awaitable,
+                         std::optional<AwaitedValue<A>>* result, AtEnd at_end) {
     if constexpr (std::is_void_v<Awaited<A>>) {
       co_await std::move(*awaitable);
       result->emplace();
@@ -43,10 +46,25 @@ struct Branch {
 template <Awaitable A, class AtEnd>
 void adopt_branch(TaskGroup& group, A& awaitable, std::optional<AwaitedValue<A>>& result,
                   AtEnd at_end) {
-  std::tuple call(&Branch<A, AtEnd>::run, &awaitable, &result, at_end);
-  group.adopt(
-      spawned::Child<decltype(call)>::make({group, group.opener().name()}, std::move(call)));
+  group.adopt(Branch<A, AtEnd>::run({group, group.opener().name()}, &awaitable, &result, at_end));
 }
+
+struct DoNothing {
+  void operator()() const {}
+};
+
+// The first branch that finishes wins, and cancels the others.
+struct ClaimWin {
+  TaskGroup& group;
+  std::optional<std::size_t>& winner;
+  std::size_t index;
+
+  void operator()() const {
+    if (winner) return;
+    winner = index;
+    group.cancel();
+  }
+};
 
 // Starts the next branch of a vector; when that has finished, the one after it, and so on.
 template <Awaitable A>
@@ -65,20 +83,14 @@ struct StartNext {
 
 template <class Results, std::size_t... I, class... A>
 bool adopt_all(std::index_sequence<I...>, TaskGroup& group, Results& results, A&... awaitables) {
-  (adopt_branch(group, awaitables, std::get<I>(results), [] {}), ...);
+  (adopt_branch(group, awaitables, std::get<I>(results), DoNothing()), ...);
   return true;
 }
 
 template <class Result, std::size_t... I, class... A>
 void adopt_racers(std::index_sequence<I...>, TaskGroup& group, Result& result,
                   std::optional<std::size_t>& winner, A&... awaitables) {
-  (adopt_branch(group, awaitables, std::get<I>(result.results),
-                [&group, &winner] {
-                  if (winner) return;
-                  winner = I;
-                  group.cancel();
-                }),
-   ...);
+  (adopt_branch(group, awaitables, std::get<I>(result.results), ClaimWin{group, winner, I}), ...);
 }
 
 // Awaitables of any types.
@@ -137,11 +149,7 @@ struct Many {
     std::optional<std::size_t> winner;
     TaskGroup group;
     for (std::size_t i = 0; i < awaitables.size(); ++i) {
-      adopt_branch(group, awaitables[i], result.results[i], [&group, &winner, i] {
-        if (winner) return;
-        winner = i;
-        group.cancel();
-      });
+      adopt_branch(group, awaitables[i], result.results[i], ClaimWin{group, winner, i});
     }
     co_await group.join();
     finish_race(group, winner.has_value());

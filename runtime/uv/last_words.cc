@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <poll.h>
-#include <spdlog/fmt/fmt.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -19,6 +18,7 @@
 #include <optional>
 #include <utility>
 
+#include <coracle/runtime/basics/format_into.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/uv/hang_up.h>
 #include <coracle/runtime/uv/signal_stack.h>
@@ -195,15 +195,12 @@ void LastWords::log(std::string_view level, std::string_view text) {
   const std::chrono::year_month_day date(day);
   const std::chrono::hh_mm_ss clock(time - day);
   std::array<char, 1024> line{};
-  char* const end =
-      fmt::format_to_n(line.data(), line.size(), "{}-{:02}-{:02}T{:02}:{:02}:{:02}.{:06}Z {} {}\n",
-                       static_cast<int>(date.year()), static_cast<unsigned>(date.month()),
-                       static_cast<unsigned>(date.day()), clock.hours().count(),
-                       clock.minutes().count(), clock.seconds().count(), clock.subseconds().count(),
-                       level, text)
-          .out;
+  const std::string_view whole = format_into(
+      line, "{}-{:02}-{:02}T{:02}:{:02}:{:02}.{:06}Z {} {}\n", static_cast<int>(date.year()),
+      static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()), clock.hours().count(),
+      clock.minutes().count(), clock.seconds().count(), clock.subseconds().count(), level, text);
   pollfd output{.fd = STDERR_FILENO, .events = POLLOUT, .revents = 0};
-  if (poll(&output, 1, 1000) > 0) put(STDERR_FILENO, {std::string_view(line.data(), end)});
+  if (poll(&output, 1, 1000) > 0) put(STDERR_FILENO, {whole});
 }
 
 }  // namespace coracle

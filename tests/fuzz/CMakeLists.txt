@@ -32,7 +32,7 @@ fuzzed(fuzzed_runtime runtime basics/error.cc core/frame_pool.cc core/home.cc ba
   basics/plain_text.cc ../tests/fuzz/failed_check.cc)
 fuzzed(fuzzed_net net core/address.cc msgpack/describe_value.cc core/host_port.cc rpc/message_decoder.cc
   rpc/message_frame.cc msgpack/packer.cc rpc/read_buffer.cc rpc/rpc_fault.cc rpc/rpc_message.cc msgpack/unpacker.cc
-  msgpack/stack_room.cc msgpack/value_header.cc msgpack/value_scanner.cc msgpack/named_fields.cc)
+  msgpack/codec.cc msgpack/stack_room.cc msgpack/value_header.cc msgpack/value_scanner.cc msgpack/named_fields.cc)
 file(GLOB state_sources RELATIVE ${root}/raft CONFIGURE_DEPENDS ${root}/raft/state/*.cc
   ${root}/raft/identity/*.cc ${root}/raft/log/*.cc ${root}/raft/peers/*.cc ${root}/raft/policy/*.cc)
 fuzzed(fuzzed_raft raft ${state_sources} machine/sessions.cc disk/entry_index.cc node/events.cc disk/hard_state.cc

@@ -1,0 +1,16 @@
+#include <coracle/net/codec.h>
+
+#include <string>
+
+namespace coracle::net::codec_detail {
+
+bool fail_duplicate(Unpacker& in, std::string_view kind, std::size_t number) {
+  return in.fail(std::string(kind) + " " + std::to_string(number) + " is a duplicate");
+}
+
+bool fail_too_few(Unpacker& in, std::size_t required, std::size_t present) {
+  return in.fail("expected array of at least " + std::to_string(required) + ", got " +
+                 std::to_string(present));
+}
+
+}  // namespace coracle::net::codec_detail
