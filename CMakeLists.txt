@@ -1,6 +1,6 @@
 # Coracle: coroutines, sockets and consensus on libuv. CONTRIBUTING.md explains the source tree.
 cmake_minimum_required(VERSION 3.25)
-project(Coracle VERSION 0.4.0 LANGUAGES CXX
+project(Coracle VERSION 0.5.0 LANGUAGES CXX
   DESCRIPTION "Straight-line coroutines for networked services, and Raft written with them")
 
 option(CORACLE_WERROR "Warnings are errors" OFF)
@@ -17,27 +17,12 @@ if(CMAKE_BUILD_TYPE STREQUAL "Debug" OR CORACLE_SANITIZE)
 endif()
 option(CORACLE_DEBUG_CHECKS "Scan what spawn stores for addresses of dead frames" ${debug_checks})
 
-# Compiles 27 files at once, which splits our layers into a few equal parts, and takes a fifth of
-# the time. This also applies when Coracle is part of a user's project.
-if(NOT DEFINED CMAKE_UNITY_BUILD)
-  set(CMAKE_UNITY_BUILD ON)
-endif()
-if(NOT DEFINED CMAKE_UNITY_BUILD_BATCH_SIZE)
-  set(CMAKE_UNITY_BUILD_BATCH_SIZE 27)
-endif()
-
-# Files can be compiled before the libraries that they will be linked to are finished.
-set(CMAKE_OPTIMIZE_DEPENDENCIES ON)
-
 if(PROJECT_IS_TOP_LEVEL)
   set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
-  find_program(CORACLE_CCACHE ccache)
-  if(CORACLE_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
-    set(CMAKE_CXX_COMPILER_LAUNCHER ${CORACLE_CCACHE})
-  endif()
 endif()
 
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
+include(compile_time)
 include(dependencies)
 include(coracle_library)
 include(coracle_package)

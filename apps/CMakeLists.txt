@@ -1,20 +1,19 @@
 # apps: small example services, and the program `coracle` with the demo cluster.
 
 # The key-value store as a service, and its client.
-add_library(coracle_store STATIC
-  cli/map/map_client.cc
-  cli/map/map_listing.cc
-  cli/map/map_messages.cc
-  cli/map/map_quota.cc cli/map/map_service.cc
-  cli/map/map_text.cc
-  cli/map/store.cc)
-coracle_compile_options(coracle_store)
-coracle_use(coracle_store program)
+coracle_archive(coracle_store
+  SOURCES
+    cli/map/map_client.cc
+    cli/map/map_listing.cc
+    cli/map/map_messages.cc
+    cli/map/map_quota.cc
+    cli/map/map_service.cc
+    cli/map/map_text.cc
+    cli/map/store.cc
+  USES program)
 
 # Clients that read and write the map while faults hit the cluster, for simulations and tests.
-add_library(coracle_load STATIC cli/map/map_load.cc)
-coracle_compile_options(coracle_load)
-coracle_use(coracle_load store service)
+coracle_archive(coracle_load SOURCES cli/map/map_load.cc USES store service)
 
 coracle_app(echo_server SOURCES examples/echo_server.cc USES net flags)
 coracle_app(chat_server SOURCES examples/chat_server.cc examples/chat_room.cc examples/chat_page.cc
@@ -48,18 +47,18 @@ coracle_app(redis_visits SOURCES examples/redis_visits.cc USES net flags clients
 set_target_properties(postgres_notes redis_visits PROPERTIES EXCLUDE_FROM_ALL ON)
 
 # The commands of `coracle`, and its command line.
-add_library(coracle_commands STATIC
-  cli/delete_command.cc
-  cli/dump_command.cc
-  cli/get_command.cc
-  cli/program.cc
-  cli/set_command.cc
-  cli/ten_steps.cc
-  cli/ten_steps_command.cc
-  cli/watch_command.cc
-  cli/write_key.cc)
-coracle_compile_options(coracle_commands)
-coracle_use(coracle_commands store)
+coracle_archive(coracle_commands
+  COLD_SOURCES
+    cli/delete_command.cc
+    cli/dump_command.cc
+    cli/get_command.cc
+    cli/program.cc
+    cli/set_command.cc
+    cli/ten_steps.cc
+    cli/ten_steps_command.cc
+    cli/watch_command.cc
+    cli/write_key.cc
+  USES store)
 
 coracle_app(coracle
   SOURCES

@@ -24,6 +24,10 @@ if(CMAKE_SYSTEM_NAME STREQUAL Linux AND NOT CORACLE_HAS_GLIBC)
   list(APPEND coracle_public_link_options -Wl,-z,stack-size=8388608)
 endif()
 
+# The libraries can be linked into a shared library. Nobody replaces their functions there, so the
+# compiler may still inline them.
+set(coracle_library_options -fPIC -fno-semantic-interposition)
+
 # Paths of our files start at the root of the source tree: in printed tasks and failed checks, and
 # in debug information, because packages go to other machines, and ccache shares results with other
 # clones. Only debug builds keep full paths in debug information. ccache may pass the include folder
@@ -54,6 +58,8 @@ function(coracle_compile_options target)
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_UNITY_BUILD)
     target_compile_options(${target} PRIVATE -Wno-subobject-linkage)
   endif()
+  # g++ saves up to a tenth of its time if it collects no garbage in its first gigabyte.
+  target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=524288>)
   # Public, because code in headers depends on them: a user's build needs the same ones as ours.
   target_compile_definitions(${target} PUBLIC ${coracle_public_definitions})
   target_link_options(${target} PUBLIC ${coracle_public_link_options})
@@ -85,21 +91,48 @@ endfunction()
 # its simulator, too: an archive that a program does not use adds nothing to it.
 set(coracle_with_simulator runtime net raft)
 
-# coracle_library(net SOURCES tcp.cc ... HEADERS tcp.h ... USES runtime msgpack)
-# Creates the library coracle_<name>, which users call Coracle::<name>. HEADERS are the public
-# headers, which are installed. They may include each other and the public headers of the libraries
-# that this one uses, but no others.
-function(coracle_library name)
-  cmake_parse_arguments(PARSE_ARGV 1 library "" "" "SOURCES;HEADERS;USES")
-  set(target coracle_${name})
-  add_library(${target} STATIC ${library_SOURCES})
-  add_library(Coracle::${name} ALIAS ${target})
-  set_target_properties(${target} PROPERTIES EXPORT_NAME ${name})
+# A user's project compiles only the libraries that it links, unless it installs them.
+set(coracle_only_if_linked ON)
+if(PROJECT_IS_TOP_LEVEL OR CORACLE_INSTALL)
+  set(coracle_only_if_linked OFF)
+endif()
+
+# coracle_archive(coracle_store SOURCES a.cc COLD_SOURCES b.cc USES program): a static library.
+# COLD_SOURCES are not on the path of a request, nor of a step of the simulator: they are optimized less.
+function(coracle_archive target)
+  cmake_parse_arguments(PARSE_ARGV 1 archive "" "" "SOURCES;COLD_SOURCES;USES")
+  add_library(${target} STATIC ${archive_SOURCES})
+  coracle_library_code(${target} ${archive_USES})
+  coracle_optimize(${target})
+  if(NOT coracle_cold_options)
+    target_sources(${target} PRIVATE ${archive_COLD_SOURCES})
+  elseif(archive_COLD_SOURCES)
+    add_library(${target}_cold OBJECT EXCLUDE_FROM_ALL ${archive_COLD_SOURCES})
+    coracle_library_code(${target}_cold ${archive_USES})
+    coracle_optimize(${target}_cold COLD)
+    target_sources(${target} PRIVATE $<TARGET_OBJECTS:${target}_cold>)
+  endif()
+endfunction()
+
+function(coracle_library_code target)
   coracle_compile_options(${target})
-  coracle_use(${target} ${library_USES})
+  coracle_use(${target} ${ARGN})
   target_include_directories(${target} PUBLIC
     $<BUILD_INTERFACE:${coracle_include}> $<BUILD_INTERFACE:${coracle_earlier_include}>
     $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
+endfunction()
+
+# coracle_library(net SOURCES tcp.cc ... HEADERS tcp.h ... USES runtime msgpack)
+# Creates the archive coracle_<name>, which users call Coracle::<name>. HEADERS are the public
+# headers, which are installed. They may include each other and the public headers of the libraries
+# that this one uses, but no others.
+function(coracle_library name)
+  cmake_parse_arguments(PARSE_ARGV 1 library "" "" "SOURCES;COLD_SOURCES;HEADERS;USES")
+  set(target coracle_${name})
+  coracle_archive(${target} SOURCES ${library_SOURCES} COLD_SOURCES ${library_COLD_SOURCES}
+    USES ${library_USES})
+  add_library(Coracle::${name} ALIAS ${target})
+  set_target_properties(${target} PROPERTIES EXPORT_NAME ${name} EXCLUDE_FROM_ALL ${coracle_only_if_linked})
   if(NOT TARGET coracle_libraries)
     add_custom_target(coracle_libraries)  # what `cmake --install` needs
   endif()
@@ -153,21 +186,8 @@ function(coracle_bench name)
 endfunction()
 
 # The tests' own sources run only once or twice, and compile twice as fast without optimization.
-# g++ saves another tenth if it collects no garbage in its first gigabyte.
-set(coracle_test_options -O0 $<$<CONFIG:Release>:-g0>
-  $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=524288>)
-
-# coracle_test_headers(<gtest/gtest.h> ...): precompiles the headers that nearly every test of a
-# layer includes. That saves a third of the compile time.
-function(coracle_test_headers)
-  set(empty ${CMAKE_CURRENT_BINARY_DIR}/test_headers.cc)
-  file(GENERATE OUTPUT ${empty} CONTENT "")
-  add_library(test_headers OBJECT ${empty})
-  coracle_compile_options(test_headers)
-  coracle_use(test_headers runtime gtest)
-  target_compile_options(test_headers PRIVATE ${coracle_test_options})
-  target_precompile_headers(test_headers PRIVATE ${ARGN})
-endfunction()
+# g++ need not make functions of std::move and std::forward, either.
+set(coracle_test_options -O0 $<$<CONFIG:Release>:-g0> $<$<CXX_COMPILER_ID:GNU>:-ffold-simple-inlines>)
 
 # coracle_test_part(long:deploy [PROGRAMS target...] [TESTS name...]): puts tests, and the programs
 # that they need, into a part. The part is their ctest label, and `tests/run --part deploy` runs it.
@@ -228,11 +248,5 @@ function(coracle_test name)
   endif()
   target_compile_options(${name} PRIVATE ${coracle_test_options})
   set_target_properties(${name} PROPERTIES UNITY_BUILD_BATCH_SIZE 36)
-  target_precompile_headers(${name} REUSE_FROM test_headers)
-  # g++ 12 forgets which code came from system headers, and repeats its false warnings about it
-  # (PR 105651 and similar).
-  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
-    target_compile_options(${name} PRIVATE -Wno-array-bounds -Wno-stringop-overflow
-      -Wno-stringop-overread)
-  endif()
+  coracle_reuse_precompiled(${name} test_headers)
 endfunction()

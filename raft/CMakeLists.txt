@@ -231,7 +231,7 @@ endif()
 
 # Simulated clusters, for tests: scripts, random faults and invariants.
 coracle_library(raft_sim
-  SOURCES
+  COLD_SOURCES
     sim/clones.cc
     sim/cluster.cc
     sim/cluster_directories.cc
@@ -314,6 +314,17 @@ coracle_library(program
     service/struct_machine.cc
     service/struct_pieces.cc
     service/call_guard.cc
+    service/server/access_control.cc
+    service/server/event_streams.cc
+    service/server/http_routes.cc
+    service/server/queries.cc
+    service/server/rpc_methods.cc
+    service/server/run_server.cc
+    service/server/service_server.cc
+    service/server/status_pages.cc
+    service/view/server_observer.cc
+    service/view/server_status.cc
+  COLD_SOURCES
     service/commands/add_command.cc
     service/commands/backup_command.cc
     service/commands/call_command.cc
@@ -352,22 +363,12 @@ coracle_library(program
     service/page/page.cc
     service/page/page_index.cc
     service/page/records.cc
-    service/server/access_control.cc
     service/server/certificate_expiry.cc
-    service/server/event_streams.cc
-    service/server/http_routes.cc
     service/server/open_api.cc
-    service/server/queries.cc
-    service/server/rpc_methods.cc
-    service/server/run_server.cc
-    service/server/service_server.cc
-    service/server/status_pages.cc
     service/server/web_pages.cc
     service/view/browser_feed.cc
     service/view/data_texts.cc
     service/view/live_view.cc
-    service/view/server_observer.cc
-    service/view/server_status.cc
     ${page_document}
   HEADERS
     database_state.h
@@ -387,7 +388,7 @@ coracle_library(program
 
 # The same with the simulator.
 coracle_library(service
-  SOURCES
+  COLD_SOURCES
     service/recorder/cables.cc
     service/recorder/fault_sentences.cc
     service/recorder/messages_in_flight.cc
@@ -412,9 +413,3 @@ coracle_library(service
     service/sim/simulated_program.cc
     service/sim/simulated_service.cc
   USES program raft_sim json xxhash)
-
-# A user's project builds these only if it links them.
-if(NOT PROJECT_IS_TOP_LEVEL AND NOT CORACLE_INSTALL)
-  set_target_properties(coracle_flags coracle_program coracle_service
-    PROPERTIES EXCLUDE_FROM_ALL ON)
-endif()

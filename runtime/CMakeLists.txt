@@ -164,7 +164,7 @@ endif()
 
 # The command-line parser of all programs. Only flags.cc includes CLI11, which is slow to compile.
 if(DEFINED CORACLE_DEPENDENCY_cli11)
-  coracle_library(flags SOURCES flags/flags.cc flags/standard_output.cc
+  coracle_library(flags COLD_SOURCES flags/flags.cc flags/standard_output.cc
     HEADERS
       flags.h
       run_command.h

@@ -5,9 +5,9 @@ include(GoogleTest)
 add_custom_target(test_programs)
 add_custom_target(all_test_programs)
 add_dependencies(all_test_programs test_programs)
-coracle_test_headers(<gtest/gtest.h> <algorithm> <array> <chrono> <coroutine> <exception>
-  <filesystem> <functional> <map> <memory> <optional> <set> <span> <string> <string_view>
-  <system_error> <utility> <variant> <vector> <spdlog/fmt/fmt.h>)
+coracle_precompile(test_headers HEADERS <gtest/gtest.h> <filesystem> ${coracle_common_headers}
+  OPTIONS ${coracle_test_options})
+coracle_use(test_headers gtest)
 
 # The tests of the libraries, which .ci/run also runs with sanitizers.
 set(coracle_part layers)

@@ -29,6 +29,9 @@ if(NOT WITHOUT_METRICS)
   user_program(measured measured.cc raft_metrics)
 endif()
 
+add_library(plugin MODULE EXCLUDE_FROM_ALL plugin.cc)
+target_link_libraries(plugin PRIVATE Coracle::net)
+
 if(CORACLE_READMES)
   include(readmes.cmake)
 endif()

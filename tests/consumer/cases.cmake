@@ -6,8 +6,8 @@ set(packaging_cases "")
 # user's project.
 if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT CORACLE_SANITIZE)
   list(APPEND cases installed_tree headers refused without_prometheus databases template grpc
-    deployment_names)
-  list(APPEND packaging_cases fetch_content readmes readme_recipe sanitized template_from_git grpc_fetched
+    deployment_names shared_library readme_recipe)
+  list(APPEND packaging_cases fetch_content readmes subdirectory sanitized template_from_git grpc_fetched
     grpc_imports)
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")  # the compiler of the package; once is enough
     list(APPEND packaging_cases lone_headers)

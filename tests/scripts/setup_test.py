@@ -1,7 +1,10 @@
-"""What cmake/setup and the build say on machines that lack packages, or apt."""
+"""The scripts in cmake/, also on machines that lack packages or apt; and what the build compiles,
+with which options."""
 
+import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import tempfile
@@ -15,6 +18,14 @@ def run(*command, **environment):
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                           env=os.environ | environment)
     return done.returncode, done.stdout
+
+
+def levels_of_optimization(build):
+    """For each target of C++, its last -O option."""
+    units = json.loads((build / "compile_commands.json").read_text(encoding="utf-8"))
+    return {re.search(r"CMakeFiles/([\w-]+)\.dir", unit["command"])[1]:
+            ["", *re.findall(r" (-O\w*)", unit["command"])][-1]
+            for unit in units if not unit["file"].endswith(".c")}
 
 
 class Setup(unittest.TestCase):
@@ -74,6 +85,95 @@ class Setup(unittest.TestCase):
         self.assertEqual(self.setup(), (0, ""))
 
 
+class Install(unittest.TestCase):
+    """With stand-ins for the setup and the build."""
+
+    def setUp(self):
+        self.tree = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
+        (self.tree / "cmake").mkdir()
+        shutil.copy(ROOT / "cmake/install", self.tree / "cmake")
+        self.header = self.tree / "a header.h"
+        self.header.touch()
+        os.utime(self.header, (1, 1))
+        (self.tree / "CMakeLists.txt").write_text(
+            'cmake_minimum_required(VERSION 3.25)\nproject(A NONE)\n'
+            'install(FILES "a header.h" DESTINATION include)\n', encoding="utf-8")
+        self.stand_in("setup", "")
+        self.stand_in("build", f"cmake -GNinja -S {self.tree} -B {self.tree}/build/$1 >/dev/null")
+
+    def stand_in(self, name, script):
+        (self.tree / "cmake" / name).write_text(f"#!/bin/sh\n{script}\n", encoding="utf-8")
+        (self.tree / "cmake" / name).chmod(0o755)
+
+    def install(self, *words):
+        (self.tree / "home").mkdir(exist_ok=True)
+        return run("env", "-C", self.tree / "home", "../cmake/install", *words,
+                   HOME=str(self.tree / "home"))
+
+    def test_installs_into_a_folder_of_the_user_and_names_it(self):
+        for words, folder in (((), ".local"), (("my libraries/",), "my libraries")):
+            status, said = self.install(*words)
+            self.assertEqual(status, 0, said)
+            self.assertTrue((self.tree / "home" / folder / "include/a header.h").exists())
+            self.assertIn(f"CMAKE_PREFIX_PATH={self.tree}/home/{folder}\n", said.replace("\\", ""))
+
+    def test_installed_headers_are_newer_than_what_was_built_with_the_earlier_ones(self):
+        self.install()
+        self.assertGreater((self.tree / "home/.local/include/a header.h").stat().st_mtime,
+                           self.header.stat().st_mtime)
+
+    def test_refuses_before_it_builds(self):
+        for words, reason in (([str(self.header)], "cannot write to"), (["--prefix=a"], "no option"),
+                              (["a", "b"], "usage"), ([""], "name a folder")):
+            status, said = self.install(*words)
+            self.assertEqual(status, 2, said)
+            self.assertIn(reason, said)
+        self.assertFalse((self.tree / "build").exists())
+
+    def test_only_the_packages_of_grpc_may_be_missing(self):
+        self.stand_in("setup", "exit 1")
+        self.assertEqual(self.install(), (1, ""))
+        self.stand_in("setup", '[ "$1" != grpc ]')
+        status, said = self.install()
+        self.assertEqual(status, 0, said)
+        self.assertIn("going on without HTTP/2 and gRPC", said)
+
+
+class InAProject(unittest.TestCase):
+    """Coracle with add_subdirectory(), in a project whose program links only Coracle::net."""
+
+    def configure(self, *settings):
+        project = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (project / "main.cc").touch()
+        (project / "CMakeLists.txt").write_text(
+            "cmake_minimum_required(VERSION 3.25)\nproject(Own CXX)\n"
+            f'add_subdirectory("{ROOT}" coracle)\nadd_executable(own main.cc)\n'
+            "target_link_libraries(own PRIVATE Coracle::net)\n", encoding="utf-8")
+        self.build = project / "build"
+        status, said = run("cmake", "-GNinja", "-S", project, "-B", self.build,
+                           "-DCMAKE_EXPORT_COMPILE_COMMANDS=ON", "-DCMAKE_BUILD_TYPE=Release",
+                           *(f"-D{setting}" for setting in settings), CXXFLAGS="",
+                           CMAKE_CXX_COMPILER_LAUNCHER="")
+        self.assertEqual(status, 0, said)
+        return run("ninja", "-C", self.build, "-t", "commands", "all")[1]
+
+    def test_compiles_only_what_is_linked_and_leaves_the_options_of_the_project_alone(self):
+        commands = self.configure()
+        self.assertEqual(set(re.findall(r"CMakeFiles/([\w-]+)\.dir", commands)),
+                         {"own", "coracle_precompiled", "coracle_runtime", "coracle_net",
+                          "coracle_runtime_sim", "coracle_net_sim"})
+        levels = levels_of_optimization(self.build)
+        self.assertEqual((levels["own"], levels["coracle_net"]), ("-O3", "-O2"))
+        self.assertNotRegex(commands, r"(cmake_pch|-fPIC|-fuse-ld).* -o (\S*own\.dir|own )")
+
+    def test_compiles_all_that_it_installs_with_the_chosen_optimization(self):
+        commands = self.configure("CORACLE_INSTALL=ON", "CMAKE_CXX_FLAGS_RELEASE=-O0",
+                                  "CMAKE_CXX_COMPILER_LAUNCHER=env")
+        self.assertIn("libcoracle_service.a", commands)
+        self.assertEqual(set(levels_of_optimization(self.build).values()), {"-O0"})
+        self.assertNotIn("cmake_pch", commands)  # the user's compiler cache might refuse it
+
+
 class Configuration(unittest.TestCase):
     def configure(self, *settings):
         self.build = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -85,11 +185,13 @@ class Configuration(unittest.TestCase):
         self.assertEqual(status, 1)
         self.assertRegex(said, r"spdlog 1.10 .*\s+msgpack-cxx ")
 
-    def test_no_target_that_is_shipped_or_measured_lowers_the_optimization(self):
-        status, said = self.configure("CMAKE_CXX_FLAGS=-O2", "CORACLE_TESTS=OFF")
+    def test_only_cold_sources_are_optimized_less_and_none_is_unoptimized(self):
+        status, said = self.configure("CMAKE_BUILD_TYPE=Release", "CORACLE_TESTS=OFF")
         self.assertEqual(status, 0, said)
-        words = (self.build / "compile_commands.json").read_text(encoding="utf-8").split()
-        self.assertEqual({word for word in words if word.startswith("-O")}, {"-O2"})
+        levels = levels_of_optimization(self.build)
+        self.assertEqual(set(levels.values()), {"-O1", "-O2"})
+        for target, level in levels.items():
+            self.assertEqual(level == "-O1", target.endswith("_cold"), target)
 
     def test_goes_on_without_tests_and_with_a_shared_llhttp(self):
         status, said = self.configure("CMAKE_DISABLE_FIND_PACKAGE_rapidcheck=ON",

@@ -1,0 +1,96 @@
+# What keeps builds short. docs/internals/build.md has the reasons. All of it also applies when
+# Coracle is part of a user's project, but only to Coracle's own targets.
+
+# Compiles 27 files at once, which splits our layers into a few equal parts, and takes a fifth of
+# the time.
+if(NOT DEFINED CMAKE_UNITY_BUILD)
+  set(CMAKE_UNITY_BUILD ON)
+endif()
+if(NOT DEFINED CMAKE_UNITY_BUILD_BATCH_SIZE)
+  set(CMAKE_UNITY_BUILD_BATCH_SIZE 27)
+endif()
+
+# Files can be compiled before the libraries that they will be linked to are finished.
+set(CMAKE_OPTIMIZE_DEPENDENCIES ON)
+
+# CMake's default for Release takes longer than -O2, with which the benchmarks are measured.
+if(CMAKE_CXX_FLAGS_RELEASE STREQUAL "-O3 -DNDEBUG")
+  set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
+endif()
+
+# For code that is not on the path of a request: -O1 in each configuration that optimizes more.
+set(coracle_cold_options "")
+foreach(configuration IN LISTS CMAKE_BUILD_TYPE CMAKE_CONFIGURATION_TYPES)
+  string(TOUPPER ${configuration} upper)
+  if(CMAKE_CXX_FLAGS_${upper} MATCHES "-O[23]")
+    list(APPEND coracle_cold_options $<$<CONFIG:${configuration}>:-O1>)
+  endif()
+endforeach()
+
+# The headers that nearly every source includes. None is ours: so a layer does not depend on a higher
+# one, and an edit compiles only the files that it concerns.
+set(coracle_common_headers <algorithm> <array> <charconv> <chrono> <coroutine> <deque> <exception>
+  <functional> <list> <map> <memory> <optional> <set> <source_location> <span> <string> <string_view>
+  <system_error> <tuple> <utility> <variant> <vector> <spdlog/fmt/fmt.h>)
+
+# Without a unity build, each file must have the includes that it needs. clang-tidy cannot read what
+# g++ has precompiled, and a user's compiler cache may refuse such files.
+set(coracle_precompiles ${CMAKE_UNITY_BUILD})
+if(CMAKE_CXX_CLANG_TIDY OR (CMAKE_CXX_COMPILER_LAUNCHER AND NOT PROJECT_IS_TOP_LEVEL))
+  set(coracle_precompiles OFF)
+endif()
+
+# coracle_precompile(NAME HEADERS <map>... OPTIONS -O1): the target NAME precompiles these headers
+# for all targets that have the same options, and pass it to coracle_reuse_precompiled().
+function(coracle_precompile name)
+  cmake_parse_arguments(PARSE_ARGV 1 precompile "" "" "HEADERS;OPTIONS")
+  set(empty ${CMAKE_CURRENT_BINARY_DIR}/${name}.cc)
+  file(GENERATE OUTPUT ${empty} CONTENT "")
+  add_library(${name} OBJECT EXCLUDE_FROM_ALL ${empty})
+  set_target_properties(${name} PROPERTIES UNITY_BUILD OFF)
+  coracle_compile_options(${name})
+  coracle_use(${name} spdlog)
+  target_compile_options(${name} PRIVATE ${precompile_OPTIONS})
+  target_precompile_headers(${name} PRIVATE ${precompile_HEADERS})
+endfunction()
+
+function(coracle_reuse_precompiled target name)
+  target_precompile_headers(${target} REUSE_FROM ${name})
+  # g++ forgets the pragmas of precompiled headers, with which the standard library turns off
+  # false warnings about its strings.
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    target_compile_options(${target} PRIVATE -Wno-array-bounds -Wno-stringop-overflow
+      -Wno-stringop-overread)
+  endif()
+endfunction()
+
+# coracle_optimize(TARGET [COLD]): the options and precompiled headers for the code of a library.
+function(coracle_optimize target)
+  set(options ${coracle_library_options})
+  set(headers coracle_precompiled)
+  if(ARGN STREQUAL COLD AND coracle_cold_options)
+    list(APPEND options ${coracle_cold_options})
+    set(headers coracle_precompiled_cold)
+  endif()
+  target_compile_options(${target} PRIVATE ${options})
+  if(NOT coracle_precompiles)
+    return()
+  endif()
+  if(NOT TARGET ${headers})
+    coracle_precompile(${headers} HEADERS ${coracle_common_headers} OPTIONS ${options})
+  endif()
+  coracle_reuse_precompiled(${target} ${headers})
+endfunction()
+
+if(PROJECT_IS_TOP_LEVEL)
+  find_program(CORACLE_CCACHE ccache)
+  if(CORACLE_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
+    set(CMAKE_CXX_COMPILER_LAUNCHER ${CORACLE_CCACHE})
+  endif()
+
+  include(CheckLinkerFlag)
+  check_linker_flag(CXX -fuse-ld=mold CORACLE_HAS_MOLD)
+  if(CORACLE_HAS_MOLD AND NOT CMAKE_EXE_LINKER_FLAGS MATCHES -fuse-ld)
+    string(APPEND CMAKE_EXE_LINKER_FLAGS " -fuse-ld=mold")
+  endif()
+endif()
