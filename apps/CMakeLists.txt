@@ -68,6 +68,7 @@ coracle_app(coracle
 
 # What apps/demo builds and runs.
 coracle_app(coracle_for_demo SOURCES cli/coracle_for_demo.cc USES commands)
+target_link_options(coracle_for_demo PRIVATE ${coracle_quick_linker})
 set_target_properties(coracle_for_demo PROPERTIES OUTPUT_NAME coracle EXCLUDE_FROM_ALL ON
   RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 

@@ -88,9 +88,11 @@ if(PROJECT_IS_TOP_LEVEL)
     set(CMAKE_CXX_COMPILER_LAUNCHER ${CORACLE_CCACHE})
   endif()
 
+  # For the tests and the demo. Not for what is shipped or measured: with mold, a row of bench/micro is
+  # 5 % slower.
   include(CheckLinkerFlag)
   check_linker_flag(CXX -fuse-ld=mold CORACLE_HAS_MOLD)
   if(CORACLE_HAS_MOLD AND NOT CMAKE_EXE_LINKER_FLAGS MATCHES -fuse-ld)
-    string(APPEND CMAKE_EXE_LINKER_FLAGS " -fuse-ld=mold")
+    set(coracle_quick_linker -fuse-ld=mold)
   endif()
 endif()

@@ -1,5 +1,6 @@
 # The tests mirror the sources: one program per folder, which keeps linking fast.
 include(GoogleTest)
+add_link_options(${coracle_quick_linker})
 
 # What tests/run needs, and what it needs together with tests/long.
 add_custom_target(test_programs)
