@@ -1,5 +1,5 @@
-# What keeps builds short. docs/internals/build.md has the reasons. All of it also applies when
-# Coracle is part of a user's project, but only to Coracle's own targets.
+# What keeps builds short. docs/internals/build.md has the reasons. When Coracle is part of a user's
+# project, none of this affects the project's own targets.
 
 # Compiles 27 files at once, which splits our layers into a few equal parts, and takes a fifth of
 # the time.
@@ -33,17 +33,10 @@ set(coracle_common_headers <algorithm> <array> <charconv> <chrono> <coroutine> <
   <functional> <list> <map> <memory> <optional> <set> <source_location> <span> <string> <string_view>
   <system_error> <tuple> <utility> <variant> <vector> <spdlog/fmt/fmt.h>)
 
-# Without a unity build, each file must have the includes that it needs. clang-tidy cannot read what
-# g++ has precompiled, and a user's compiler cache may refuse such files.
-set(coracle_precompiles ${CMAKE_UNITY_BUILD})
-if(CMAKE_CXX_CLANG_TIDY OR (CMAKE_CXX_COMPILER_LAUNCHER AND NOT PROJECT_IS_TOP_LEVEL))
-  set(coracle_precompiles OFF)
-endif()
-
-# coracle_precompile(NAME HEADERS <map>... OPTIONS -O1): the target NAME precompiles these headers
+# coracle_precompile(NAME INCLUDES <map>... OPTIONS -O1): the target NAME precompiles these headers
 # for all targets that have the same options, and pass it to coracle_reuse_precompiled().
 function(coracle_precompile name)
-  cmake_parse_arguments(PARSE_ARGV 1 precompile "" "" "HEADERS;OPTIONS")
+  cmake_parse_arguments(PARSE_ARGV 1 precompile "" "" "INCLUDES;OPTIONS")
   set(empty ${CMAKE_CURRENT_BINARY_DIR}/${name}.cc)
   file(GENERATE OUTPUT ${empty} CONTENT "")
   add_library(${name} OBJECT EXCLUDE_FROM_ALL ${empty})
@@ -51,7 +44,7 @@ function(coracle_precompile name)
   coracle_compile_options(${name})
   coracle_use(${name} spdlog)
   target_compile_options(${name} PRIVATE ${precompile_OPTIONS})
-  target_precompile_headers(${name} PRIVATE ${precompile_HEADERS})
+  target_precompile_headers(${name} PRIVATE ${precompile_INCLUDES})
 endfunction()
 
 function(coracle_reuse_precompiled target name)
@@ -73,11 +66,13 @@ function(coracle_optimize target)
     set(headers coracle_precompiled_cold)
   endif()
   target_compile_options(${target} PRIVATE ${options})
-  if(NOT coracle_precompiles)
+  # Without a unity build, each file must have the includes that it needs. A user's project may give
+  # one of our targets other options, or have a compiler cache that refuses precompiled headers.
+  if(NOT CMAKE_UNITY_BUILD OR NOT PROJECT_IS_TOP_LEVEL)
     return()
   endif()
   if(NOT TARGET ${headers})
-    coracle_precompile(${headers} HEADERS ${coracle_common_headers} OPTIONS ${options})
+    coracle_precompile(${headers} INCLUDES ${coracle_common_headers} OPTIONS ${options})
   endif()
   coracle_reuse_precompiled(${target} ${headers})
 endfunction()
@@ -88,8 +83,7 @@ if(PROJECT_IS_TOP_LEVEL)
     set(CMAKE_CXX_COMPILER_LAUNCHER ${CORACLE_CCACHE})
   endif()
 
-  # For the tests and the demo. Not for what is shipped or measured: with mold, a row of bench/micro is
-  # 5 % slower.
+  # For the tests and the demo. Not for what bench/ measures: with mold, a row of `micro` is 5 % slower.
   include(CheckLinkerFlag)
   check_linker_flag(CXX -fuse-ld=mold CORACLE_HAS_MOLD)
   if(CORACLE_HAS_MOLD AND NOT CMAKE_EXE_LINKER_FLAGS MATCHES -fuse-ld)

@@ -17,6 +17,10 @@ if(CORACLE_SANITIZE)
   list(APPEND coracle_public_link_options -fsanitize=${CORACLE_SANITIZE})
 endif()
 
+# dlclose() must not unload a shared library with Coracle in it, because our threads and our handlers
+# for signals may outlive a loop. For a program, the option means nothing.
+list(APPEND coracle_public_link_options -Wl,-z,nodelete)
+
 # The threads of musl have 128 KiB of stack, unless the program asks for more.
 include(CheckCXXSymbolExists)
 check_cxx_symbol_exists(__GLIBC__ features.h CORACLE_HAS_GLIBC)
@@ -91,14 +95,15 @@ endfunction()
 # its simulator, too: an archive that a program does not use adds nothing to it.
 set(coracle_with_simulator runtime net raft)
 
-# A user's project compiles only the libraries that it links, unless it installs them.
-set(coracle_only_if_linked ON)
-if(PROJECT_IS_TOP_LEVEL OR CORACLE_INSTALL)
-  set(coracle_only_if_linked OFF)
-endif()
+# A user's project compiles this target only if it links it, or installs Coracle.
+function(coracle_only_if_needed target)
+  if(NOT PROJECT_IS_TOP_LEVEL AND NOT CORACLE_INSTALL)
+    set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)
+  endif()
+endfunction()
 
 # coracle_archive(coracle_store SOURCES a.cc COLD_SOURCES b.cc USES program): a static library.
-# COLD_SOURCES are not on the path of a request, nor of a step of the simulator: they are optimized less.
+# COLD_SOURCES are not on the path of a request, and are optimized less.
 function(coracle_archive target)
   cmake_parse_arguments(PARSE_ARGV 1 archive "" "" "SOURCES;COLD_SOURCES;USES")
   add_library(${target} STATIC ${archive_SOURCES})
@@ -109,6 +114,9 @@ function(coracle_archive target)
   elseif(archive_COLD_SOURCES)
     add_library(${target}_cold OBJECT EXCLUDE_FROM_ALL ${archive_COLD_SOURCES})
     coracle_library_code(${target}_cold ${archive_USES})
+    # Also what a user's project adds to the library.
+    target_compile_options(${target}_cold PRIVATE $<TARGET_PROPERTY:${target},COMPILE_OPTIONS>)
+    target_compile_definitions(${target}_cold PRIVATE $<TARGET_PROPERTY:${target},COMPILE_DEFINITIONS>)
     coracle_optimize(${target}_cold COLD)
     target_sources(${target} PRIVATE $<TARGET_OBJECTS:${target}_cold>)
   endif()
@@ -132,7 +140,8 @@ function(coracle_library name)
   coracle_archive(${target} SOURCES ${library_SOURCES} COLD_SOURCES ${library_COLD_SOURCES}
     USES ${library_USES})
   add_library(Coracle::${name} ALIAS ${target})
-  set_target_properties(${target} PROPERTIES EXPORT_NAME ${name} EXCLUDE_FROM_ALL ${coracle_only_if_linked})
+  set_target_properties(${target} PROPERTIES EXPORT_NAME ${name})
+  coracle_only_if_needed(${target})
   if(NOT TARGET coracle_libraries)
     add_custom_target(coracle_libraries)  # what `cmake --install` needs
   endif()
@@ -187,7 +196,8 @@ endfunction()
 
 # The tests' own sources run only once or twice, and compile twice as fast without optimization.
 # g++ need not make functions of std::move and std::forward, either.
-set(coracle_test_options -O0 $<$<CONFIG:Release>:-g0> $<$<CXX_COMPILER_ID:GNU>:-ffold-simple-inlines>)
+set(coracle_test_options -O0 $<$<CONFIG:Release>:-g0>
+  $<$<AND:$<CONFIG:Release>,$<CXX_COMPILER_ID:GNU>>:-ffold-simple-inlines>)
 
 # coracle_test_part(long:deploy [PROGRAMS target...] [TESTS name...]): puts tests, and the programs
 # that they need, into a part. The part is their ctest label, and `tests/run --part deploy` runs it.

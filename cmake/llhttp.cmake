@@ -31,7 +31,7 @@ elseif(NOT LLHTTP_SOURCE_DIR)
   set(CORACLE_PKG_CONFIG_llhttp libllhttp)
 else()
   enable_language(C)
-  add_library(llhttp_objects OBJECT
+  add_library(llhttp_objects OBJECT EXCLUDE_FROM_ALL
     ${LLHTTP_SOURCE_DIR}/api.c ${LLHTTP_SOURCE_DIR}/http.c ${LLHTTP_SOURCE_DIR}/llhttp.c)
   target_link_libraries(llhttp_objects PRIVATE coracle_dependency_llhttp)
   set_target_properties(llhttp_objects PROPERTIES UNITY_BUILD OFF POSITION_INDEPENDENT_CODE ON)

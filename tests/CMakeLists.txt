@@ -1,12 +1,19 @@
 # The tests mirror the sources: one program per folder, which keeps linking fast.
 include(GoogleTest)
-add_link_options(${coracle_quick_linker})
+
+if(coracle_quick_linker)
+  add_link_options(${coracle_quick_linker})
+  # A linker keeps the first copy of an inline function. mold accepts libraries before the objects that
+  # need them, so the libraries keep their optimized copies, and the tests run a fifth faster.
+  string(REPLACE " <OBJECTS>" "" rule "${CMAKE_CXX_LINK_EXECUTABLE}")
+  set(CMAKE_CXX_LINK_EXECUTABLE "${rule} <OBJECTS>")
+endif()
 
 # What tests/run needs, and what it needs together with tests/long.
 add_custom_target(test_programs)
 add_custom_target(all_test_programs)
 add_dependencies(all_test_programs test_programs)
-coracle_precompile(test_headers HEADERS <gtest/gtest.h> <filesystem> ${coracle_common_headers}
+coracle_precompile(test_headers INCLUDES <gtest/gtest.h> <filesystem> ${coracle_common_headers}
   OPTIONS ${coracle_test_options})
 coracle_use(test_headers gtest)
 

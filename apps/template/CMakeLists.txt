@@ -21,12 +21,17 @@ target_link_libraries(counter PRIVATE Coracle::service)
 coracle_add_deployment(counter)  # the target counter_deploy fills build/deploy/counter
 
 # After an edit, these lines more than halve the time of the build.
-target_precompile_headers(counter PRIVATE <coracle/raft/service.h>)
-include(CheckLinkerFlag)
-check_linker_flag(CXX -fuse-ld=mold HAS_MOLD)
-if(HAS_MOLD)
-  target_link_options(counter PRIVATE -fuse-ld=mold)
+if(NOT CMAKE_CXX_COMPILER_LAUNCHER)  # by default, ccache refuses precompiled headers
+  target_precompile_headers(counter PRIVATE "$<$<COMPILE_LANGUAGE:CXX>:<coracle/raft/service.h$<ANGLE-R>>")
 endif()
+include(CheckLinkerFlag)
+foreach(linker mold gold)
+  check_linker_flag(CXX -fuse-ld=${linker} HAS_${linker})
+  if(HAS_${linker} AND NOT CMAKE_EXE_LINKER_FLAGS MATCHES -fuse-ld AND NOT CMAKE_LINKER_TYPE)
+    target_link_options(counter PRIVATE -fuse-ld=${linker})
+    break()
+  endif()
+endforeach()
 
 enable_testing()
 add_test(NAME simulate COMMAND counter simulate --seeds 10 --time 20s)

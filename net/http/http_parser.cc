@@ -91,30 +91,34 @@ struct HttpParser::State {
   }
 
   // The same callbacks would slow down each header.
-  static const llhttp_settings_t& callbacks_after_head() {
-    static const llhttp_settings_t settings = [] {
-      llhttp_settings_t made = callbacks();
-      made.on_header_field = made.on_header_value = on_trailer;
-      made.on_header_field_complete = [](llhttp_t* parser) { return on_trailer(parser, ":", 1); };
-      made.on_header_value_complete = on_trailer_complete;
-      return made;
-    }();
-    return settings;
-  }
+  static const llhttp_settings_t& callbacks_after_head();
 
-  static const llhttp_settings_t& callbacks() {
-    static const llhttp_settings_t settings = [] {
-      llhttp_settings_t made;
-      llhttp_settings_init(&made);
-      made.on_headers_complete = on_headers_complete;
-      made.on_chunk_header = on_chunk_header;
-      made.on_body = on_body;
-      made.on_message_complete = on_message_complete;
-      return made;
-    }();
-    return settings;
-  }
+  static const llhttp_settings_t& callbacks();
 };
+
+const llhttp_settings_t& HttpParser::State::callbacks_after_head() {
+  static const llhttp_settings_t settings = [] {
+    llhttp_settings_t made = callbacks();
+    made.on_header_field = made.on_header_value = on_trailer;
+    made.on_header_field_complete = [](llhttp_t* parser) { return on_trailer(parser, ":", 1); };
+    made.on_header_value_complete = on_trailer_complete;
+    return made;
+  }();
+  return settings;
+}
+
+const llhttp_settings_t& HttpParser::State::callbacks() {
+  static const llhttp_settings_t settings = [] {
+    llhttp_settings_t made;
+    llhttp_settings_init(&made);
+    made.on_headers_complete = on_headers_complete;
+    made.on_chunk_header = on_chunk_header;
+    made.on_body = on_body;
+    made.on_message_complete = on_message_complete;
+    return made;
+  }();
+  return settings;
+}
 
 HttpParser::HttpParser(HttpSide side) : state_(std::make_unique<State>()) {
   state_->type = side == HttpSide::server ? HTTP_REQUEST : HTTP_RESPONSE;

@@ -101,10 +101,7 @@ class Http2ClientSession::Layer final : public StreamLayer {
 
  private:
   // Larger than all that TLS can decrypt at once.
-  std::span<std::byte> buffer_for_below() override {
-    thread_local std::vector<std::byte> shared(std::size_t{256} << 10);
-    return shared;
-  }
+  std::span<std::byte> buffer_for_below() override;
   void arrived(std::size_t bytes) override {
     constexpr std::size_t kQueuedFramesMax = 100'000;
     if (session == nullptr) return;
@@ -120,6 +117,11 @@ class Http2ClientSession::Layer final : public StreamLayer {
   }
   void finished_below(int /*error*/) override {}
 };
+
+std::span<std::byte> Http2ClientSession::Layer::buffer_for_below() {
+  thread_local std::vector<std::byte> shared(std::size_t{256} << 10);
+  return shared;
+}
 
 Task<std::shared_ptr<Http2ClientSession>> Http2ClientSession::open(Stream stream,
                                                                    Http2Options options,

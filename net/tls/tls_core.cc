@@ -87,18 +87,20 @@ struct TlsBio {
     return 1;
   }
 
-  static BIO_METHOD* method() {
-    static BIO_METHOD* const made = [] {
-      BIO_METHOD* method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "coracle");
-      BIO_meth_set_read(method, read);
-      BIO_meth_set_write(method, write);
-      BIO_meth_set_ctrl(method, control);
-      BIO_meth_set_create(method, create);
-      return method;
-    }();
-    return made;
-  }
+  static BIO_METHOD* method();
 };
+
+BIO_METHOD* TlsBio::method() {
+  static BIO_METHOD* const made = [] {
+    BIO_METHOD* method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "coracle");
+    BIO_meth_set_read(method, read);
+    BIO_meth_set_write(method, write);
+    BIO_meth_set_ctrl(method, control);
+    BIO_meth_set_create(method, create);
+    return method;
+  }();
+  return made;
+}
 
 TlsCore::TlsCore(StreamCore& below, UniqueSsl ssl)
     : StreamCore(below.name()), StreamLayer(below), ssl_(std::move(ssl)) {

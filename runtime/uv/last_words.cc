@@ -116,10 +116,10 @@ struct LastWords::Watch {
     if (fails) _exit(1);
   }
 
-  static inline thread_local Watch* of_thread = nullptr;
-  static inline std::atomic<Watch*> of_process = nullptr;
-  static inline std::atomic<Watch*> hangs_up = nullptr;
-  static inline std::atomic<bool> is_dying = false;
+  static constinit thread_local Watch* of_thread;
+  static std::atomic<Watch*> of_process;
+  static std::atomic<Watch*> hangs_up;
+  static std::atomic<bool> is_dying;
 
   std::function<void(std::string_view)> speak;
   const pid_t process = getpid();
@@ -128,6 +128,11 @@ struct LastWords::Watch {
   std::optional<timer_t> ticks;
   std::atomic<int> idle_ticks = 0;
 };
+
+constinit thread_local LastWords::Watch* LastWords::Watch::of_thread = nullptr;
+std::atomic<LastWords::Watch*> LastWords::Watch::of_process = nullptr;
+std::atomic<LastWords::Watch*> LastWords::Watch::hangs_up = nullptr;
+std::atomic<bool> LastWords::Watch::is_dying = false;
 
 LastWords::LastWords(std::function<void(std::string_view)> speak, Of whom)
     : watch_(std::make_unique<Watch>()) {

@@ -31,6 +31,8 @@ endif()
 
 add_library(plugin MODULE EXCLUDE_FROM_ALL plugin.cc)
 target_link_libraries(plugin PRIVATE Coracle::net)
+add_executable(plugin_host EXCLUDE_FROM_ALL plugin_host.cc)
+target_compile_features(plugin_host PRIVATE cxx_std_20)
 
 if(CORACLE_READMES)
   include(readmes.cmake)

@@ -13,5 +13,7 @@ int main(int argc, char** argv) {
     const auto doubled = reinterpret_cast<int (*)(int)>(dlsym(plugin, "doubled"));
     std::printf("%d\n", doubled(1));
     std::thread([doubled] { std::printf("%d\n", doubled(21)); }).join();
+    dlclose(plugin);
+    if (dlopen(path, RTLD_NOW | RTLD_NOLOAD) == nullptr) std::puts("unloaded");
   }
 }

@@ -6,14 +6,14 @@ find_package(Python3 COMPONENTS Interpreter REQUIRED)
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
 
 # coracle_released_program(NAME SOURCE... USES service): a program in apps/ of the release
-# `version`, with today's libraries, as its author builds it after an upgrade. Does nothing if that
-# release does not have the program yet.
+# `version`, with today's libraries, as its author builds it after an upgrade. Does nothing if an
+# older release does not have the program yet.
 function(coracle_released_program name)
   cmake_parse_arguments(PARSE_ARGV 1 program "" "" "USES")
   set(target release_${version}_${name})
   list(TRANSFORM program_UNPARSED_ARGUMENTS PREPEND ${unpacked}/apps/ OUTPUT_VARIABLE sources)
   list(GET sources 0 first)
-  if(NOT EXISTS ${first})
+  if(NOT EXISTS ${first} AND NOT version STREQUAL newest)
     return()
   endif()
   coracle_app(${target} SOURCES ${sources} USES ${program_USES})

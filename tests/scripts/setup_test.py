@@ -11,6 +11,7 @@ import tempfile
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+TARGET = re.compile(r" -o \S*CMakeFiles/([\w-]+)\.dir")
 
 
 def run(*command, **environment):
@@ -23,7 +24,7 @@ def run(*command, **environment):
 def levels_of_optimization(build):
     """For each target of C++, its last -O option."""
     units = json.loads((build / "compile_commands.json").read_text(encoding="utf-8"))
-    return {re.search(r"CMakeFiles/([\w-]+)\.dir", unit["command"])[1]:
+    return {TARGET.search(unit["command"])[1]:
             ["", *re.findall(r" (-O\w*)", unit["command"])][-1]
             for unit in units if not unit["file"].endswith(".c")}
 
@@ -75,6 +76,15 @@ class Setup(unittest.TestCase):
         self.assertIn(" libasio-dev ", installed)
         self.assertNotIn("node-llhttp", installed)
 
+    def test_installs_helpful_packages_only_together_with_needed_ones(self):
+        calls = self.with_apt(lacks="nothing")
+        self.setup()
+        installed = calls.read_text(encoding="utf-8")
+        self.assertIn(" make mold ", installed)
+        calls.write_text(installed.replace(" make mold ", " "), encoding="utf-8")
+        self.stand_in("id", "echo 1000")  # and there is no sudo
+        self.assertEqual(self.setup(), (0, ""))
+
     def test_names_programs_without_apt(self):
         for name in ("cmake", "g++", "python3"):
             self.stand_in(name, "")
@@ -114,7 +124,9 @@ class Install(unittest.TestCase):
         for words, folder in (((), ".local"), (("my libraries/",), "my libraries")):
             status, said = self.install(*words)
             self.assertEqual(status, 0, said)
-            self.assertTrue((self.tree / "home" / folder / "include/a header.h").exists())
+            listed = self.tree / "home" / folder / "share/coracle/installed_files"
+            self.assertEqual(listed.read_text(encoding="utf-8").strip(),
+                             f"{self.tree}/home/{folder}/include/a header.h")
             self.assertIn(f"CMAKE_PREFIX_PATH={self.tree}/home/{folder}\n", said.replace("\\", ""))
 
     def test_installed_headers_are_newer_than_what_was_built_with_the_earlier_ones(self):
@@ -123,8 +135,8 @@ class Install(unittest.TestCase):
                            self.header.stat().st_mtime)
 
     def test_refuses_before_it_builds(self):
-        for words, reason in (([str(self.header)], "cannot write to"), (["--prefix=a"], "no option"),
-                              (["a", "b"], "usage"), ([""], "name a folder")):
+        for words, reason in (([str(self.header)], "cannot write to"), (["a", "b"], "usage"),
+                              (["--prefix=a"], "no option"), ([""], "name a folder")):
             status, said = self.install(*words)
             self.assertEqual(status, 2, said)
             self.assertIn(reason, said)
@@ -145,33 +157,45 @@ class InAProject(unittest.TestCase):
     def configure(self, *settings):
         project = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (project / "main.cc").touch()
-        (project / "CMakeLists.txt").write_text(
-            "cmake_minimum_required(VERSION 3.25)\nproject(Own CXX)\n"
-            f'add_subdirectory("{ROOT}" coracle)\nadd_executable(own main.cc)\n'
-            "target_link_libraries(own PRIVATE Coracle::net)\n", encoding="utf-8")
+        (project / "compile_time.cmake").touch()  # Coracle has a module of this name
+        (project / "CMakeLists.txt").write_text(f"""
+            cmake_minimum_required(VERSION 3.25)
+            project(Own CXX)
+            list(APPEND CMAKE_MODULE_PATH ${{PROJECT_SOURCE_DIR}})
+            add_subdirectory("{ROOT}" coracle ${{EXCLUDED}})
+            target_compile_options(coracle_flags PRIVATE -fno-plt)
+            target_compile_definitions(coracle_flags PRIVATE OWN)
+            add_executable(own main.cc)
+            target_link_libraries(own PRIVATE Coracle::net)""", encoding="utf-8")
         self.build = project / "build"
         status, said = run("cmake", "-GNinja", "-S", project, "-B", self.build,
                            "-DCMAKE_EXPORT_COMPILE_COMMANDS=ON", "-DCMAKE_BUILD_TYPE=Release",
-                           *(f"-D{setting}" for setting in settings), CXXFLAGS="",
-                           CMAKE_CXX_COMPILER_LAUNCHER="")
+                           *(f"-D{setting}" for setting in settings), CXXFLAGS="")
         self.assertEqual(status, 0, said)
         return run("ninja", "-C", self.build, "-t", "commands", "all")[1]
 
     def test_compiles_only_what_is_linked_and_leaves_the_options_of_the_project_alone(self):
         commands = self.configure()
-        self.assertEqual(set(re.findall(r"CMakeFiles/([\w-]+)\.dir", commands)),
-                         {"own", "coracle_precompiled", "coracle_runtime", "coracle_net",
-                          "coracle_runtime_sim", "coracle_net_sim"})
+        self.assertEqual(set(TARGET.findall(commands)), {
+            "own", "coracle_runtime", "coracle_net", "coracle_runtime_sim", "coracle_net_sim"})
         levels = levels_of_optimization(self.build)
         self.assertEqual((levels["own"], levels["coracle_net"]), ("-O3", "-O2"))
-        self.assertNotRegex(commands, r"(cmake_pch|-fPIC|-fuse-ld).* -o (\S*own\.dir|own )")
+        self.assertNotRegex(commands, r"cmake_pch|-fuse-ld|-fPIC.* -o \S*own\.dir")
 
     def test_compiles_all_that_it_installs_with_the_chosen_optimization(self):
-        commands = self.configure("CORACLE_INSTALL=ON", "CMAKE_CXX_FLAGS_RELEASE=-O0",
-                                  "CMAKE_CXX_COMPILER_LAUNCHER=env")
+        commands = self.configure("CORACLE_INSTALL=ON", "CMAKE_CXX_FLAGS_RELEASE=-O0")
         self.assertIn("libcoracle_service.a", commands)
         self.assertEqual(set(levels_of_optimization(self.build).values()), {"-O0"})
-        self.assertNotIn("cmake_pch", commands)  # the user's compiler cache might refuse it
+
+    def test_leaves_out_what_the_project_has_excluded(self):
+        commands = self.configure("CORACLE_INSTALL=ON", "EXCLUDED=EXCLUDE_FROM_ALL")
+        self.assertNotIn("libcoracle_raft.a", commands)
+
+    def test_options_for_a_library_reach_its_cold_sources(self):
+        commands = self.configure("CORACLE_INSTALL=ON")
+        cold = [line for line in commands.splitlines()
+                if TARGET.findall(line) == ["coracle_flags_cold"]]
+        self.assertRegex(cold[0], r" -DOWN .* -fno-plt .*-O1 ")
 
 
 class Configuration(unittest.TestCase):

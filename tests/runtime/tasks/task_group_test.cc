@@ -132,6 +132,37 @@ TEST(TaskGroup, KeepsCallablesAndArgumentsUntilTheChildEnds) {
   run(main());
 }
 
+// It can only be copied explicitly.
+struct NotedAtEnd {
+  NotedAtEnd(const char* its_name, Notes& where) : name(its_name), notes(&where) {}
+  explicit NotedAtEnd(const NotedAtEnd&) = default;
+  NotedAtEnd(NotedAtEnd&& other) noexcept
+      : name(other.name), notes(std::exchange(other.notes, nullptr)) {}
+  ~NotedAtEnd() {
+    if (notes != nullptr) notes->push_back(name);
+  }
+
+  const char* name;
+  Notes* notes;
+};
+
+// Builds with and without debug checks store a call differently.
+TEST(TaskGroup, DestroysTheCallableAndThenItsArgumentsInTheirOrder) {
+  Notes notes;
+  const NotedAtEnd copied("second", notes);
+  const auto main = [&]() -> Task<> {
+    co_await task_group([&](TaskGroup& group) -> Task<> {
+      auto child = [own = NotedAtEnd("callable", notes)](const NotedAtEnd&, const NotedAtEnd&) {
+        return yield();
+      };
+      group.spawn("child", std::move(child), NotedAtEnd("first", notes), copied);
+      co_return;
+    });
+  };
+  run(main());
+  EXPECT_EQ(notes, (Notes{"callable", "first", "second"}));
+}
+
 // --- Failures -----------------------------------------------------------------------------------
 
 TEST(TaskGroup, AChildThatThrowsCancelsTheOthersAndItsExceptionPasses) {
