@@ -27,11 +27,12 @@ foreach(configuration IN LISTS CMAKE_BUILD_TYPE CMAKE_CONFIGURATION_TYPES)
   endif()
 endforeach()
 
-# The headers that nearly every source includes. None is ours: so a layer does not depend on a higher
-# one, and an edit compiles only the files that it concerns.
+# The headers that nearly every source includes.
 set(coracle_common_headers <algorithm> <array> <charconv> <chrono> <coroutine> <deque> <exception>
   <functional> <list> <map> <memory> <optional> <set> <source_location> <span> <string> <string_view>
   <system_error> <tuple> <utility> <variant> <vector> <spdlog/fmt/fmt.h>)
+set(coracle_task_headers combinators condition error event file log quote random sleep task task_group timeout)
+list(TRANSFORM coracle_task_headers REPLACE ".+" "<coracle/runtime/\\0.h>")
 
 # coracle_precompile(NAME INCLUDES <map>... OPTIONS -O1): the target NAME precompiles these headers
 # for all targets that have the same options, and pass it to coracle_reuse_precompiled().
@@ -41,8 +42,7 @@ function(coracle_precompile name)
   file(GENERATE OUTPUT ${empty} CONTENT "")
   add_library(${name} OBJECT EXCLUDE_FROM_ALL ${empty})
   set_target_properties(${name} PROPERTIES UNITY_BUILD OFF)
-  coracle_compile_options(${name})
-  coracle_use(${name} spdlog)
+  coracle_library_code(${name} spdlog)
   target_compile_options(${name} PRIVATE ${precompile_OPTIONS})
   target_precompile_headers(${name} PRIVATE ${precompile_INCLUDES})
 endfunction()
@@ -72,7 +72,8 @@ function(coracle_optimize target)
     return()
   endif()
   if(NOT TARGET ${headers})
-    coracle_precompile(${headers} INCLUDES ${coracle_common_headers} OPTIONS ${options})
+    coracle_precompile(${headers} INCLUDES ${coracle_common_headers} ${coracle_task_headers}
+      OPTIONS ${options})
   endif()
   coracle_reuse_precompiled(${target} ${headers})
 endfunction()
