@@ -4,7 +4,6 @@
 #include <limits>
 
 #include <coracle/runtime/check.h>
-#include <coracle/runtime/log.h>
 
 namespace coracle::net {
 namespace {
@@ -145,12 +144,6 @@ bool begin_params(Unpacker& in, std::string_view method, std::size_t required, s
 bool fail_in_param(Unpacker& in, std::string_view method, std::size_t number, std::string& why) {
   in.fail_in("parameter " + std::to_string(number) + " of `" + std::string(method) + "`");
   why = in.take_error();
-  return false;
-}
-
-bool fail_with_current_exception(std::string_view method, std::string& why) {
-  why = "parameters of `" + std::string(method) +
-        "`: " + describe_exception(std::current_exception());
   return false;
 }
 

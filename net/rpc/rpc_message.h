@@ -85,7 +85,6 @@ namespace codec_detail {
 bool begin_params(Unpacker& in, std::string_view method, std::size_t required, std::size_t known,
                   std::uint32_t& present, std::string& why);
 bool fail_in_param(Unpacker& in, std::string_view method, std::size_t number, std::string& why);
-bool fail_with_current_exception(std::string_view method, std::string& why);
 
 // unpack_params() for a tuple of values or of references.
 template <typename... Param, typename Tuple>

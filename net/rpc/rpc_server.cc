@@ -93,4 +93,10 @@ std::optional<PooledBuffer> RpcServer::start(TaskGroup& group, RpcReply& reply,
   return reply.with_fault(refusal.code, refusal.text);
 }
 
+bool codec_detail::fail_with_current_exception(std::string_view method, std::string& why) {
+  why = "parameters of `" + std::string(method) +
+        "`: " + describe_exception(std::current_exception());
+  return false;
+}
+
 }  // namespace coracle::net
