@@ -1,13 +1,13 @@
 # What keeps builds short. docs/internals/build.md has the reasons. When Coracle is part of a user's
 # project, none of this affects the project's own targets.
 
-# Compiles 27 files at once, which splits our layers into a few equal parts, and takes a fifth of
+# Compiles 33 files at once, which splits our layers into a few equal parts, and takes a fifth of
 # the time.
 if(NOT DEFINED CMAKE_UNITY_BUILD)
   set(CMAKE_UNITY_BUILD ON)
 endif()
 if(NOT DEFINED CMAKE_UNITY_BUILD_BATCH_SIZE)
-  set(CMAKE_UNITY_BUILD_BATCH_SIZE 27)
+  set(CMAKE_UNITY_BUILD_BATCH_SIZE 33)
 endif()
 
 # Files can be compiled before the libraries that they will be linked to are finished.

@@ -43,6 +43,7 @@ coracle_test(tidy_test OPTIMIZED PART tree
     tidy/source.cc
     tidy/statements.cc
     tidy_test.cc)
+target_compile_options(tidy_test PRIVATE ${coracle_cold_options} $<$<CONFIG:Release>:-g0>)
 target_compile_definitions(tidy_test PRIVATE TIDY_ROOT="${PROJECT_SOURCE_DIR}")
 
 add_library(stalls MODULE EXCLUDE_FROM_ALL stalls/stalls.cc)  # for stalls/run
