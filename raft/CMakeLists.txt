@@ -11,6 +11,7 @@ coracle_library(raft
     client/dispatcher.cc
     client/known_servers.cc
     client/server_status.cc
+    disk/database_reserve.cc
     disk/disk_log.cc
     disk/disk_storage.cc
     disk/entry_index.cc

@@ -136,6 +136,9 @@ class Storage {
   [[nodiscard]] virtual Task<> reserve() { co_return; }
   // Returns    false if the call of reserve() after the latest write may be left out.
   [[nodiscard]] virtual bool needs_reserve() const { return true; }
+  // From the next reserve() on, space() also reports a lack while its file system has less than
+  // this free. A node calls it if its state machine has a database.
+  virtual void set_database_reserve(std::uint64_t /*bytes*/) {}
 };
 
 }  // namespace coracle::raft

@@ -85,7 +85,8 @@ class File {
 
   // Returns when all earlier writes are on the disk, with the file size needed to read them. This
   // does not cover the name of a new file: call sync_directory(). After an Error, the state of the
-  // disk is unknown, and another datasync may report success for bytes that are lost.
+  // disk is unknown. Another datasync may report success for bytes that are lost, even if they are
+  // written again, and reads still show them: so write a new file instead.
   [[nodiscard]] Task<> datasync();
 
   // Returns    the path it was opened with.

@@ -42,7 +42,13 @@ Task<> receive(net::RpcClient& client, const Download& download) {
 
 Task<> publish(const Download& download) {
   co_await rename_file(download.unfinished, download.path);
-  co_await sync_directory(parent_directory(download.path));
+  try {
+    co_await sync_directory(parent_directory(download.path));
+  } catch (const Error& error) {
+    throw Error(error.code(), error.operation(),
+                error.subject() + " (" + download.path +
+                    " is the new backup now, but a power failure may undo that)");
+  }
 }
 
 // Says that it could also take a stream, unless the server is of 0.3.

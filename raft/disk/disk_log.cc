@@ -9,6 +9,7 @@
 #include <utility>
 #include <variant>
 
+#include <coracle/raft/disk/database_reserve.h>
 #include <coracle/raft/disk/log_record.h>
 #include <coracle/raft/disk/segment_slice.h>
 #include <coracle/raft/must_not_run.h>
@@ -171,7 +172,7 @@ Task<bool> DiskLog::recover(bool cleans_up) {
   // Only the current segment and the reserved one are ever written.
   const std::size_t written = std::min<std::size_t>(names.segments.size(), 2);
   for (const std::string& name : std::span(names.segments).last(written))
-    co_await LogWriter::await_writers(files_.directory() + "/" + name);
+    co_await LogWriter::take_over(files_.directory() + "/" + name);
   const std::uint64_t summarized = summary_ ? summary_->last() : 0;
   LogScan scan(server_);
   LoadedSegment segment(files_);
@@ -216,9 +217,9 @@ Task<bool> DiskLog::recover(bool cleans_up) {
   co_return true;
 }
 
-// What was read may be only in the page cache. All segments before the current one were synced
-// before it was begun. Its own records are written again, and torn writes are erased, so that they
-// cannot be mistaken for records later.
+// All segments before the current one were synced before it was begun. Its own records are written
+// again, because a file system may have kept them in a cache despite take_over(). Torn writes are
+// erased, so that they cannot be mistaken for records later.
 Task<> DiskLog::recover_current(const LogScan& found, std::span<std::byte> current) {
   headers_.assign(found.headers().begin(), found.headers().end());
   for (const SegmentHeader& header : headers_) format_ = std::max(format_, header.format);
@@ -318,7 +319,8 @@ Task<> DiskLog::append_to(std::uint64_t segment, std::shared_ptr<File> file,
 
 // Replaces the segment with this number, if there is one. If it was only reserved, its space is
 // freed first, because a full disk may have no other.
-Task<std::shared_ptr<File>> DiskLog::make_segment(std::uint64_t number, std::size_t size) {
+Task<std::shared_ptr<File>> DiskLog::make_segment(std::uint64_t number, std::size_t size,
+                                                  std::function<bool()> wants_zeros) {
   CORACLE_CHECK(size <= std::numeric_limits<std::uint32_t>::max(),
                 "a batch must be smaller than 4 GiB");
   const SegmentHeader header{.server = server_.server,
@@ -333,7 +335,7 @@ Task<std::shared_ptr<File>> DiskLog::make_segment(std::uint64_t number, std::siz
     co_await sync_directory(files_.directory());
     headers_.pop_back();
   }
-  std::shared_ptr<File> file = co_await files_.make(header);
+  std::shared_ptr<File> file = co_await files_.make(header, wants_zeros);
   reserving_failed_ = false;
   if (headers_.empty() || headers_.back().number < number) {
     headers_.push_back(header);
@@ -379,18 +381,15 @@ bool DiskLog::can_summarize() const {
          end_ > kSegmentHeaderBytes;
 }
 
-// The lock keeps records out of the segment until its last zeros are synced.
 Task<> DiskLog::reserve_segment() {
   const Mutex::Guard turn = co_await adding_->lock();
   if (space_in_segments() == Space::enough) co_return;
   try {
-    const std::uint64_t next = headers_.back().number + 1;
-    co_await make_segment(next, options_.segment_bytes);
+    co_await spare_database(files_.directory(), database_reserve_, options_.segment_bytes);
     const std::function<bool()> gains = [this] {
       return !waits_for_segment_ && usual_batch_bytes_ < kBatchBytesForZeros;
     };
-    co_await LogWriter::write_zeros(files_.path_of(next), kSegmentHeaderBytes,
-                                    options_.segment_bytes, gains);
+    co_await make_segment(headers_.back().number + 1, options_.segment_bytes, gains);
   } catch (const Error& error) {
     if (!says_disk_is_full(error)) throw;
     reserving_failed_ = true;

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -92,6 +93,7 @@ class DiskLog {
   [[nodiscard]] Space space() const;
   [[nodiscard]] Task<> reserve();
   [[nodiscard]] bool needs_reserve() const;
+  void set_database_reserve(std::uint64_t bytes) { database_reserve_ = bytes; }
 
   // Reads entries back. Several reads may be in progress at a time, and an append, too.
   //   Returns    the entries from `first` to `last`, or only the first few of them: at least one,
@@ -113,7 +115,8 @@ class DiskLog {
   [[nodiscard]] Task<bool> recover(bool cleans_up);
   [[nodiscard]] bool can_summarize() const;
   [[nodiscard]] Task<> recover_current(const LogScan& found, std::span<std::byte> current);
-  [[nodiscard]] Task<std::shared_ptr<File>> make_segment(std::uint64_t number, std::size_t size);
+  [[nodiscard]] Task<std::shared_ptr<File>> make_segment(std::uint64_t number, std::size_t size,
+                                                         std::function<bool()> wants_zeros = {});
   [[nodiscard]] Task<> reserve_segment();
   [[nodiscard]] Space space_in_segments() const;
   [[nodiscard]] bool has_old_segment() const;
@@ -154,6 +157,7 @@ class DiskLog {
   std::shared_ptr<LogWriter> writer_;
   std::size_t usual_batch_bytes_ = 0;
   std::vector<std::byte> read_buffer_;  // unless a read is in progress
+  std::uint64_t database_reserve_ = 0;
   bool failed_ = false;
   bool waits_for_segment_ = false;
   bool reserving_failed_ = false;  // and no segment has been made since

@@ -6,6 +6,7 @@
 #include <utility>
 #include <variant>
 
+#include <coracle/raft/disk/database_reserve.h>
 #include <coracle/raft/disk/release_0_0.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/error.h>
@@ -173,8 +174,14 @@ Task<std::vector<Entry>> DiskStorage::read(LogIndex first, LogIndex last, std::s
 
 Task<> DiskStorage::reserve() {
   co_await log_.reserve();
-  if (now() - looked_ >= kDiskUseInterval || appended_bytes_ >= kDiskUseBytes)
-    co_await watch_disk_use();
+  const bool is_due = now() - looked_ >= kDiskUseInterval || appended_bytes_ >= kDiskUseBytes;
+  if (is_due || database_reserve_ > 0) co_await watch_disk_use();
+}
+
+void DiskStorage::set_database_reserve(std::uint64_t bytes) {
+  database_reserve_ = bytes;
+  log_.set_database_reserve(bytes);
+  snapshots_.set_database_reserve(bytes);
 }
 
 bool DiskStorage::needs_reserve() const {
@@ -184,13 +191,14 @@ bool DiskStorage::needs_reserve() const {
 Task<> DiskStorage::watch_disk_use() {
   looked_ = now();
   appended_bytes_ = 0;
-  std::uint64_t percent = 0;
+  DiskSpace disk;
   try {
-    percent = co_await disk_use(hard_state_.directory());
-    used_percent_ = percent;
+    disk = co_await disk_space(hard_state_.directory());
   } catch (const Error&) {
-    co_return;  // it is not permitted, and nothing depends on it
+    co_return;  // it is not permitted, and the server can do without
   }
+  beside_database_ = space_beside_database(disk, database_reserve_);
+  const std::uint64_t percent = used_percent_ = disk.used_percent;
   const bool is_news = percent > told_percent_ || now() - warned_ >= kWarnAgainAfter;
   if (percent < kWarnFromPercent) told_percent_ = 0;
   if (percent < kWarnFromPercent || !is_news) co_return;

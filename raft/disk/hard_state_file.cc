@@ -9,6 +9,7 @@
 #include <coracle/raft/must_not_run.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/files/page_cache.h>
 #include <coracle/runtime/random.h>
 
 namespace coracle::raft {
@@ -87,10 +88,11 @@ Task<File> HardStateFile::write_file(std::string directory, HardStateRecord reco
   co_return co_await File::open(file_in(directory), OpenMode::update);
 }
 
-// The record may be only in the page cache, or in only one of its two copies. It is made durable in
-// both before the previous record is overwritten, and before any message depends on it.
+// The record may be only in a cache, or in only one of its two copies. It is made durable in both
+// before the previous record is overwritten, and before any message depends on it.
 Task<HardStateFile> HardStateFile::recover(DirectoryLock lock, std::string path, ServerId self) {
   File file = co_await File::open(file_in(path), OpenMode::update);
+  co_await drop_from_cache(file);
   std::vector<std::byte> bytes(kHardStateFileBytes + 1);  // one more, to notice a longer file
   const std::size_t size = co_await file.read_at(bytes, 0);
   bytes.resize(size);

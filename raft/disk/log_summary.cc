@@ -90,9 +90,11 @@ Task<> LogSummary::extend(std::uint64_t first) {
   if (unsaved_bytes_ < kLogPerSummary * file_bytes_) co_return;
   try {
     co_await save();
+    co_return;
   } catch (const Error& error) {
     if (!says_disk_is_full(error)) throw;
   }
+  co_await remove_file(path() + ".new");
 }
 
 Task<> LogSummary::save() {

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/files/log_writer.h>
 
 namespace coracle::raft {
 namespace {
@@ -30,6 +31,7 @@ bool is_unfinished(std::string_view name) {
 }  // namespace
 
 bool says_disk_is_full(const Error& error) {
+  if (error.operation() == to_string(FileAction::sync_directory)) return false;
   return error.code() == std::errc::no_space_on_device || error.code().value() == EDQUOT;
 }
 
@@ -61,16 +63,19 @@ Task<ServerId> SegmentFiles::owner() const {
 }
 
 // Uses another name until the file is complete and synced, so that a segment is never incomplete.
-Task<std::shared_ptr<File>> SegmentFiles::make(SegmentHeader header) const {
+Task<std::shared_ptr<File>> SegmentFiles::make(SegmentHeader header,
+                                               std::function<bool()> wants_zeros) const {
   const std::string path = path_of(header.number);
   const std::string unfinished = path + std::string(kUnfinished);
   std::exception_ptr failure;
   try {
     co_await fill(unfinished, header);
+    if (wants_zeros)
+      co_await LogWriter::write_zeros(unfinished, kSegmentHeaderBytes, header.size, wants_zeros);
   } catch (const Error&) {
     failure = std::current_exception();
   }
-  if (failure != nullptr) {  // the rest of the file would waste space on a full disk
+  if (failure != nullptr) {
     co_await remove_file(unfinished);
     std::rethrow_exception(failure);
   }

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -15,6 +16,8 @@
 
 namespace coracle::raft {
 
+// Returns    whether the caller may go on, and try again later. Never after the failed sync of a
+//            directory: unlike a file, it cannot be deleted and made again. (D3)
 [[nodiscard]] bool says_disk_is_full(const Error& error);
 
 // The files in a folder.
@@ -37,9 +40,11 @@ class SegmentFiles {
   //   Throws     also Error when there is no segment, or the first one is damaged.
   [[nodiscard]] Task<ServerId> owner() const;
 
-  // Makes a segment without records, and reserves its space.
+  // Makes a segment without records, reserves its space, and fills that with zeros as long as
+  // `wants_zeros` agrees. If a write or sync of the file fails, it is deleted. (D3)
   //   Returns    the file, once it would survive any crash.
-  [[nodiscard]] Task<std::shared_ptr<File>> make(SegmentHeader header) const;
+  [[nodiscard]] Task<std::shared_ptr<File>> make(SegmentHeader header,
+                                                 std::function<bool()> wants_zeros = {}) const;
 
   // Opens a segment to write to it.
   [[nodiscard]] Task<std::shared_ptr<File>> update(std::uint64_t number) const;

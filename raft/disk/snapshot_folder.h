@@ -60,6 +60,9 @@ class SnapshotFolder {
   // Returns    the damage that was found, one sentence each.
   [[nodiscard]] const std::vector<std::string>& repairs() const { return repairs_; }
 
+  // As in Storage. A snapshot that would take the last half of it fails as on a full disk.
+  void set_database_reserve(std::uint64_t bytes) { database_reserve_ = bytes; }
+
   // Writes a snapshot.
   //   Returns    true when it would survive any crash; false if a newer one was received meanwhile:
   //              then it is deleted.
@@ -117,6 +120,7 @@ class SnapshotFolder {
   // Returns    the size of the file.
   [[nodiscard]] Task<std::uint64_t> write(std::string path, SnapshotHeader header,
                                           StateImage& image);
+  [[nodiscard]] Task<> publish(std::string unfinished, LogIndex index);
   [[nodiscard]] std::string path_of(LogIndex index) const;
 
   std::string directory_;
@@ -130,6 +134,7 @@ class SnapshotFolder {
   std::optional<Incoming> incoming_;
   std::vector<std::string> repairs_;
   bool is_checked_ = false;
+  std::uint64_t database_reserve_ = 0;
 };
 
 // Returns    the name of a snapshot's file: `000000000000042.snapshot`.

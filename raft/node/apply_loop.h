@@ -33,6 +33,8 @@ class ApplyLoop {
   //   Throws     NotLeader when this task has ended.
   [[nodiscard]] Task<WatchPosition> pause_for(const std::function<Task<>()>& read);
 
+  [[nodiscard]] bool has_database() const { return journal_.has_value(); }
+
  private:
   [[nodiscard]] Task<> restore();
   [[nodiscard]] Task<> apply_committed();

@@ -62,7 +62,9 @@ std::uint64_t total_bytes(std::span<const SharedBytes> records) {
 }
 
 [[noreturn]] void fail_in_database(std::string_view operation, const std::exception& why) {
-  throw Error(EIO, operation, "the database (the state machine threw " + quote(why.what()) + ")");
+  throw Error(EIO, operation,
+              "the database (the state machine threw " + quote(why.what()) +
+                  "; if its volume is full, free some space, and start the server again)");
 }
 
 }  // namespace

@@ -213,10 +213,14 @@ Task<> Node::Server::write_changes() {
   }
 }
 
-// Reserves space after writes, once a minute, and more often while space is short. It does so
-// beside the writes: to make or delete a large file takes long, and a leader that stores nothing
-// meanwhile could be deposed.
+// Reserves space after writes, once a minute, and more often while space is short or a database
+// depends on it. It does so beside the writes: to make or delete a large file takes long, and a
+// leader that stores nothing meanwhile could be deposed.
 Task<> Node::Server::keep_space() {
+  const std::uint64_t reserve =
+      apply_loop_.has_database() ? state_.options().database_reserve_bytes : 0;
+  core_.storage.set_database_reserve(reserve);
+  const Duration usual_pause = std::chrono::seconds(reserve > 0 ? 1 : 60);
   for (;;) {
     has_written_.reset();
     {
@@ -237,7 +241,7 @@ Task<> Node::Server::keep_space() {
       state_changed();
     }
     const Duration pause =
-        space == Space::enough ? std::chrono::minutes(1) : state_.options().timing.timeout_max;
+        space == Space::enough ? usual_pause : state_.options().timing.timeout_max;
     co_await has_written_.wait_until(deadline_after(now(), pause));
   }
 }

@@ -535,16 +535,41 @@ class RandomScript::Planner {
     constexpr std::array<std::string_view, 4> kActions = {"write", "read", "open",
                                                           "sync_directory"};
     const std::string disk = fmt::format("disk {} ", server_);
-    switch (random_.below(4)) {
+    switch (random_.below(6)) {
       case 0: at_begin(disk + "slow " + milliseconds(span(0ms, 100ms))); break;
       case 1: at_begin(disk + "hold"); break;
       case 2: at_begin(disk + "full"); break;
+      case 3:
+      case 4: return draw_passing_failure();
       default: {
         const std::string_view action = kActions[random_.below(kActions.size())];
         at_begin(disk + fmt::format("fail {} nth={}", action, 1 + random_.below(3)));
       }
     }
     at_end(disk + "heal");
+    start_at(end_);
+  }
+
+  // A sync fails, mostly as on a thin volume that has no space for a moment. A restart before it
+  // may change how the log is written, and the load makes the log need a new segment. Only a later
+  // power failure shows whether the server has relied on what that sync left in the page cache.
+  void draw_passing_failure() {
+    if (one_in(2)) {
+      at_begin(fmt::format("crash {}", server_));
+      start_at(begin_);
+    }
+    const Duration fails = begin_ + 200ms;
+    const std::string_view fault = one_in(4) ? "error=EIO" : "new error=ENOSPC";
+    fault_.lines.push_back({.at = fails,
+                            .text = fmt::format("disk {} fail datasync {} nth={}", server_, fault,
+                                                1 + random_.below(3))});
+    if (may_add(FaultKind::load)) add_load(fails, any_server(), 200, 2ms);
+    end_ = std::max(end_, fails + 500ms);
+    at_end(fmt::format("disk {} heal", server_));
+    start_at(end_);
+    if (one_in(3)) return;
+    end_ += span(100ms, 2s);
+    at_end(fmt::format("crash machine {}", server_));
     start_at(end_);
   }
 

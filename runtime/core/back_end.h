@@ -93,7 +93,7 @@ class BackEnd {
 
   // The same for a file operation: its FileCall says what to do, its FileResult is filled.
   virtual void perform_file(FileRequest& request) = 0;
-  // Returns    why this loop cannot write in FileWay::direct; empty if it can from now on.
+  // Returns    why writes in FileWay::direct go to threads; empty if io_uring takes them.
   [[nodiscard]] virtual std::string prepare_direct_writes() { return "this loop has no io_uring"; }
 
   // If `request` has not begun, it never does, and its ended(false) is called soon (not from here).

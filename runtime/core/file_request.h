@@ -65,15 +65,18 @@ inline constexpr std::size_t kFileActions = static_cast<std::size_t>(FileAction:
 // Returns    the action as errors name it: "write".
 [[nodiscard]] std::string_view to_string(FileAction action);
 
-// How files/log_writer.h opens and writes. With `by_blocks` and `direct`, open fails with
-// EOPNOTSUPP unless the file system overwrites in place.
+// How an operation treats the page cache. With `direct`, open fails with EOPNOTSUPP unless the file
+// system overwrites in place.
 enum class FileWay : std::uint8_t {
   usual,
-  by_blocks,     // so that the page cache has small pages, which are quick to sync later
+  by_blocks,     // obsolete: the same as `usual`
   direct,        // aligned blocks from aligned memory, past the page cache; always synced
   after_direct,  // open fails with EWOULDBLOCK while a direct descriptor or write exists
+  uncached,      // a datasync, after which the file is dropped from the page cache
 };
 inline constexpr std::size_t kFileBlockBytes = 4096;
+
+struct DiskSpace;  // files/disk_space.h
 
 // The arguments of one operation. They refer to the caller's memory.
 struct FileCall {
@@ -93,6 +96,7 @@ struct FileCall {
   bool any_change = false;     // modified: also by a rename, or by setting its times
   bool is_absolute = false;    // follow_links: those of the directories, too
   FileWay way = FileWay::usual;
+  DiskSpace* space = nullptr;  // disk_use: is filled, if it is given
 };
 
 // The result of one operation.

@@ -11,7 +11,9 @@
 #include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/descriptor.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/files/disk_space.h>
 #include <coracle/runtime/files/draft.h>
+#include <coracle/runtime/files/page_cache.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/quote.h>
 
@@ -279,6 +281,13 @@ Task<> File::datasync() {
   co_await perform({.action = FileAction::datasync, .path = &path_, .descriptor = descriptor_});
 }
 
+Task<> drop_from_cache(File& file) {
+  co_await perform({.action = FileAction::datasync,
+                    .path = &file.path(),
+                    .descriptor = file.descriptor(),
+                    .way = FileWay::uncached});
+}
+
 std::string parent_directory(std::string_view path) {
   const std::size_t end = path.find_last_not_of('/');
   if (end == path.npos) return path.empty() ? "." : "/";
@@ -334,6 +343,14 @@ Task<std::string> real_path(std::string_view path) { return follow_all_links(std
 
 Task<std::uint64_t> disk_use(std::string_view path) {
   return perform_on_path(FileAction::disk_use, std::string(path));
+}
+
+Task<DiskSpace> disk_space(std::string path) {
+  DiskSpace space;
+  const std::int64_t percent =
+      co_await perform({.action = FileAction::disk_use, .path = &path, .space = &space});
+  space.used_percent = static_cast<std::uint64_t>(percent);
+  co_return space;
 }
 
 }  // namespace coracle

@@ -14,6 +14,7 @@
 #include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/files/page_cache.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/sleep.h>
@@ -30,9 +31,11 @@ std::size_t in_whole_blocks(std::size_t bytes) {
 }
 
 // Returns    the descriptor, or the negative error if the file cannot be opened in this way.
-Task<int> open_in_way(const std::string& path, FileWay way) {
-  const FileOutcome opened = co_await FileOperation(
-      {.action = FileAction::open, .path = &path, .mode = OpenMode::update, .way = way});
+Task<int> open_direct(const std::string& path) {
+  const FileOutcome opened = co_await FileOperation({.action = FileAction::open,
+                                                     .path = &path,
+                                                     .mode = OpenMode::update,
+                                                     .way = FileWay::direct});
   const int error = opened.result.error;
   if (error == 0) co_return static_cast<int>(opened.result.value);
   if (error == EOPNOTSUPP || error == EINVAL || error == EWOULDBLOCK) co_return -error;
@@ -40,19 +43,37 @@ Task<int> open_in_way(const std::string& path, FileWay way) {
 }
 
 // Returns    false if the disk does not take blocks of this size; then nothing was written.
-Task<bool> write_blocks(const std::string& path, int descriptor, FileWay way,
-                        std::span<const std::byte> blocks, std::uint64_t offset) {
+Task<bool> write_blocks(const std::string& path, int descriptor, std::span<const std::byte> blocks,
+                        std::uint64_t offset) {
   const FileOutcome written = co_await FileOperation({.action = FileAction::write,
                                                       .path = &path,
                                                       .descriptor = descriptor,
                                                       .from = blocks,
                                                       .offset = offset,
                                                       .then_datasync = true,
-                                                      .way = way});
+                                                      .way = FileWay::direct});
   const int error = written.result.error;
   if (error == EINVAL && written.action == FileAction::write) co_return false;
   if (error != 0) throw Error(error, to_string(written.action), path);
   co_return true;
+}
+
+Task<> await_writers(const std::string& path) {
+  constexpr int kLooksPerSecond = 100;
+  for (int looks = 1;; ++looks) {
+    const FileOutcome opened = co_await FileOperation(
+        {.action = FileAction::open, .path = &path, .way = FileWay::after_direct});
+    const int error = opened.result.error;
+    if (error == 0) co_return close_file(static_cast<int>(opened.result.value));
+    if (error != EWOULDBLOCK) throw Error(error, "open", path);
+    if (looks == kLooksPerSecond) {
+      log_warn(
+          "event=waits_for_earlier_write path={} advice=\"the disk has not finished a write of the "
+          "previous process, or another program has locked the file\"",
+          quote(path));
+    }
+    co_await sleep_for(std::chrono::milliseconds(1000 / kLooksPerSecond));
+  }
 }
 
 }  // namespace
@@ -84,12 +105,12 @@ Task<> LogWriter::begin(std::shared_ptr<File> file, std::uint64_t size,
   end_ = content.size();
   std::ranges::copy(content.last(tail_bytes()), buffer_.get());
   if (is_refused_) co_return;
-  obstacle_ = Loop::current().back_end().prepare_direct_writes();
-  if (!obstacle_.empty()) co_return;
-  direct_ = co_await open_in_way(file_->path(), FileWay::direct);
-  if (direct_ == -EOPNOTSUPP) {
+  direct_ = co_await open_direct(file_->path());
+  if (direct_ >= 0) {
+    obstacle_ = Loop::current().back_end().prepare_direct_writes();
+  } else if (direct_ == -EOPNOTSUPP) {
     obstacle_ = "the file system is neither ext4 nor XFS";
-  } else if (direct_ < 0) {
+  } else {
     obstacle_ = "open with O_DIRECT: " + std::generic_category().message(-direct_);
   }
 }
@@ -109,11 +130,10 @@ Task<> LogWriter::append() {
   bool is_written = false;
   if (direct_ >= 0 && offset + blocks.size() <= size_ && blocks.size() <= kDirectBytesMax) {
     std::memset(blocks.data() + used, 0, blocks.size() - used);
-    is_written = co_await write_blocks(file_->path(), direct_, FileWay::direct, blocks, offset);
+    is_written = co_await write_blocks(file_->path(), direct_, blocks, offset);
     if (!is_written) {
       obstacle_ = "the disk refuses direct writes of 4 KiB";
       is_refused_ = true;
-      log_warn("event=gives_up_io_uring reason={}", quote(obstacle_));
       close_direct();
     }
   }
@@ -127,9 +147,7 @@ Task<> LogWriter::write_zeros(std::string path, std::uint64_t from, std::uint64_
                               std::function<bool()> goes_on) {
   end -= end % kFileBlockBytes;
   if (from >= end || !goes_on()) co_return;
-  const bool has_ring = Loop::current().back_end().prepare_direct_writes().empty();
-  const FileWay way = has_ring ? FileWay::direct : FileWay::by_blocks;
-  const int descriptor = co_await open_in_way(path, way);
+  const int descriptor = co_await open_direct(path);
   if (descriptor < 0) co_return;
   const ScopeGuard at_end([descriptor] { close_file(descriptor); });
   const std::size_t step = std::min<std::uint64_t>(kZerosBytes, end - from);
@@ -137,26 +155,14 @@ Task<> LogWriter::write_zeros(std::string path, std::uint64_t from, std::uint64_
   std::memset(zeros.get(), 0, step);
   for (bool works = true; works && from < end && goes_on(); from += step) {
     const std::span<const std::byte> piece(zeros.get(), std::min<std::uint64_t>(step, end - from));
-    works = co_await write_blocks(path, descriptor, way, piece, from);
+    works = co_await write_blocks(path, descriptor, piece, from);
   }
 }
 
-Task<> LogWriter::await_writers(std::string path) {
-  constexpr int kLooksPerSecond = 100;
-  for (int looks = 1;; ++looks) {
-    const FileOutcome opened = co_await FileOperation(
-        {.action = FileAction::open, .path = &path, .way = FileWay::after_direct});
-    const int error = opened.result.error;
-    if (error == 0) co_return close_file(static_cast<int>(opened.result.value));
-    if (error != EWOULDBLOCK) throw Error(error, "open", path);
-    if (looks == kLooksPerSecond) {
-      log_warn(
-          "event=waits_for_earlier_write path={} advice=\"the disk has not finished a write of the "
-          "previous process, or another program has locked the file\"",
-          quote(path));
-    }
-    co_await sleep_for(std::chrono::milliseconds(1000 / kLooksPerSecond));
-  }
+Task<> LogWriter::take_over(std::string path) {
+  co_await await_writers(path);
+  File file = co_await File::open(path, OpenMode::read);
+  co_await drop_from_cache(file);
 }
 
 }  // namespace coracle

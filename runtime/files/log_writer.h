@@ -1,8 +1,8 @@
 // Appends durably to a file whose space is reserved, and which has only zeros after its content.
 //
-// If the loop has an io_uring, and the file system overwrites in place (ext4, XFS), it writes whole
-// blocks directly: the last incomplete block again, the new bytes, and zeros. Otherwise it calls
-// File::write_durably_at(). The file has the same bytes either way.
+// If the file system overwrites in place (ext4, XFS), it writes whole blocks past the page cache,
+// through io_uring or on a thread: the last incomplete block again, the new bytes, and zeros.
+// Otherwise it calls File::write_durably_at(). The file has the same bytes either way.
 //
 // Operations throw, and are canceled, like those of file.h.
 #pragma once
@@ -29,7 +29,7 @@ class LogWriter {
   // From now on it appends to this file of `size` bytes, after `content`. It never grows the file.
   [[nodiscard]] Task<> begin(std::shared_ptr<File> file, std::uint64_t size,
                              std::span<const std::byte> content);
-  // Returns    why it does not write directly; empty if it does.
+  // Returns    why it does not write through io_uring; empty if it does.
   [[nodiscard]] const std::string& obstacle() const { return obstacle_; }
 
   // Returns    the memory for the next append(), of which the caller must set every byte.
@@ -45,9 +45,10 @@ class LogWriter {
   [[nodiscard]] static Task<> write_zeros(std::string path, std::uint64_t from, std::uint64_t end,
                                           std::function<bool()> goes_on);
 
-  // A direct write outlives a process that is killed, and could overwrite those of its successor.
-  //   Returns    when the file has no direct writer, and all of their writes have ended.
-  [[nodiscard]] static Task<> await_writers(std::string path);
+  // To be called before reading a file that an earlier process may have appended to. A direct write
+  // outlives a process that is killed, and so do the pages of a failed sync (page_cache.h).
+  //   Returns    when the file has no direct writer, and reads show what the disk has.
+  [[nodiscard]] static Task<> take_over(std::string path);
 
  private:
   struct Free {

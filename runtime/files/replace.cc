@@ -8,6 +8,7 @@
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
 #include <coracle/runtime/files/draft.h>
+#include <coracle/runtime/files/page_cache.h>
 #include <coracle/runtime/shielded.h>
 
 namespace coracle {
@@ -58,6 +59,11 @@ Task<> reserve(File& file, std::uint64_t size, std::uint64_t wanted) {
 Task<> overwrite_path(std::string path, std::string_view content) {
   File file = co_await File::open(path, OpenMode::create);
   const std::uint64_t size = co_await file.size();
+  try {
+    if (size > 0) co_await drop_from_cache(file);  // an earlier attempt may have failed
+  } catch (const Error& error) {
+    if (error.code() != std::errc::invalid_argument) throw;  // it cannot be synced
+  }
   co_await reserve(file, size, content.size());
   if (!content.empty()) co_await file.write_at(std::as_bytes(std::span(content)), 0);
   if (content.size() < size) co_await file.truncate(content.size());

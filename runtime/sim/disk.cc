@@ -160,7 +160,7 @@ Duration Disk::begin(const FileCall& call) {
 FileResult Disk::perform(const FileCall& call, int pid) {
   CORACLE_CHECK(!held_, "an operation must not end while the disk hangs");
   ++version_;
-  const int error = faults_.decide(call.action, random_);
+  const int error = faults_.decide(call.action, random_, files_->syncs_new_sectors(call, pid));
   FileResult result{.error = error, .value = 0};
   if (error != 0) {
     files_->fail(call, pid);

@@ -38,7 +38,9 @@
 // A failed datasync leaves in each sector what one of the writes had left there, chosen at random,
 // and one of the sizes since the last truncation. The other data stays readable, but no later
 // datasync makes it durable unless its sector is written again: Linux forgets data that it could
-// not write (found with PostgreSQL in 2018). Failing to sync a directory changes nothing.
+// not write (found with PostgreSQL in 2018). If the sector has never reached the disk, not even
+// that helps: writing and syncing it succeeds, and it still has zeros after a power failure, as on
+// ext4 under Linux 6.12. Failing to sync a directory changes nothing.
 #pragma once
 
 #include <cstdint>

@@ -122,7 +122,7 @@ void keep_what_was_written(const Changes& changes, Image& image, Random& random)
 
 }  // namespace
 
-void FileContent::write(std::span<const std::byte> bytes, std::uint64_t offset) {
+void FileContent::write(std::span<const std::byte> bytes, std::uint64_t offset, bool is_direct) {
   if (bytes.empty()) return;
   const std::uint64_t end = offset + bytes.size();
   ContentChange change{.first = offset / kSectorBytes, .size = std::max(cached_.size(), end)};
@@ -137,6 +137,7 @@ void FileContent::write(std::span<const std::byte> bytes, std::uint64_t offset) 
         before == nullptr ? std::make_shared<Sector>() : std::make_shared<Sector>(*before);
     std::copy_n(bytes.begin(), count, version->begin() + static_cast<std::ptrdiff_t>(within));
     change.sectors.push_back(version);
+    if (is_direct) stranded_.erase(index);
     cached_.put(index, std::move(version));
     bytes = bytes.subspan(count);
     offset += count;
@@ -153,6 +154,7 @@ void FileContent::resize(std::uint64_t bytes) {
   cached_.set_size(bytes);
   if (change.cuts) {
     room_.cut(sectors_of(bytes));
+    stranded_.erase(stranded_.lower_bound(sectors_of(bytes)), stranded_.end());
     if (bytes % kSectorBytes != 0) change.sectors.push_back(cached_.sector(change.first));
   }
   record(std::move(change));
@@ -165,6 +167,9 @@ void FileContent::allocate(std::uint64_t offset, std::uint64_t length) {
 
 void FileContent::record(ContentChange change) {
   ++changes_;
+  for (std::size_t i = 0; !stranded_.empty() && i < change.sectors.size(); ++i) {
+    if (stranded_.contains(change.first + i)) change.sectors[i] = nullptr;
+  }
   unsynced_sectors_ += change.sectors.size();
   unsynced_.push_back(std::move(change));
   while (unsynced_sectors_ > kUnsyncedSectorsMax) {
@@ -174,6 +179,16 @@ void FileContent::record(ContentChange change) {
   }
 }
 
+std::vector<std::uint64_t> FileContent::new_sectors() const {
+  std::vector<std::uint64_t> found;
+  for (const ContentChange& change : unsynced_) {
+    for (std::uint64_t at = change.first; at < change.first + change.sectors.size(); ++at) {
+      if (durable_.sector(at) == nullptr && cached_.sector(at) != nullptr) found.push_back(at);
+    }
+  }
+  return found;
+}
+
 void FileContent::sync() {
   keep_all(unsynced_, durable_);
   forget_unsynced();
@@ -181,13 +196,24 @@ void FileContent::sync() {
 
 void FileContent::fail_sync(Random& random) {
   keep_what_was_written(unsynced_, durable_, random);
+  for (const std::uint64_t sector : new_sectors()) stranded_.insert(sector);
+  has_failed_ = true;
   forget_unsynced();
+}
+
+void FileContent::drop_cache() {
+  if (!std::exchange(has_failed_, false)) return;
+  durable_.set_size(cached_.size());  // the size is not in the page cache
+  cached_ = durable_;
+  stranded_.clear();
 }
 
 std::string_view FileContent::lose_power(Random& random) {
   const std::string_view kept = keep_some(unsynced_, durable_, random);
   forget_unsynced();
   cached_ = durable_;
+  has_failed_ = false;
+  stranded_.clear();
   room_.cut(sectors_of(cached_.size()));
   return kept;
 }

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <set>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -28,10 +29,12 @@ class FileContent {
   [[nodiscard]] const Image& cached() const { return cached_; }
   [[nodiscard]] const Image& durable() const { return durable_; }
   [[nodiscard]] const SectorRanges& room() const { return room_; }
+  // Returns    the unsynced sectors that have never reached the disk.
+  [[nodiscard]] std::vector<std::uint64_t> new_sectors() const;
   // Returns    how often the content has changed.
   [[nodiscard]] std::uint64_t changes() const { return changes_; }
 
-  void write(std::span<const std::byte> bytes, std::uint64_t offset);
+  void write(std::span<const std::byte> bytes, std::uint64_t offset, bool is_direct = false);
   void resize(std::uint64_t bytes);
   // Reserves space for these bytes, and grows the file to hold them.
   void allocate(std::uint64_t offset, std::uint64_t length);
@@ -40,6 +43,9 @@ class FileContent {
   void sync();
   // Makes a sync fail: a part of the unsynced changes reaches the disk, and the rest never will.
   void fail_sync(Random& random);
+  // Forgets what failed syncs have left in the cache, so that programs read the durable state.
+  //   Requires   no unsynced changes.
+  void drop_cache();
   // Called on a power failure: the cache is lost.
   //   Returns    which unsynced changes were kept: "none", "all", "first", "sectors"; an empty text
   //              if all were synced.
@@ -55,6 +61,9 @@ class FileContent {
   Image durable_;
   std::deque<ContentChange> unsynced_;  // leads from durable_ to cached_, unless a sync has failed
   std::uint64_t unsynced_sectors_ = 0;
+  bool has_failed_ = false;  // a sync, since the cache was last dropped
+  // Sectors whose first sync has failed. While they are cached, they never reach the disk.
+  std::set<std::uint64_t> stranded_;
   SectorRanges room_;
   std::uint64_t changes_ = 0;
 };

@@ -56,7 +56,7 @@ FileResult DiskFiles::write(const FileCall& call, int pid) {
     write_part(call, pid);
     return FileResult::failed(ENOSPC);
   }
-  content.write(call.from, call.offset);
+  content.write(call.from, call.offset, call.way == FileWay::direct);
   return FileResult::succeeded(static_cast<std::int64_t>(call.from.size()));
 }
 
@@ -74,7 +74,7 @@ void DiskFiles::write_part(const FileCall& call, int pid) {
   const std::uint64_t bytes = (first + sectors) * kSectorBytes - call.offset;
   content.write(
       call.from.first(static_cast<std::size_t>(std::min<std::uint64_t>(bytes, call.from.size()))),
-      call.offset);
+      call.offset, call.way == FileWay::direct);
 }
 
 FileResult DiskFiles::size(int descriptor, int pid) {
@@ -120,15 +120,22 @@ FileResult DiskFiles::allocate(const FileCall& call, int pid) {
   return FileResult::succeeded();
 }
 
-FileResult DiskFiles::datasync(int descriptor, int pid) {
-  const Descriptor* open = find(descriptor, pid);
+FileResult DiskFiles::datasync(const FileCall& call, int pid) {
+  const Descriptor* open = find(call.descriptor, pid);
   if (open == nullptr) return FileResult::failed(EBADF);
   if (open->node->directory) {
     tree_.sync(*open->node);
   } else {
     open->node->content.sync();
+    if (call.way == FileWay::uncached) open->node->content.drop_cache();
   }
   return FileResult::succeeded();
+}
+
+bool DiskFiles::syncs_new_sectors(const FileCall& call, int pid) {
+  if (call.action != FileAction::datasync) return false;
+  const Descriptor* open = find(call.descriptor, pid);
+  return open != nullptr && !open->node->content.new_sectors().empty();
 }
 
 void DiskFiles::close(int descriptor) {

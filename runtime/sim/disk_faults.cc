@@ -27,10 +27,10 @@ void DiskFaultPlan::fail_by_chance(std::optional<FileAction> action, double prob
   if (probability > 0) chances_.emplace(action, Chance{probability, error});
 }
 
-int DiskFaultPlan::decide(FileAction action, Random& random) {
+int DiskFaultPlan::decide(FileAction action, Random& random, bool has_new_sectors) {
   int error = 0;
   for (DiskFault& fault : planned_) {
-    if (!matches(fault.action, action)) continue;
+    if (!matches(fault.action, action) || (fault.only_new_sectors && !has_new_sectors)) continue;
     --fault.nth;
     if (fault.nth == 0 && error == 0) error = fault.error;
   }

@@ -19,6 +19,9 @@ struct DiskFault {
   std::optional<FileAction> action = std::nullopt;  // of any kind, unless set
   int error = EIO;                                  // an errno value
   std::uint64_t nth = 1;
+  // Only a datasync counts that stores a sector for the first time, as on a thin volume that is
+  // full.
+  bool only_new_sectors = false;
 };
 
 // How long operations take. The defaults are those of a good solid-state disk.
@@ -43,7 +46,7 @@ class DiskFaultPlan {
 
   // Called when an operation takes effect: counts it, and decides whether it fails.
   //   Returns    its errno value; 0 if it does not fail.
-  [[nodiscard]] int decide(FileAction action, Random& random);
+  [[nodiscard]] int decide(FileAction action, Random& random, bool has_new_sectors = false);
 
   // Returns    whether a planned fault has occurred.
   [[nodiscard]] bool met() const { return met_; }

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include <coracle/runtime/check.h>
+#include <coracle/runtime/files/disk_space.h>
 
 namespace coracle::sim {
 namespace {
@@ -53,7 +54,10 @@ std::uint64_t remove_below(Tree& tree, Node& directory, std::uint64_t& left) {
 
 FileResult DiskFiles::perform(const FileCall& call, int pid) {
   switch (call.action) {
-    case FileAction::open: return open(*call.path, call.mode, pid);
+    case FileAction::open:
+      // So restarts pass a log from each way of writing to the same way, and to the other.
+      if (call.way == FileWay::direct && pid % 4 >= 2) return FileResult::failed(EOPNOTSUPP);
+      return open(*call.path, call.mode, pid);
     case FileAction::open_below: return open_below(*call.path, *call.to, pid);
     case FileAction::read: return read(call, pid);
     case FileAction::write: return write(call, pid);
@@ -61,7 +65,7 @@ FileResult DiskFiles::perform(const FileCall& call, int pid) {
     case FileAction::modified: return modified(call.descriptor, pid);
     case FileAction::truncate: return truncate(call.descriptor, call.offset, pid);
     case FileAction::allocate: return allocate(call, pid);
-    case FileAction::datasync: return datasync(call.descriptor, pid);
+    case FileAction::datasync: return datasync(call, pid);
     case FileAction::rename: return rename(*call.path, *call.to);
     case FileAction::remove: return remove(*call.path);
     case FileAction::remove_tree:
@@ -73,7 +77,7 @@ FileResult DiskFiles::perform(const FileCall& call, int pid) {
     case FileAction::sync_directory: return sync_directory(*call.path);
     case FileAction::exists: return exists(*call.path);
     case FileAction::follow_links: return follow_links(*call.path, *call.text);
-    case FileAction::disk_use: return disk_use(*call.path);
+    case FileAction::disk_use: return disk_use(*call.path, call.space);
     case FileAction::lock: return lock(*call.path, pid);
   }
   return FileResult::failed(ENOSYS);
@@ -83,7 +87,9 @@ void DiskFiles::fail(const FileCall& call, int pid) {
   if (call.action == FileAction::write) write_part(call, pid);
   if (call.action == FileAction::datasync) {
     Descriptor* open = find(call.descriptor, pid);
-    if (open != nullptr) open->node->content.fail_sync(random_);
+    if (open == nullptr) return;
+    open->node->content.fail_sync(random_);
+    if (call.way == FileWay::direct) open->node->content.drop_cache();
   }
 }
 
@@ -106,6 +112,7 @@ std::string_view DiskFiles::interrupt(const FileCall& call, int pid) {
   std::string text;
   alone.names = &names;
   alone.text = &text;
+  alone.space = nullptr;
   if (call.action == FileAction::read) return "all";
   const FileResult result = perform(alone, pid);
   if (gives_descriptor(call.action) && result.error == 0) close(static_cast<int>(result.value));
@@ -262,11 +269,13 @@ FileResult DiskFiles::sync_directory(const std::string& path) {
   return FileResult::succeeded();
 }
 
-FileResult DiskFiles::disk_use(const std::string& path) const {
+FileResult DiskFiles::disk_use(const std::string& path, DiskSpace* space) const {
   if (exists(path).value == 0) return FileResult::failed(ENOENT);
   if (!capacity_) return FileResult::succeeded(0);
   const std::uint64_t free = free_sectors();
   const std::uint64_t used = used_sectors();
+  if (space != nullptr)
+    *space = {.used_bytes = used * kSectorBytes, .free_bytes = free * kSectorBytes};
   if (free == 0) return FileResult::succeeded(100);
   return FileResult::succeeded(static_cast<std::int64_t>(100 * used / (used + free)));
 }

@@ -22,6 +22,8 @@ class DiskFiles {
   explicit DiskFiles(Random& random) : random_(random) {}
 
   FileResult perform(const FileCall& call, int pid);
+  // Returns    whether it is a datasync that stores a sector for the first time.
+  [[nodiscard]] bool syncs_new_sectors(const FileCall& call, int pid);
   // Applies the partial effects of an operation that fails because of the disk.
   void fail(const FileCall& call, int pid);
   // Applies the partial effects of an operation whose process dies during it.
@@ -61,7 +63,7 @@ class DiskFiles {
   FileResult sync_directory(const std::string& path);
   [[nodiscard]] FileResult exists(const std::string& path) const;
   FileResult follow_links(const std::string& path, std::string& target) const;
-  [[nodiscard]] FileResult disk_use(const std::string& path) const;
+  [[nodiscard]] FileResult disk_use(const std::string& path, DiskSpace* space) const;
 
   // ---- By descriptor: disk_descriptors.cc ----
   // Returns    the open descriptor of that process; nullptr if it has no such descriptor.
@@ -76,7 +78,7 @@ class DiskFiles {
   FileResult modified(int descriptor, int pid);
   FileResult truncate(int descriptor, std::uint64_t bytes, int pid);
   FileResult allocate(const FileCall& call, int pid);
-  FileResult datasync(int descriptor, int pid);
+  FileResult datasync(const FileCall& call, int pid);
   // Return     how many sectors are free, and how many are used.
   [[nodiscard]] std::uint64_t free_sectors() const;
   [[nodiscard]] std::uint64_t used_sectors() const;

@@ -128,11 +128,6 @@ void SimBackEnd::perform_file(FileRequest& request) {
   queue(std::make_unique<PoolWork>(*this, request));
 }
 
-// So each restart passes a log from one way of writing to the other.
-std::string SimBackEnd::prepare_direct_writes() {
-  return process_.pid() % 2 == 1 ? "" : "every second simulated process has no io_uring";
-}
-
 void SimBackEnd::queue(std::unique_ptr<PoolWork> work) {
   pool_.push_back(std::move(work));
   begin_queued();

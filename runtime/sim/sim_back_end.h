@@ -74,7 +74,6 @@ class SimBackEnd final : public BackEnd {
   [[nodiscard]] std::unique_ptr<SignalWatch> watch_signal(int number, SignalSink& sink) override;
   void perform_blocking(BlockingRequest& request) override;
   void perform_file(FileRequest& request) override;
-  [[nodiscard]] std::string prepare_direct_writes() override;
   void cancel(Request& request) override;
   bool abandon(Request& request) override;
   void close_file(int descriptor) noexcept override;

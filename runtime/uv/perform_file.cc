@@ -18,6 +18,8 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include <coracle/runtime/files/disk_space.h>
+
 namespace coracle::uv {
 namespace {
 
@@ -83,7 +85,6 @@ int set_way([[maybe_unused]] int descriptor, FileWay way) {
   struct statfs system{};
   if (::fstatfs(descriptor, &system) == 0 &&
       (system.f_type == EXT4_SUPER_MAGIC || system.f_type == XFS_SUPER_MAGIC)) {
-    if (way == FileWay::by_blocks) return 0;
     const bool is_direct = way == FileWay::direct;
     if (::flock(descriptor, (is_direct ? LOCK_EX : LOCK_SH) | LOCK_NB) != 0) return errno;
     return is_direct ? judge(::fcntl(descriptor, F_SETFL, O_DIRECT)).error
@@ -95,7 +96,8 @@ int set_way([[maybe_unused]] int descriptor, FileWay way) {
 
 FileResult open(const FileCall& call) {
   const FileResult opened = open(*call.path, call.mode, call.allows_pipe);
-  if (opened.error != 0 || call.way == FileWay::usual) return opened;
+  const bool has_way = call.way == FileWay::direct || call.way == FileWay::after_direct;
+  if (opened.error != 0 || !has_way) return opened;
   const int error = set_way(static_cast<int>(opened.value), call.way);
   if (error == 0) return opened;
   ::close(static_cast<int>(opened.value));
@@ -155,14 +157,12 @@ FileResult read(int descriptor, std::span<std::byte> into, std::uint64_t offset)
   return judge(static_cast<std::int64_t>(done));
 }
 
-FileResult write(int descriptor, std::span<const std::byte> from, std::uint64_t offset,
-                 FileWay way = FileWay::usual) {
-  const std::size_t step = way == FileWay::by_blocks ? kFileBlockBytes : from.size();
+FileResult write(int descriptor, std::span<const std::byte> from, std::uint64_t offset) {
   std::size_t done = 0;
   while (done < from.size()) {
     const ssize_t count = retried([&] {
       if (offset == kNoOffset) return ::write(descriptor, from.data() + done, from.size() - done);
-      return ::pwrite(descriptor, from.data() + done, std::min(step, from.size() - done),
+      return ::pwrite(descriptor, from.data() + done, from.size() - done,
                       static_cast<off_t>(offset + done));
     });
     if (count < 0) return judge(count);
@@ -202,11 +202,14 @@ FileResult allocate(int descriptor, std::uint64_t offset, std::uint64_t length) 
   return grow(descriptor, offset + length);
 }
 
-FileResult datasync(int descriptor) {
+FileResult datasync(int descriptor, [[maybe_unused]] FileWay way) {
 #if defined(__APPLE__)
   return judge(retried([&] { return ::fcntl(descriptor, F_FULLFSYNC); }));
 #else
-  return judge(retried([&] { return ::fdatasync(descriptor); }));
+  const FileResult synced = judge(retried([&] { return ::fdatasync(descriptor); }));
+  // It is only advice: where it is refused, as by a filter of system calls, nothing else helps.
+  if (way == FileWay::uncached) ::posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED);
+  return synced;
 #endif
 }
 
@@ -298,11 +301,14 @@ FileResult follow_links(const FileCall& call) {
 }
 
 // Rounds up, as df does. Space reserved for the superuser counts neither as used nor as free.
-FileResult disk_use(const std::string& path) {
+FileResult disk_use(const std::string& path, DiskSpace* space) {
   struct statvfs status{};
   if (retried([&] { return ::statvfs(path.c_str(), &status); }) != 0) return judge(-1);
   const std::uint64_t used = status.f_blocks - status.f_bfree;
   const std::uint64_t all = used + status.f_bavail;
+  if (space != nullptr)
+    *space = {.used_bytes = used * status.f_frsize,
+              .free_bytes = status.f_bavail * status.f_frsize};
   if (all == 0) return judge(0);  // a file system without a size, e.g. /proc
   return judge(static_cast<std::int64_t>((100 * used + all - 1) / all));
 }
@@ -344,14 +350,14 @@ FileResult perform_file(const FileCall& call) noexcept {
     case FileAction::open: return open(call);
     case FileAction::open_below: return open_below(*call.path, *call.to);
     case FileAction::read: return read(call.descriptor, call.into, call.offset);
-    case FileAction::write: return write(call.descriptor, call.from, call.offset, call.way);
+    case FileAction::write: return write(call.descriptor, call.from, call.offset);
     case FileAction::size: return size(call.descriptor);
     case FileAction::modified: return modified(call.descriptor, call.any_change);
     case FileAction::truncate:
       return judge(
           retried([&] { return ::ftruncate(call.descriptor, static_cast<off_t>(call.offset)); }));
     case FileAction::allocate: return allocate(call.descriptor, call.offset, call.length);
-    case FileAction::datasync: return datasync(call.descriptor);
+    case FileAction::datasync: return datasync(call.descriptor, call.way);
     case FileAction::rename: return judge(::rename(call.path->c_str(), call.to->c_str()));
     case FileAction::remove: return remove(*call.path);
     case FileAction::remove_tree: return remove_tree(*call.path);
@@ -362,7 +368,7 @@ FileResult perform_file(const FileCall& call) noexcept {
     case FileAction::sync_directory: return sync_directory(*call.path);
     case FileAction::exists: return exists(*call.path);
     case FileAction::follow_links: return follow_links(call);
-    case FileAction::disk_use: return disk_use(*call.path);
+    case FileAction::disk_use: return disk_use(*call.path, call.space);
     case FileAction::lock: return lock(*call.path);
   }
   return {.error = ENOSYS, .value = 0};

@@ -162,8 +162,7 @@ void UvBackEnd::poll(TimePoint earliest, bool may_wait) {
   if (!may_wait && loop_->pass_ended() - polled_ < kBusyInterval) return;
   polled_ = loop_->pass_ended();
   output_pipe_.look(/*is_busy=*/!may_wait, loop_->pass_ended());
-  if (ring_ != nullptr && ring_->retry())
-    earliest = std::min(earliest, now() + std::chrono::milliseconds(1));
+  if (ring_ != nullptr && ring_->report()) may_wait = false;
   set_timer(earliest);
   const bool has_news = polls_.report_closed();
   uv_run(&uv_loop_, may_wait && !has_news ? UV_RUN_ONCE : UV_RUN_NOWAIT);

@@ -7,6 +7,7 @@
 #include <poll.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstdlib>
 #include <optional>
@@ -30,6 +31,10 @@ struct Liburing {
     return reinterpret_cast<Function*>(own != nullptr ? own : ::dlsym(library, name));
   }
 
+  [[nodiscard]] bool is_complete() const {
+    return init != nullptr && exit != nullptr && submit != nullptr && peek != nullptr;
+  }
+
   void* library = ::dlopen("liburing.so.2", RTLD_NOW);
   decltype(io_uring_queue_init)* init = find<decltype(io_uring_queue_init)>("io_uring_queue_init");
   decltype(io_uring_queue_exit)* exit = find<decltype(io_uring_queue_exit)>("io_uring_queue_exit");
@@ -43,6 +48,14 @@ const Liburing& liburing() {
   return loaded;
 }
 
+// With these, the kernel, a security module or a sandbox refuses a request; they report no failure
+// of a disk. A thread then makes the whole direct write again, and finds any error that lasts.
+bool is_of_the_ring(int error) {
+  constexpr std::array kErrors{EACCES, EAGAIN, EBADF,  EBUSY,  ECANCELED,  EFAULT,
+                               EINTR,  EINVAL, ENOMEM, ENOSYS, EOPNOTSUPP, EPERM};
+  return std::ranges::count(kErrors, error) > 0;
+}
+
 class KernelRing final : public WriteRing, private PollSink {
  public:
   explicit KernelRing(WorkerThreads& threads) : threads_(threads) {}
@@ -51,23 +64,24 @@ class KernelRing final : public WriteRing, private PollSink {
     if (is_open_) liburing().exit(&ring_);
   }
 
-  // Returns    0, or an errno value.
-  int start(Polls& polls) {
-    if (const int code = liburing().init(kWritesMax, &ring_, 0); code < 0) return -code;
+  // Returns    the obstacle; empty if there is none.
+  std::string start(Polls& polls) {
+    if (const int code = liburing().init(kWritesMax, &ring_, 0); code < 0)
+      return "io_uring_setup: " + std::generic_category().message(-code);
     is_open_ = true;
-    if ((ring_.features & IORING_FEAT_NATIVE_WORKERS) == 0) return ENOSYS;  // before Linux 5.12
+    if ((ring_.features & IORING_FEAT_NATIVE_WORKERS) == 0) return "Linux is older than 5.12";
+    // The inline functions read fields that the library fills only from that version on.
+    if (io_uring_sq_space_left(&ring_) == 0) return "liburing.so.2 is older than 2.3";
     if (const int error = poll_.open(polls, ring_.ring_fd, Poll::Owner::somebody_else))
-      return error;
+      return "poll an io_uring: " + std::generic_category().message(error);
     poll_.set_sink(*this);
     poll_.watch(/*readable=*/true, /*writable=*/false);
-    return 0;
+    return {};
   }
 
   void perform(FileRequest& request) override {
     if (is_refused_ || forks() != forks_ || writes_.size() == kWritesMax)
       return threads_.perform(request);
-    writes_.push_back({.request = &request, .began = now()});
-    request.ticket = static_cast<WriteRing*>(this);
     const FileCall& call = request.call;
     io_uring_sqe* const entry = io_uring_get_sqe(&ring_);
     io_uring_prep_write(entry, call.descriptor, call.from.data(),
@@ -77,14 +91,18 @@ class KernelRing final : public WriteRing, private PollSink {
     // for the journal, as long as the disk stalls.
     io_uring_sqe_set_flags(entry, IOSQE_ASYNC);
     io_uring_sqe_set_data(entry, &request);
-    ++unsubmitted_;
-    submit();
+    const TimePoint began = now();
+    if (const int count = liburing().submit(&ring_); count != 1) {
+      give_up(count < 0 ? -count : EAGAIN);  // so no later call submits this entry
+      return threads_.perform(request);
+    }
+    writes_.push_back({.request = &request, .began = began});
+    request.ticket = static_cast<WriteRing*>(this);
   }
 
   bool abandon(Request& request) override {
     const auto write = std::ranges::find(writes_, &request, &Write::request);
     while (!write->result && forks() == forks_) {
-      submit();
       pollfd completions{.fd = ring_.ring_fd, .events = POLLIN, .revents = 0};
       ::poll(&completions, 1, 1);
       collect();
@@ -93,9 +111,15 @@ class KernelRing final : public WriteRing, private PollSink {
     return true;
   }
 
-  bool retry() override {
-    submit();
-    return report() || unsubmitted_ > 0;
+  bool report() override {
+    for (bool any = false;; any = true) {
+      const auto place =
+          std::ranges::find_if(writes_, [](const Write& each) { return each.result.has_value(); });
+      if (place == writes_.end()) return any;
+      const Write write = *place;
+      writes_.erase(place);
+      finish(*write.request, write.result.value_or(0), now() - write.began);
+    }
   }
 
   std::size_t lose_all() override {
@@ -120,18 +144,6 @@ class KernelRing final : public WriteRing, private PollSink {
     report();
   }
 
-  void submit() {
-    if (unsubmitted_ == 0) return;
-    const int count = liburing().submit(&ring_);
-    if (count >= 0) {
-      unsubmitted_ -= static_cast<std::size_t>(count);
-    } else if (count != -EAGAIN && count != -EINTR) {
-      give_up(-count);
-      for (Write& write : std::span(writes_).last(std::exchange(unsubmitted_, 0)))
-        write.result = -ECANCELED;
-    }
-  }
-
   // For good: each further attempt to start a thread would take the kernel 80 ms.
   void give_up(int error) {
     if (std::exchange(is_refused_, true)) return;
@@ -148,20 +160,8 @@ class KernelRing final : public WriteRing, private PollSink {
     }
   }
 
-  // Returns    whether any has ended.
-  bool report() {
-    for (bool any = false;; any = true) {
-      const auto place =
-          std::ranges::find_if(writes_, [](const Write& each) { return each.result.has_value(); });
-      if (place == writes_.end()) return any;
-      const Write write = *place;
-      writes_.erase(place);
-      finish(*write.request, write.result.value_or(0), now() - write.began);
-    }
-  }
-
   void finish(FileRequest& request, int result, Duration took) {
-    if (result == -ECANCELED || result == -EAGAIN) {  // not begun: the kernel got no thread, say
+    if (is_of_the_ring(-result)) {
       give_up(-result);
       threads_.perform(request);
       return;
@@ -179,7 +179,6 @@ class KernelRing final : public WriteRing, private PollSink {
   bool is_refused_ = false;
   Poll poll_;
   std::vector<Write> writes_;
-  std::size_t unsubmitted_ = 0;  // the last of them
 };
 
 }  // namespace
@@ -190,14 +189,14 @@ std::unique_ptr<WriteRing> WriteRing::open(Polls& polls, WorkerThreads& threads,
   auto ring = std::make_unique<KernelRing>(threads);
   if (setting != nullptr && std::string_view(setting) == "0") {
     obstacle = "CORACLE_IO_URING is 0";
-  } else if (liburing().init == nullptr) {
-    obstacle = "liburing.so.2 is not installed";
-  } else if (const int error = ring->start(polls)) {
-    obstacle = "io_uring_setup: " + std::generic_category().message(error);
+  } else if (liburing().library == nullptr) {
+    obstacle = "liburing.so.2 is not installed, or cannot be loaded";
+  } else if (!liburing().is_complete()) {
+    obstacle = "liburing.so.2 lacks a function";
   } else {
-    return ring;
+    obstacle = ring->start(polls);
   }
-  return nullptr;
+  return obstacle.empty() ? std::move(ring) : nullptr;
 }
 
 }  // namespace coracle::uv

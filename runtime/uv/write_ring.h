@@ -25,9 +25,9 @@ class WriteRing {
   // As in BackEnd. While the ring has a request, it is its ticket. None can be canceled.
   virtual void perform(FileRequest& request) = 0;
   virtual bool abandon(Request& request) = 0;
-  // Submits what the kernel had no memory for.
-  //   Returns    whether to call it again soon.
-  virtual bool retry() = 0;
+  // Ends the requests whose results abandon() has come across.
+  //   Returns    whether there were any.
+  virtual bool report() = 0;
   // After a fork(): ends the requests of the parent process as lost. Then it can only be destroyed.
   //   Returns    how many there were.
   virtual std::size_t lose_all() = 0;

@@ -27,6 +27,8 @@ case_zeros() {
   sleep 3  # the rest of that write fails, too, and the server may try again
   free_pool_after_failure
   is_running || fail "the server has ended: $(tail -n 1 /log)"
+  grep -q event=disk_is_full /log || fail "the server has not logged the failure"
+  await "the next segment" grep -q event=disk_has_space_again /log
   for number in $(seq 15); do store large 1000000; done  # into the blocks whose zeros have failed
 }
 

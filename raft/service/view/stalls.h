@@ -67,6 +67,7 @@ class StallingStorage final : public raft::Storage {
   [[nodiscard]] std::uint64_t used_percent() const override { return inner_.used_percent(); }
   [[nodiscard]] Task<> reserve() override { return inner_.reserve(); }
   [[nodiscard]] bool needs_reserve() const override { return inner_.needs_reserve(); }
+  void set_database_reserve(std::uint64_t bytes) override { inner_.set_database_reserve(bytes); }
 
  private:
   raft::Storage& inner_;

@@ -261,6 +261,7 @@ std::optional<FileAction> read_action(Words& words) {
 DiskFault read_disk_fault(Words& words) {
   DiskFault fault;
   fault.action = read_action(words);
+  fault.only_new_sectors = fault.action == FileAction::datasync && words.take("new");
   while (const std::optional<Comparison> given = words.comparison()) {
     if (given->name == "nth") {
       fault.nth = words.number_of(given->value);
@@ -414,7 +415,7 @@ constexpr std::array<Statement, 23> kFaultStatements = {{
      parse_apply},
     {"clock", "clock A rate=1.5 | clock A jump=1s | clock A time_of_day=+5s|-5s", parse_clock},
     {"disk",
-     "disk A fail datasync|write|any|... [nth=N] [error=EIO|ENOSPC] | disk A slow 50ms | "
+     "disk A fail datasync [new]|write|any|... [nth=N] [error=EIO|ENOSPC] | disk A slow 50ms | "
      "disk A hold | release | full | heal | flip BYTE   (of hard_state) | flip log BYTE   (of its "
      "first segment) | flip snapshot BYTE   (of its newest one) | disk A lost   (its next start "
      "finds an empty directory) | copied   (also "

@@ -23,15 +23,20 @@ int plan_number = 0;
 DiskFault planned_fault;
 std::vector<std::string> calls_since_plan;
 
-// Records a call, and returns the fault that is planned for it. A planned hold waits here, if it
-// may.
-DiskFault::Kind note(std::string call, bool may_wait = true) {
+// Records a call, and returns the fault that is planned for it. A planned hold waits here.
+DiskFault::Kind note(std::string call) {
   std::unique_lock lock(plan_mutex);
   calls_since_plan.push_back(std::move(call));
   if (static_cast<int>(calls_since_plan.size()) != planned_fault.nth) return DiskFault::Kind::none;
-  if (planned_fault.kind != DiskFault::Kind::hold || !may_wait) return planned_fault.kind;
+  if (planned_fault.kind != DiskFault::Kind::hold) return planned_fault.kind;
   planned_anew.wait(lock, [plan = plan_number] { return plan_number != plan; });
   return DiskFault::Kind::none;
+}
+
+[[maybe_unused]] bool holds_one_of_next(int calls) {
+  const std::lock_guard lock(plan_mutex);
+  const int ahead = planned_fault.nth - static_cast<int>(calls_since_plan.size());
+  return planned_fault.kind == DiskFault::Kind::hold && ahead > 0 && ahead <= calls;
 }
 
 // Carries out a fault, except for the part that only a write can do.
@@ -79,24 +84,15 @@ int fdatasync(int descriptor) {
 }
 
 #if __has_include(<liburing.h>)
-// The loop calls it, and must not wait. So a request on hold is refused, and comes again.
+// The loop calls it, and must not wait. So a request on hold is refused, and goes to a thread.
 int io_uring_submit(io_uring* ring) {
   using namespace coracle::raft;
-  static int holding_plan = -1;
-  if (holding_plan == plan_number) return -EAGAIN;
-  if (std::exchange(holding_plan, -1) < 0) {
-    io_uring_sqe& request = ring->sq.sqes[ring->sq.sqe_head & *ring->sq.kring_mask];
-    DiskFault::Kind fault =
-        note("write " + std::to_string(request.len) + " @" + std::to_string(request.off),
-             /*may_wait=*/false);
-    if (fault == DiskFault::Kind::none && (request.rw_flags & RWF_DSYNC) != 0)
-      fault = note("sync", /*may_wait=*/false);
-    if (fails(fault)) request.len = 0;
-    if (fault == DiskFault::Kind::hold) {
-      holding_plan = plan_number;
-      return -EAGAIN;
-    }
-  }
+  if (holds_one_of_next(2)) return -EAGAIN;
+  io_uring_sqe& request = ring->sq.sqes[ring->sq.sqe_head & *ring->sq.kring_mask];
+  DiskFault::Kind fault =
+      note("write " + std::to_string(request.len) + " @" + std::to_string(request.off));
+  if (fault == DiskFault::Kind::none && (request.rw_flags & RWF_DSYNC) != 0) fault = note("sync");
+  if (fails(fault)) request.len = 0;
   static void* const real = ::dlsym(::dlopen("liburing.so.2", RTLD_NOW), "io_uring_submit");
   return reinterpret_cast<int (*)(io_uring*)>(real)(ring);
 }

@@ -176,6 +176,48 @@ TEST(DiskLogTest, SurvivesAFailedSyncBehindACrash) {
   }
 }
 
+// D3: as on a thin volume. The error of a batch ends the server; with that of a new segment, it
+// goes on. Either way, all that it stores afterwards must survive a power failure.
+TEST(DiskLogTest, SurvivesALossOfPowerLongAfterEachFailedSync) {
+  for (std::uint64_t seed = 1; seed <= 400; ++seed) {
+    SCOPED_TRACE("seed " + std::to_string(seed));
+    LogServer server(seed, 40);
+    if (seed % 4 < 2) {  // the next process writes through the page cache
+      server.host.crash();
+      server.host.restart();
+    }
+    server.host.disk().fail({.action = FileAction::datasync, .error = ENOSPC, .nth = 1 + seed / 8});
+    server.run_lives(2);
+    server.host.disk().heal();
+    server.host.crash_machine();
+    server.host.restart();
+    server.run();
+    EXPECT_EQ(server.failure, "");
+    if (testing::Test::HasFailure()) break;
+  }
+}
+
+TEST(DiskLogTest, ASegmentWhoseZerosFailIsDeletedAndMadeAgain) {
+  sim::Simulation world(1);
+  sim::Host& host = world.add_host("a");
+  host.start([&]() -> Task<> {
+    co_await make_directory("/data");
+    DiskLog log = co_await DiskLog::open("/data", kNewServer, {.segment_bytes = 64 << 10});
+    const Entry entry{.term = 1, .data = std::vector<std::byte>(20'000, std::byte{5})};
+    const std::vector<Change> one = appended(1, entry);
+    co_await log.append(one, kServer);
+    host.disk().fail({.action = FileAction::datasync, .error = ENOSPC, .nth = 2});
+    co_await log.reserve();
+    EXPECT_EQ(log.space(), Space::low);
+    EXPECT_EQ(host.disk().list("/data/log").size(), 1U);
+    co_await log.reserve();
+    EXPECT_EQ(log.space(), Space::enough);
+    EXPECT_EQ(host.disk().list("/data/log").size(), 2U);
+  });
+  world.run();
+  EXPECT_EQ(host.failure(), nullptr);
+}
+
 // D3, B56: no second attempt, even if the disk would work again.
 TEST(DiskLogTest, AFailureIsFatalForGood) {
   for (const FileAction action : {FileAction::write, FileAction::datasync}) {
@@ -260,7 +302,8 @@ std::size_t zeros_for(std::size_t batch_bytes, Duration pause) {
   int batches = 0;
   host.disk().observe([&](std::uint64_t, const FileCall& call) {
     host.disk().set_delays({});
-    if (call.action != FileAction::write || !call.path->ends_with("3.log")) return;
+    if (call.action != FileAction::write || call.path->find("3.log") == call.path->npos) return;
+    if (call.offset == 0) return;  // the header
     if (std::ranges::any_of(call.from, [](std::byte each) { return each != std::byte{0}; })) {
       ++batches;
       return;

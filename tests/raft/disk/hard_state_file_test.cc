@@ -90,7 +90,8 @@ TEST(HardStateFileTest, SavesWithOneWriteAndRecoversBeforeItSpeaks) {
     }
     plan_fault({});
     HardStateFile storage = co_await HardStateFile::open(directory, 3);
-    EXPECT_EQ(calls_of_storage(), (Calls{"write 4096 @4096", "sync",  // the recovered record's copy
+    EXPECT_EQ(calls_of_storage(), (Calls{"sync",  // before it leaves the page cache
+                                         "write 4096 @4096", "sync",  // the recovered record's copy
                                          "write 4096 @0", "sync",     // the record itself
                                          "sync directory"}));
     EXPECT_EQ(storage.hard_state(), (HardState{.term = 5, .vote = 2}));
@@ -240,7 +241,8 @@ TEST(HardStateFileTest, AFileOfTheFirstReleaseIsReplacedAsAWhole) {
       EXPECT_EQ(storage.record().incarnation.start, 5U);
       EXPECT_EQ(storage.record().first_release, (FirstRelease{.cluster = 7, .directory = 99}));
     }
-    EXPECT_EQ(calls_of_storage(), (Calls{"write 16384 @0", "sync", "rename", "sync directory"}));
+    EXPECT_EQ(calls_of_storage(),
+              (Calls{"sync", "write 16384 @0", "sync", "rename", "sync directory"}));
     HardStateFile again = co_await HardStateFile::open(directory, 3);
     EXPECT_EQ(again.hard_state(), voted);
     EXPECT_EQ(again.record().first_release, (FirstRelease{.cluster = 7, .directory = 99}));

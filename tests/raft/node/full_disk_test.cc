@@ -65,6 +65,22 @@ TEST(FullDisk, IsKnownWhileThereIsSpaceForWhatWasAccepted) {
   });
 }
 
+TEST(FullDisk, ComesEarlierIfTheNextSegmentWouldTakeTheReserveOfADatabase) {
+  sim::Simulation world(1);
+  sim::Host& host = world.add_host("a");
+  run_on_host(world, host, [&]() -> Task<> {
+    co_await make_directory("/data");
+    DiskLog log = co_await DiskLog::open("/data", kNewServer, kSmall);
+    host.disk().set_capacity(2 * kSmall.segment_bytes + 700);
+    log.set_database_reserve(1 << 20);
+    for (int i = 0; i < 3; ++i) co_await append_tenth(log);
+    EXPECT_EQ(log.space(), Space::low);
+    log.set_database_reserve(0);
+    co_await log.reserve();
+    EXPECT_EQ(log.space(), Space::enough);
+  });
+}
+
 // A large write can end while reserve() is still busy with something else.
 TEST(FullDisk, IsNotAssumedBeforeASegmentCouldNotBeMade) {
   sim::Simulation world(1);

@@ -1,9 +1,20 @@
 // A single server whose state machine is durable. Scenarios test clusters. (R12)
 #include <coracle/raft/durable_state_machine.h>
+#include <coracle/runtime/combinators.h>
+#include <coracle/runtime/file.h>
 #include "tests/raft/service/service_world.h"
 
 namespace coracle::raft {
 namespace {
+
+struct RowsImage final : StateImage {
+  explicit RowsImage(int count) : rows(count) {}
+  Task<> write(SnapshotWriter& out) override {
+    const std::string row(100'000, 'x');
+    for (int i = 0; i < rows; ++i) co_await out.write(row);
+  }
+  int rows;
+};
 
 // Outlives its server. Each command sets a timer, with itself as the timer's command.
 struct MemoryDatabase final : DurableStateMachine {
@@ -15,7 +26,15 @@ struct MemoryDatabase final : DurableStateMachine {
     co_return std::vector<SharedBytes>(commands.size());
   }
   Task<std::vector<SharedBytes>> load_progress() override { co_return records; }
+  Task<std::unique_ptr<StateImage>> image() override {
+    if (image_rows == 0) co_return nullptr;
+    co_return std::make_unique<RowsImage>(image_rows);
+  }
   Task<> commit(const ApplyProgress& progress) override {
+    if (is_full) {
+      co_await sleep_for(100ms);
+      throw std::runtime_error("database or disk is full");
+    }
     if (progress.replaces) records.clear();
     records.insert(records.end(), progress.records.begin(), progress.records.end());
     checkpoints += progress.replaces ? 1 : 0;
@@ -27,6 +46,8 @@ struct MemoryDatabase final : DurableStateMachine {
   }
 
   std::vector<SharedBytes> records;
+  int image_rows = 0;  // of 100 kB each
+  bool is_full = false;
   int checkpoints = 0;
   int commits = 0;
   SharedBytes event;           // that each command publishes
@@ -144,6 +165,79 @@ TEST_F(ServerWithDatabase, KeepsIdempotencyKeysInReceiptsAndCheckpoints) {
     ASSERT_EQ(serve(write), "");
   }
   EXPECT_GE(database_.checkpoints, 2);
+}
+
+Task<std::string> outcome_of_command(Node& node) {
+  try {
+    co_await node.propose(SharedBytes("x"));
+  } catch (const Error& error) {
+    co_return error.code().message();
+  }
+  co_return "done";
+}
+
+// On a volume of 64 MiB, the reserve is 8 MiB.
+Task<> leave_free(coracle::sim::Disk& disk, std::uint64_t mebibytes) {
+  disk.set_capacity(64 << 20);
+  File others = co_await File::open("/others", OpenMode::replace);
+  co_await others.allocate(0, (64 - mebibytes) << 20);
+  co_await sleep_for(1100ms);
+}
+
+TEST_F(ServerWithDatabase, RefusesCommandsBeforeItsVolumeIsFullAndGoesOnReading) {
+  const auto fill = [&](Node& node) -> Task<> {
+    co_await leave_free(host_.disk(), 9);
+    std::string outcome = co_await outcome_of_command(node);
+    EXPECT_EQ(outcome, "done");
+    co_await leave_free(host_.disk(), 7);
+    outcome = co_await outcome_of_command(node);
+    EXPECT_EQ(outcome, "No space left on device");
+    co_await node.read_barrier();
+  };
+  ASSERT_EQ(serve(fill), "");
+  const auto after_restart = [&](Node& node) -> Task<> {
+    co_await node.read_barrier();
+    std::string outcome = co_await outcome_of_command(node);
+    EXPECT_EQ(outcome, "No space left on device");
+    co_await leave_free(host_.disk(), 20);
+    outcome = co_await outcome_of_command(node);
+    EXPECT_EQ(outcome, "done");
+    EXPECT_EQ(node.status().timers, 2U);
+  };
+  EXPECT_EQ(serve(after_restart), "");
+}
+
+TEST_F(ServerWithDatabase, GivesUpASnapshotThatWouldTakeTheReserve) {
+  database_.image_rows = 100;
+  const auto take = [&](Node& node) -> Task<> {
+    co_await leave_free(host_.disk(), 12);
+    co_await node.take_snapshot();
+  };
+  const std::string error = serve(take);
+  EXPECT_TRUE(mentions(error, "the rest of the space is for the database")) << error;
+  EXPECT_TRUE(host_.disk().list("/data/snapshots").empty());
+}
+
+TEST_F(ServerWithDatabase, EndsAtAFailedCommitAndNobodyReadsItsCommand) {
+  bool has_read = false;
+  const auto fail = [&](Node& node) -> Task<> {
+    database_.is_full = true;
+    const auto read = [&]() -> Task<> {
+      co_await sleep_for(50ms);
+      co_await node.read_state([&] { has_read = true; });
+    };
+    co_await when_all(outcome_of_command(node), read());
+  };
+  const std::string error = serve(fail);
+  EXPECT_TRUE(mentions(error, "database or disk is full") && mentions(error, "free some space"))
+      << error;
+  EXPECT_FALSE(has_read);
+  database_.is_full = false;
+  const auto after_restart = [](Node& node) -> Task<> {
+    co_await node.read_barrier();
+    EXPECT_EQ(node.status().timers, 1U);
+  };
+  EXPECT_EQ(serve(after_restart), "");
 }
 
 }  // namespace

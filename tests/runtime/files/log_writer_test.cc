@@ -86,14 +86,14 @@ class LogWriterTest : public testing::Test {
 
 // Allows an io_uring_enter() that waits for completions: libuv 1.45 and later make that call on
 // their own ring, and abort if it fails.
-void refuse_system_call(unsigned number) {
+void refuse_system_call(unsigned number, unsigned error = EPERM) {
   std::array<sock_filter, 7> rules{{
       BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)),
       BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, number, 0, 4),
       BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_io_uring_enter, 0, 2),
       BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, args[2])),
       BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 0, 0, 1),
-      BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EPERM),
+      BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | error),
       BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
   }};
   const sock_fprog filter{.len = rules.size(), .filter = rules.data()};
@@ -139,7 +139,7 @@ TEST_F(LogWriterTest, ASuccessorWaitsForTheWriter) {
   if (lacks_ring()) GTEST_SKIP() << obstacle_;
   bool has_waited = false;
   const auto succeed = [&]() -> Task<> {
-    co_await LogWriter::await_writers(path_);
+    co_await LogWriter::take_over(path_);
     has_waited = true;
   };
   const auto main = [&]() -> Task<> {
@@ -172,6 +172,21 @@ TEST_F(LogWriterTest, GoesOnAfterAForkAlsoWhereTheRingIsRefused) {
       EXPECT_TRUE(child_writes && parent_writes) << refused;
     }
   });
+}
+
+// 0 makes io_uring_enter() report that it has taken no request.
+TEST_F(LogWriterTest, GoesOnWhateverErrorAFilterGivesTheRing) {
+  if (lacks_ring()) GTEST_SKIP() << obstacle_;
+  for (const int error : {0, EAGAIN, EINTR, ENOMEM, ENOSYS, EBUSY, EIO}) {
+    const auto write = [&](LogWriter& writer) -> Task<> {
+      refuse_system_call(SYS_io_uring_enter, static_cast<unsigned>(error));
+      alarm(60);
+      for (int i = 0; i < 3; ++i) co_await append(writer, 100);
+    };
+    EXPECT_EXIT((with_writer(write), _exit(is_stored() ? 0 : 1)), testing::ExitedWithCode(0),
+                "event=gives_up_io_uring")
+        << error;
+  }
 }
 
 TEST_F(LogWriterTest, GivesUpARingThatGetsNoThread) {

@@ -299,6 +299,38 @@ TEST(DiskDurability, AfterAFailedDatasyncWhatIsWrittenAgainIsDurable) {
   EXPECT_EQ(keys(outcomes), (std::set<std::string>{"ab", "bb"}));
 }
 
+// Returns    what a power failure leaves of a new sector, whose first sync has failed. After
+// `cure`,
+//            it is written in this way, and synced.
+std::set<std::string> after_failed_first_sync(FileWay cure, FileWay way) {
+  return keys(outcomes_of([&](Disk& disk, DiskUser& user) {
+    disk.write_file("/file", sectors("a"));
+    const int file = user.open("/file");
+    user.write(file, sectors("b"), 512);
+    disk.fail({.action = FileAction::datasync});
+    EXPECT_EQ(user.datasync(file), EIO);
+    const std::string stored = disk.read_file("/file", DiskView::durable).value();
+    user.perform({.action = FileAction::datasync, .descriptor = file, .way = cure});
+    const bool is_lost = cure == FileWay::uncached && letters_of(stored) != "ab";
+    EXPECT_EQ(letters_of(user.read(file, 1024)), is_lost ? "a0" : "ab");
+    const std::string text = sectors("c");
+    FileCall again = DiskUser::write_call(file, text, 512);
+    again.way = way;
+    user.perform(again);
+    EXPECT_EQ(user.datasync(file), 0);
+    EXPECT_EQ(letters_of(user.read(file, 1024)), "ac");
+    disk.lose_power();
+    return letters_of(content_of(disk, "/file"));
+  }));
+}
+
+TEST(DiskDurability, ASectorWhoseFirstSyncFailedStaysZeroWhileItIsCached) {
+  using Texts = std::set<std::string>;
+  EXPECT_EQ(after_failed_first_sync(FileWay::usual, FileWay::usual), (Texts{"a0", "ac"}));
+  EXPECT_EQ(after_failed_first_sync(FileWay::uncached, FileWay::usual), Texts{"ac"});
+  EXPECT_EQ(after_failed_first_sync(FileWay::usual, FileWay::direct), Texts{"ac"});
+}
+
 TEST(DiskDurability, ADirectoryWhoseSyncFailedMayBeSyncedAgain) {
   const auto outcomes = outcomes_of([](Disk& disk, DiskUser& user) {
     user.make_file("/file", "x");

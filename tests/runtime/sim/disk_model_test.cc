@@ -65,7 +65,10 @@ class FileModel {
     changed_ = true;
   }
   void synced() {
-    for (const std::size_t sector : touched_) versions_[sector] = {sector_of(cached_, sector)};
+    for (const std::size_t sector : touched_) {
+      versions_[sector] = {sector_of(cached_, sector)};
+      if (failed_.contains(sector)) versions_[sector].insert(std::string(kSector, '\0'));
+    }
     if (changed_) sizes_ = {cached_.size()};
     settle();
   }
@@ -78,6 +81,13 @@ class FileModel {
         version.resize(kSector, '\0');
         versions_[size / kSector].insert(version);
       }
+    }
+    for (const std::size_t sector : touched_) {
+      const bool may_be_new = versions_[sector].contains(std::string(kSector, '\0')) ||
+                              *sizes_.begin() <= sector * kSector;
+      if (!may_be_new) continue;
+      failed_.insert(sector);
+      versions_[sector].insert(std::string(kSector, '\0'));
     }
     settle();
   }
@@ -101,6 +111,7 @@ class FileModel {
       versions_[sector] = {sector_of(cached_, sector)};
     }
     sizes_ = {found.size()};
+    failed_.clear();
     settle();
   }
 
@@ -129,6 +140,7 @@ class FileModel {
       std::vector<std::set<std::string>>(kFileSectorsMax, {std::string(kSector, '\0')});
   std::set<std::size_t> sizes_ = {0};
   std::set<std::size_t> touched_;  // since the last sync, whether it failed or not
+  std::set<std::size_t> failed_;   // perhaps at their first sync, since the last power failure
   bool changed_ = false;           // since the last sync
 };
 
