@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <tuple>
 #include <vector>
@@ -35,7 +36,9 @@ struct ServerStatus {
   std::string objection{};         // why a member refuses this server
   std::string state_machine{};     // its name; empty if it has none
   std::vector<ReplicaComparison> comparisons{};
-  StateMachineKind state_machine_kind{};  // of this server
+  StateMachineKind state_machine_kind{};   // of this server
+  ClusterId cluster = 0;                   // 0: none yet, or it does not say
+  std::optional<bool> bootstraps_alone{};  // as in Status
 
   static constexpr std::size_t kRequiredFields = 8;
   static auto fields(auto& self) {
@@ -43,7 +46,8 @@ struct ServerStatus {
                     self.last_index, self.applied_index, self.first_index, self.snapshot_index,
                     self.snapshot_bytes, self.members, self.awaited_members, self.release,
                     self.known_release, self.release_waits_for, self.founding_problem,
-                    self.objection, self.state_machine, self.comparisons, self.state_machine_kind);
+                    self.objection, self.state_machine, self.comparisons, self.state_machine_kind,
+                    self.cluster, self.bootstraps_alone);
   }
 };
 

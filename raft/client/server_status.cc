@@ -24,7 +24,9 @@ ServerStatus status_of(const Node& node) {
           .objection = status.objection,
           .state_machine = status.state_machine,
           .comparisons = status.comparisons,
-          .state_machine_kind = node.state().handshake().version().binary().state_machine_kind};
+          .state_machine_kind = node.state().handshake().version().binary().state_machine_kind,
+          .cluster = status.cluster,
+          .bootstraps_alone = status.bootstraps_alone};
 }
 
 }  // namespace coracle::raft

@@ -9,6 +9,7 @@
 #include <coracle/raft/peers/liveness.h>
 #include <coracle/raft/proposal_errors.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/log.h>
 #include <coracle/runtime/timeout.h>
 
 namespace coracle::raft {
@@ -232,6 +233,13 @@ void MemberChanges::update_peers() {
   if (peers_known_ == depends_on) return;
   peers_known_ = depends_on;
   node_.transport.set_peers(addresses_of_peers());
+  const bool has_company = state_.members().members.size() > 1;
+  if (!has_company || !bootstraps_alone() || std::exchange(has_warned_, true)) return;
+  log_warn(
+      "node={} event=could_bootstrap_alone advice=\"--members names only this server, so with an "
+      "empty data directory it would bootstrap a second cluster, and acknowledge writes there: "
+      "restart it with all servers in --members\"",
+      state_.identity().self);
 }
 
 PeerAddresses MemberChanges::own_addresses() const {

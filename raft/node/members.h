@@ -36,6 +36,10 @@ class MemberChanges {
 
   // Tells the transport who the peers are, if that has changed.
   void update_peers();
+  // See Status.
+  [[nodiscard]] bool bootstraps_alone() const {
+    return started_with_.size() == 1 && !state_.options().joins;
+  }
   // See MessageHandler.
   [[nodiscard]] PeerAddresses own_addresses() const;
 
@@ -67,6 +71,7 @@ class MemberChanges {
   Mutex adding_;              // one at a time
   Addresses newcomer_;        // the address of a server that is being added
   int meetings_in_vain_ = 0;  // in a row, that ran out of time
+  bool has_warned_ = false;   // of bootstraps_alone()
   // What update_peers() depends on, when it was last called.
   std::optional<std::tuple<std::uint64_t, bool, Addresses>> peers_known_;
 };

@@ -59,6 +59,11 @@ void write_elections(MetricWriter& out, const Node& node, const Status& status) 
 
 void write_log(MetricWriter& out, const Node& node, const Status& status) {
   const auto& members = node.state().members().members;
+  if (status.cluster != 0) {
+    const std::string id = std::to_string(status.cluster);
+    out.gauge("coracle_raft_cluster_info", "1, with the id of this server's cluster", 1,
+              {{"cluster_id", id}});
+  }
   out.gauge("coracle_raft_members", "Members of the cluster, including this server",
             members.size());
   out.gauge("coracle_raft_voters", "Members that vote",

@@ -360,7 +360,8 @@ Status Node::Server::status() const {
                 .disk_use = core_.storage.used_percent(),
                 .comparisons = comparisons_->status(),
                 .cluster = state_.identity().cluster,
-                .configuration = state_.members().members};
+                .configuration = state_.members().members,
+                .bootstraps_alone = members_.bootstraps_alone()};
   const SnapshotFolder* const folder = core_.storage.snapshots();
   if (folder != nullptr && !folder->kept().empty()) {
     status.snapshot_index = folder->kept().back().header.position.index;

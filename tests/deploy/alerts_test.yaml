@@ -325,6 +325,22 @@ tests:
         eval_time: 20m
         exp_samples: [{labels: '{alertname="CoracleMajorityDown"}', value: 1}]
 
+  - name: the old cluster comes back after a restore
+    interval: 15s
+    input_series:
+      - {series: 'up{job="coracle", instance="db1"}', values: "1x80"}
+      - {series: 'coracle_raft_cluster_info{job="coracle", instance="db1", cluster_id="8"}', values: "1x80"}
+      - {series: 'coracle_raft_cluster_info{job="coracle", instance="db2", cluster_id="8"}', values: "1x80"}
+      - {series: 'coracle_raft_cluster_info{job="coracle", instance="db3", cluster_id="7"}', values: "_x40 1x40"}
+      - {series: 'coracle_raft_cluster_info{job="coracle-shop", instance="db4", cluster_id="9"}', values: "1x80"}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 9m
+        exp_samples: []
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 12m
+        exp_samples: [{labels: '{alertname="CoracleTwoClusters"}', value: 1}]
+
   - name: a service has bugs
     interval: 15s
     input_series:

@@ -134,6 +134,24 @@ class PodsTest(unittest.TestCase):
             self.assertEqual(self.pods.ended(0), 0)
         self.assertIn("--listen [::]:7101 --http [::]:7180", self.pods.log(0))
 
+    def test_grows_from_one_pod(self):
+        """Once CORACLE_SERVERS names all pods, the first one cannot begin an empty cluster."""
+        for number in range(3):
+            self.pods.start(number, CORACLE_SERVERS=self.pods.address(0))
+            self.pods.await_ready(number)
+        self.pods.await_true(lambda: self.pods.members() == [0, 1, 2], "all are members")
+        self.pods.coracle("set", "x", "1")
+        self.assertIn("event=could_bootstrap_alone", self.pods.log(0))
+        for number in (2, 1, 0):
+            self.assertEqual(self.pods.stop(number), 0, self.pods.log(number))
+            self.pods.start(number)
+            self.pods.await_ready(number)
+        self.pods.kill(0)
+        self.lose_volume(0)
+        self.pods.start(0)
+        self.pods.await_ready(0)
+        self.assertEqual(self.pods.coracle("get", "x", "--servers", self.pods.address(0)), "1\n")
+
     def test_new_volume(self):
         """A pod that comes back with an empty volume gets the state from the others, and votes."""
         self.found_cluster(0, 1, 2)

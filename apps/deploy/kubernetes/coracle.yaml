@@ -94,7 +94,9 @@ spec:
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - {name: ADDRESS, value: "$(POD).coracle:7101"}
             - {name: VOLUME, value: /data}
-            # The servers of the first start. To grow the cluster, change only `replicas`.
+            # The servers of the first start. To grow the cluster, change only `replicas`. If you
+            # began with one, list three here once they are ready: else an empty volume makes the
+            # first pod bootstrap a second cluster.
             - name: CORACLE_SERVERS
               value: coracle-0.coracle:7101,coracle-1.coracle:7101,coracle-2.coracle:7101
             - {name: CORACLE_TLS, value: /tls}

@@ -70,6 +70,18 @@ groups:
             Then check the disks of both, compare the states of the servers (`coracle verify`, or
             `coracle dump` for the store), and replace the wrong server (`coracle replace`).
 
+      - alert: CoracleTwoClusters
+        expr: count by (job) (count by (job, cluster_id) (coracle_raft_cluster_info)) > 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: the servers belong to {{ $value }} different clusters"
+          description: >-
+            Clients read and write different data, depending on the server that they ask. Either a
+            server has started on an empty volume, or the old cluster is back after a restore.
+            `coracle status` shows the cluster of each. Stop the servers of the wrong one, and keep
+            their directories: see "Two clusters" in docs/operate/restore.md.
+
       - alert: CoracleDiskFull
         expr: max by (job, instance) (coracle_raft_disk_full) == 1
         labels: {severity: critical}

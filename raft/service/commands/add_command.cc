@@ -15,6 +15,7 @@ namespace {
 
 Task<> add_server(const MemberFlags& flags) {
   const ServerStatus status = co_await meet_server(flags, flags.address);
+  co_await flags.check_servers();
   raft::Client client = flags.client();
   const std::vector<raft::MemberInfo> members = co_await client.members();
   for (const raft::MemberInfo& member : members) {
@@ -28,6 +29,7 @@ Task<> add_server(const MemberFlags& flags) {
   }
   co_await client.add_server(flags.id, flags.address);
   co_await show_members(flags);
+  co_await warn_of_lone_founders(flags, members);
 }
 
 }  // namespace

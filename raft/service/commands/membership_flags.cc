@@ -27,6 +27,30 @@ Task<> show_members(const MemberFlags& flags) {
   }
 }
 
+// Servers before 0.5 do not say how they were started, but an only member was probably alone from
+// the beginning.
+Task<> warn_of_lone_founders(const MemberFlags& flags,
+                             const std::vector<raft::MemberInfo>& members) {
+  std::vector<raft::ServerId> ids;
+  std::vector<net::HostPort> servers;
+  for (const raft::MemberInfo& member : members) {
+    const std::optional<net::HostPort> address = net::HostPort::parse(member.address);
+    if (!address || member.id == flags.id) continue;
+    ids.push_back(member.id);
+    servers.push_back(*address);
+  }
+  const auto answers = co_await ask_all(servers, kStatusTimeout, flags.tls.encryption());
+  for (std::size_t i = 0; i < ids.size(); ++i) {
+    const ServerStatus status = answers[i].value_or(ServerStatus());
+    if (!status.bootstraps_alone.value_or(members.size() == 1)) continue;
+    fmt::print(stderr,
+               "Warning: while the --members of server {0} names no other server, an empty data "
+               "directory makes it bootstrap a second cluster, and acknowledge writes there. Once "
+               "all servers are added, restart server {0} with all of them in --members.\n",
+               ids[i]);
+  }
+}
+
 Task<ServerStatus> meet_server(const MemberFlags& flags, const std::string& address) {
   const std::uint64_t id = flags.id;
   constexpr Duration kPause = std::chrono::milliseconds(100);

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include <coracle/raft/client.h>
 #include <coracle/raft/servers_flags.h>
@@ -23,10 +24,20 @@ struct MemberFlags : raft::ServersFlags {
 
   // It tells the user what it waits for.
   [[nodiscard]] raft::Client client() const;
+  // That client would use whichever cluster answers first.
+  //   Throws     Error if the servers belong to different clusters.
+  [[nodiscard]] Task<> check_servers() const {
+    return demand_one_cluster(addresses(), kStatusTimeout, tls.encryption());
+  }
 };
 
 // Prints the members, one a line.
 [[nodiscard]] Task<> show_members(const MemberFlags& flags);
+
+// Warns of each of the members before this command that could bootstrap a second cluster by itself.
+//   Borrows    both until it returns.
+[[nodiscard]] Task<> warn_of_lone_founders(const MemberFlags& flags,
+                                           const std::vector<raft::MemberInfo>& members);
 
 // Returns whether the server has no data and belongs to no cluster.
 [[nodiscard]] inline bool is_new(const ServerStatus& status) {

@@ -8,6 +8,7 @@ namespace coracle::service_detail {
 namespace {
 
 Task<> remove_server(const MemberFlags& flags) {
+  co_await flags.check_servers();
   raft::Client client = flags.client();
   co_await client.remove_server(flags.id);
   co_await show_members(flags);

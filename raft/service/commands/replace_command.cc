@@ -40,6 +40,7 @@ Task<> check_program(const MemberFlags& flags, const ServerStatus& newcomer) {
 
 // May be repeated: a server that is joining already is not removed again.
 Task<> replace_server(const MemberFlags& flags) {
+  co_await flags.check_servers();
   raft::Client client = flags.client();
   std::string address = flags.address;
   bool votes = false;
@@ -70,6 +71,7 @@ Task<> replace_server(const MemberFlags& flags) {
     throw;
   }
   co_await show_members(flags);
+  co_await warn_of_lone_founders(flags, members);
 }
 
 }  // namespace

@@ -23,10 +23,12 @@ struct StatusFlags {
   raft::TlsFlag tls;
 };
 
+constexpr Duration kCheckTimeout = std::chrono::seconds(1);
+
 Task<> show_status(const StatusFlags& flags, net::HostPort server,
                    const net::Encryption* encryption) {
   if (flags.check) {
-    co_await ask_if_ready(server, std::chrono::seconds(1), encryption);
+    co_await ask_if_ready(server, kCheckTimeout, encryption);
   } else {
     const ServerStatus status = co_await ask_status(server, flags.timeout, encryption);
     fmt::print("{}\n{}", describe_all(status), describe_log(status));
@@ -50,6 +52,7 @@ Task<int> show_each_status(const StatusFlags& flags) {
       exit_code = 1;
     }
   }
+  if (flags.check) co_await demand_one_cluster(servers, kCheckTimeout, encryption);
   co_return exit_code;
 }
 
@@ -61,7 +64,8 @@ void add_status(Flags& program) {
   flags->servers.add_to(command, "Servers to ask, one after the other");
   command.add("--timeout", flags->timeout, "How long to wait for each answer");
   command.add("--check", flags->check,
-              "Prints nothing, and succeeds if each server can answer a read within a second");
+              "Prints nothing, and succeeds if each server can answer a read within a second, and "
+              "all belong to the same cluster");
   flags->tls.add_to(command);
   command.explain(
       "commit: the last entry known to be on a majority of servers. applied: the last entry in\n"

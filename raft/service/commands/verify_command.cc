@@ -11,6 +11,7 @@ namespace {
 Task<int> verify_states(const MemberFlags& flags) {
   constexpr int kIsIncomplete = 2;
   constexpr int kDiffers = 3;
+  co_await flags.check_servers();
   raft::Client client = flags.client();
   const raft::StateVerification found = co_await client.verify();
   for (const auto& [id, digest, not_compared] : found.replicas) {

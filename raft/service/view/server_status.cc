@@ -1,7 +1,11 @@
 #include <coracle/raft/service/view/server_status.h>
 
 #include <spdlog/fmt/fmt.h>
+#include <spdlog/fmt/ranges.h>
 
+#include <cerrno>
+#include <functional>
+#include <map>
 #include <sstream>
 #include <utility>
 
@@ -10,6 +14,7 @@
 #include <coracle/raft/service/page/json.h>
 #include <coracle/runtime/dump_tasks.h>
 #include <coracle/runtime/quote.h>
+#include <coracle/runtime/task_group.h>
 #include <coracle/runtime/timeout.h>
 
 namespace coracle::service_detail {
@@ -26,10 +31,27 @@ Task<std::string> ask_for_tasks(net::HostPort server, const net::Encryption* enc
   co_return co_await client.call_reserved<std::string>("tasks");
 }
 
-// Before 0.3, only `coracle serve` had this method, under its bare name.
+// Before 0.3, only `coracle serve` had this method, under its bare name. Before 0.5, the cluster id
+// was not in its result.
 Task<ServerStatus> ask_for_status(net::HostPort server, const net::Encryption* encryption) {
   net::RpcClient client = co_await connect_to(server, encryption);
-  co_return co_await client.call_reserved<ServerStatus>("status");
+  ServerStatus status = co_await client.call_reserved<ServerStatus>("status");
+  if (status.cluster != 0) co_return status;
+  try {
+    const raft::ClusterInfo cluster = co_await client.call<raft::ClusterInfo>("coracle.cluster");
+    status.cluster = cluster.id;
+  } catch (const net::RpcError&) {  // NOLINT(bugprone-empty-catch): it is too old to say
+  }
+  co_return status;
+}
+
+Task<> ask_into(std::optional<ServerStatus>& status, net::HostPort server, Duration timeout,
+                const net::Encryption* encryption) {
+  try {
+    status = co_await ask_status(server, timeout, encryption);
+  } catch (const Error&) {
+    status.reset();
+  }
 }
 
 Task<> ask_to_read(net::HostPort server, const net::Encryption* encryption) {
@@ -93,6 +115,7 @@ std::string describe_log(const ServerStatus& status) {
     text += fmt::format("problem=\"{}\"\n", status.founding_problem);
   }
   if (!status.objection.empty()) text += fmt::format("objection=\"{}\"\n", status.objection);
+  if (status.cluster != 0) text += fmt::format("cluster={}\n", status.cluster);
   text += fmt::format("release={} knows={}", status.release.number, status.known_release.number);
   if (status.release.behaviour > 1 || status.known_release.behaviour > 1) {
     text += fmt::format(" behaviour={} knows_behaviour={}", status.release.behaviour,
@@ -135,28 +158,31 @@ std::string to_json(const ServerStatus& status) {
                            {"reason", found.not_compared},
                            {"states_differ_at", known(found.states_differ_at)}});
   }
-  const Json all{{"id", status.id},
-                 {"role", status.role},
-                 {"term", status.term},
-                 {"leader", known(status.leader)},
-                 {"vote", known(status.vote)},
-                 {"commit_index", status.commit_index},
-                 {"last_index", status.last_index},
-                 {"applied_index", status.applied_index},
-                 {"first_index", status.first_index},
-                 {"snapshot_index", status.snapshot_index},
-                 {"snapshot_bytes", status.snapshot_bytes},
-                 {"members", members},
-                 {"awaited_members", status.awaited_members},
-                 {"founding_problem", status.founding_problem},
-                 {"objection", status.objection},
-                 {"state_machine", status.state_machine},
-                 {"release", status.release.number},
-                 {"behaviour", status.release.behaviour},
-                 {"known_release", status.known_release.number},
-                 {"known_behaviour", status.known_release.behaviour},
-                 {"release_waits_for", status.release_waits_for},
-                 {"comparisons", comparisons}};
+  const Json all{
+      {"id", status.id},
+      {"role", status.role},
+      {"term", status.term},
+      {"leader", known(status.leader)},
+      {"vote", known(status.vote)},
+      {"commit_index", status.commit_index},
+      {"last_index", status.last_index},
+      {"applied_index", status.applied_index},
+      {"first_index", status.first_index},
+      {"snapshot_index", status.snapshot_index},
+      {"snapshot_bytes", status.snapshot_bytes},
+      {"members", members},
+      {"awaited_members", status.awaited_members},
+      {"founding_problem", status.founding_problem},
+      {"objection", status.objection},
+      {"state_machine", status.state_machine},
+      {"release", status.release.number},
+      {"behaviour", status.release.behaviour},
+      {"known_release", status.known_release.number},
+      {"known_behaviour", status.known_release.behaviour},
+      {"release_waits_for", status.release_waits_for},
+      {"comparisons", comparisons},
+      // As a text, because JavaScript and jq would round the number.
+      {"cluster", status.cluster == 0 ? Json(nullptr) : Json(std::to_string(status.cluster))}};
   return all.print(2) + "\n";
 }
 
@@ -173,6 +199,39 @@ Task<> ask_if_ready(net::HostPort server, Duration timeout, const net::Encryptio
 Task<ServerStatus> ask_status(net::HostPort server, Duration timeout,
                               const net::Encryption* encryption) {
   co_return co_await with_timeout(timeout, ask_for_status(server, encryption));
+}
+
+Task<ServerStatuses> ask_all(std::span<const net::HostPort> servers, Duration timeout,
+                             const net::Encryption* encryption) {
+  ServerStatuses answers(servers.size());
+  co_await task_group([&](TaskGroup& group) -> Task<> {
+    for (std::size_t i = 0; i < servers.size(); ++i)
+      group.spawn("ask", ask_into, std::ref(answers[i]), servers[i], timeout, encryption);
+    co_return;
+  });
+  co_return answers;
+}
+
+void check_one_cluster(std::span<const net::HostPort> servers, const ServerStatuses& answers) {
+  std::map<raft::ClusterId, std::vector<std::string>> clusters;
+  for (std::size_t i = 0; i < servers.size(); ++i) {
+    const raft::ClusterId cluster = answers[i].value_or(ServerStatus()).cluster;
+    if (cluster != 0) clusters[cluster].push_back(servers[i].to_string());
+  }
+  if (clusters.size() < 2) return;
+  std::string found;
+  for (const auto& [id, addresses] : clusters)
+    found += fmt::format("cluster {} at {}; ", id, fmt::join(addresses, ","));
+  throw Error(EINVAL, "use",
+              "these servers (they belong to different clusters: " + found +
+                  "see \"Two clusters\" in docs/operate/restore.md)");
+}
+
+Task<> demand_one_cluster(std::vector<net::HostPort> servers, Duration timeout,
+                          const net::Encryption* encryption) {
+  if (servers.size() < 2) co_return;
+  const ServerStatuses answers = co_await ask_all(servers, timeout, encryption);
+  check_one_cluster(servers, answers);
 }
 
 Task<std::string> ask_tasks(net::HostPort server, Duration timeout,

@@ -1,7 +1,10 @@
 // Asks a server for its status, and prints that.
 #pragma once
 
+#include <optional>
+#include <span>
 #include <string>
+#include <vector>
 
 #include <coracle/net/encryption.h>
 #include <coracle/net/host_port.h>
@@ -27,13 +30,28 @@ using raft::status_of;
 [[nodiscard]] std::string describe_all(const ServerStatus& status);
 
 // Returns    one line about its log and its snapshot, one for each member if it leads, one about
-//            the members that a new cluster still waits for, and one about releases.
+//            the members that a new cluster still waits for, the cluster id, and last one about
+//            releases.
 [[nodiscard]] std::string describe_log(const ServerStatus& status);
 
 // Asks one server for its status.
 //   Throws     Error when it does not answer within `timeout`.
 [[nodiscard]] Task<ServerStatus> ask_status(net::HostPort server, Duration timeout,
                                             const net::Encryption* encryption = nullptr);
+
+// One for each of a list of servers; nothing for one that has not answered.
+using ServerStatuses = std::vector<std::optional<ServerStatus>>;
+
+// Asks all servers at the same time, for at most `timeout`.
+//   Borrows    `servers` until it returns.
+[[nodiscard]] Task<ServerStatuses> ask_all(std::span<const net::HostPort> servers, Duration timeout,
+                                           const net::Encryption* encryption);
+
+//   Throws     Error if those that have answered belong to different clusters.
+void check_one_cluster(std::span<const net::HostPort> servers, const ServerStatuses& answers);
+// Both together, if there are several servers.
+[[nodiscard]] Task<> demand_one_cluster(std::vector<net::HostPort> servers, Duration timeout,
+                                        const net::Encryption* encryption);
 
 // Waits until the server could answer a read.
 //   Throws     Error when that takes longer than `timeout`.

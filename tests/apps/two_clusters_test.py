@@ -1,0 +1,125 @@
+"""One list of addresses must not lead to two clusters unnoticed.
+
+usage: two_clusters_test.py CORACLE [TEST...]
+"""
+import json
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import sys
+import tempfile
+import threading
+import unittest
+import urllib.request
+import warnings
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "releases"))
+
+from cluster import MUST_NOT_RUN, PATIENCE, Cluster, free_ports  # noqa: E402
+
+
+class Servers(Cluster):
+    """Each server has its own --members."""
+
+    def serve(self, server, members, *flags):
+        self.listed = members
+        self.start(server, flags=flags)
+
+    def members(self):
+        return {str(server): self.address(server) for server in self.listed}
+
+
+class TwoClusters(unittest.TestCase):
+    def setUp(self):
+        warnings.simplefilter("ignore", ResourceWarning)
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.servers = self.enterContext(Servers(CORACLE, self.folder, (1, 2, 3)))
+
+    def command(self, *arguments, on, status=0):
+        listed = ",".join(map(self.servers.address, on))
+        ended = subprocess.run([CORACLE, *map(str, arguments), "--servers", listed], text=True,
+                               capture_output=True, timeout=PATIENCE)
+        self.assertEqual(ended.returncode, status, ended.stdout + ended.stderr)
+        return ended
+
+    def serve(self, server, members, *flags):
+        self.servers.serve(server, members, *flags)
+        self.servers.await_answer(server, "read", "key")
+
+    def warnings_of(self, server):
+        return self.servers.log_of(server).read_text("utf-8").count("event=could_bootstrap_alone")
+
+    def test_a_server_that_began_alone_is_named_until_it_lists_the_others(self):
+        self.serve(1, [1])
+        self.assertEqual(self.warnings_of(1), 0)
+        for server in (2, 3):
+            self.servers.serve(server, [1, 2, 3], "--join")
+            added = self.command("add", server, self.servers.address(server), on=[1])
+            self.assertEqual(re.findall(r"--members of server (\d)", added.stderr), ["1"])
+            self.assertRegex(added.stdout, r"\A(member=.*\n)+\Z")
+        self.assertEqual(self.warnings_of(1), 1)
+        self.servers.stop(1)
+        self.serve(1, [1])
+        self.assertEqual(self.warnings_of(1), 2)
+
+        self.servers.stop(1)
+        self.serve(1, [1, 2, 3])
+        self.assertEqual([self.warnings_of(server) for server in (1, 2, 3)], [2, 0, 0])
+        added = self.command("add", 3, self.servers.address(3), on=[1, 2])
+        self.assertNotIn("--members", added.stderr)
+        self.servers.stop(1)
+        (self.folder / "1").rename(self.folder / "unmounted")
+        self.servers.serve(1, [1, 2, 3])
+        self.assertEqual(self.servers.processes[1].wait(PATIENCE), MUST_NOT_RUN)
+
+    def test_status_and_backup_refuse_servers_of_different_clusters(self):
+        [port] = free_ports(1)
+        self.serve(1, [1], "--http", f"127.0.0.1:{port}")
+        self.serve(2, [2])
+        shown = self.command("status", on=[1, 2]).stdout
+        ids = re.findall(r"^cluster=(\d+)\nrelease=", shown, re.MULTILINE)
+        self.assertEqual(len(set(ids)), 2, shown)
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics") as page:
+            metrics = page.read().decode()
+        self.assertIn(f'coracle_raft_cluster_info{{cluster_id="{ids[0]}"}} 1\n', metrics)
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}/status") as page:
+            self.assertEqual(json.load(page)["cluster"], ids[0])
+
+        backup = self.folder / "backup"
+        backup.write_text("precious")
+        for command in (["status", "--check"], ["backup", backup], ["verify"], ["remove", 2]):
+            said = self.command(*command, on=[1, 2, 3], status=1).stderr
+            for cluster, server in zip(ids, (1, 2)):
+                self.assertIn(f"cluster {cluster} at {self.servers.address(server)};", said)
+        self.assertEqual(backup.read_text(), "precious")
+        self.command("status", "--check", on=[1, 1])
+
+    def test_a_server_that_hangs_or_has_no_cluster_is_no_mismatch(self):
+        self.serve(1, [1])
+        self.serve(2, [2])
+        self.servers.processes[2].send_signal(signal.SIGSTOP)
+        self.servers.serve(3, [1, 3], "--join")
+        self.servers.await_answer(3, "coracle.status")
+        self.assertNotIn("cluster=", self.command("status", on=[3]).stdout)
+        self.command("backup", self.folder / "backup", "--timeout", "1h", on=[1, 2, 3])
+        said = self.command("status", "--check", on=[1, 2, 3], status=1).stderr
+        self.assertNotIn("different clusters", said)
+
+    def test_backup_compares_a_server_that_answers_late(self):
+        self.serve(1, [1])
+        self.serve(2, [2])
+        self.servers.processes[1].send_signal(signal.SIGSTOP)
+        wakes = threading.Timer(4, self.servers.processes[1].send_signal, [signal.SIGCONT])
+        wakes.start()
+        self.addCleanup(wakes.join)
+        ended = self.command("backup", self.folder / "new", "--timeout", "1h", on=[1, 2], status=1)
+        self.assertIn("different clusters", ended.stderr)
+
+
+if __name__ == "__main__":
+    if len(sys.argv) < 2:
+        sys.exit(__doc__)
+    CORACLE = os.path.abspath(sys.argv.pop(1))
+    unittest.main()
