@@ -10,6 +10,7 @@ coracle_library(raft
     client/client_watches.cc
     client/dispatcher.cc
     client/known_servers.cc
+    client/refusals.cc
     client/server_status.cc
     disk/database_reserve.cc
     disk/disk_log.cc

@@ -55,7 +55,7 @@ Task<> HttpExchange::refuse(int status, std::string_view reason, HttpHeaders kno
 }
 
 void HttpExchange::begin_request() {
-  request_.route_ = {};
+  request_.route_ = registered_route_ = {};
   request_.names_ = nullptr;
   request_.arrived_ = Loop::current().work_began();
   request_.method_ = head_.method;
@@ -81,6 +81,7 @@ Task<> HttpExchange::answer() {
     std::string allowed;
     const HttpRoutes::Action* action = server_.routes_->find(request_, allowed);
     if (action != nullptr) {
+      registered_route_ = action->route;
       RequestsByName& routes = BackEnd::current().statistics().http_routes;
       counted = CountedRequest(routes.of(action->route), request_.arrived_);
     }

@@ -27,6 +27,11 @@ class HttpExchange {
   [[nodiscard]] const std::string& peer_name() const { return stream_.peer_name(); }
   [[nodiscard]] const Stream& stream() const { return stream_; }
 
+  // Returns    the route as it was registered, `GET /hello/{name}`, also for a HEAD that it
+  // answers;
+  //            empty if there is none.
+  [[nodiscard]] std::string_view registered_route() const { return registered_route_; }
+
   // For HttpRequest:
   [[nodiscard]] virtual std::string_view version() const = 0;
   [[nodiscard]] virtual Task<std::size_t> read_body(std::span<std::byte> into) = 0;
@@ -196,6 +201,7 @@ class HttpExchange {
                                            HttpResponseStream& stream);
   [[nodiscard]] Task<> cancel_at_expiry(TaskGroup& handling, Event& handler_ended);
 
+  std::string_view registered_route_;
   std::unique_ptr<Deflater> deflater_;
   TimePoint expiry_ = kNever;
   std::optional<bool> streams_;

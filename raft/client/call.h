@@ -1,6 +1,7 @@
 // An operation of a Client, with its arguments and its result. Internal to client.h.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -31,6 +32,7 @@ class Call {
   // Sends it once, and keeps its result.
   [[nodiscard]] virtual Task<> send(net::RpcClient& server, const SessionCommand& once) = 0;
   [[nodiscard]] virtual bool is_read() const { return false; }
+  [[nodiscard]] virtual bool is_typed() const { return false; }
   // Returns    how long a healthy server may hold back its answer.
   [[nodiscard]] virtual Duration wait_max() const { return {}; }
 };
@@ -40,6 +42,20 @@ enum class CallKind : std::uint8_t {
   write,         // sends the SessionCommand, too
   service,       // a method of ClientService
   service_read,  // one that any server can answer
+  typed_write,   // a write that is a command of a Service
+};
+
+// The SessionCommand of a typed write. Servers before 0.5 ignore the last field.
+struct CommandAttempt {
+  SessionId session = 0;
+  std::uint64_t sequence = 0;
+  std::uint64_t lowest_unanswered = 0;
+  bool is_retry = false;  // so the client must know whether a refusal comes from the session
+
+  static constexpr std::size_t kRequiredFields = 3;
+  static auto fields(auto& self) {
+    return std::tie(self.session, self.sequence, self.lowest_unanswered, self.is_retry);
+  }
 };
 
 template <class Result, CallKind kind, class... Args>
@@ -61,6 +77,8 @@ class CallOf final : public Call {
     return kind == CallKind::read || kind == CallKind::service_read;
   }
 
+  [[nodiscard]] bool is_typed() const override { return kind == CallKind::typed_write; }
+
   Result take() {
     if constexpr (!std::is_void_v<Result>) return *std::move(result_);
   }
@@ -70,10 +88,16 @@ class CallOf final : public Call {
   static Task<Result> run(Client& client, CallOf call, std::string operation);
 
  private:
+  static constexpr bool kWrites = kind == CallKind::write || kind == CallKind::typed_write;
+
   Task<Result> call(net::RpcClient& server, const SessionCommand& once) {
     return std::apply(
         [&](const Args&... args) {
-          if constexpr (kind == CallKind::write) {
+          if constexpr (kind == CallKind::typed_write) {
+            const CommandAttempt attempt{once.session, once.sequence, once.lowest_unanswered,
+                                         std::exchange(was_sent_, true)};
+            return server.call<Result>(method_, args..., attempt);
+          } else if constexpr (kind == CallKind::write) {
             return server.call<Result>(method_, args..., once);
           } else if constexpr (kind == CallKind::service || kind == CallKind::service_read) {
             return server.call_reserved<Result>(method_, args...);
@@ -84,6 +108,7 @@ class CallOf final : public Call {
         args_);
   }
 
+  bool was_sent_ = false;
   std::string method_;
   std::tuple<Args...> args_;
   std::optional<std::conditional_t<std::is_void_v<Result>, std::monostate, Result>> result_;

@@ -1,6 +1,7 @@
 #include <coracle/raft/client/dispatcher.h>
 
 #include <coracle/net/rpc_fault.h>
+#include <coracle/raft/client/refusals.h>
 #include <coracle/raft/client_service.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/core/scope_guard.h>
@@ -14,13 +15,6 @@ using namespace std::chrono_literals;
 // take that is carried out meanwhile.
 constexpr Duration kLearnEvery = 5s;
 constexpr Duration kLearnWithin = 100ms;
-
-// A server may answer these before it looks at the session, as with an older binary or lower
-// limits. So they say nothing about an earlier attempt. (R4)
-bool refuses_only_this_attempt(const net::RpcFault& fault) {
-  return fault.code == net::kUnknownMethod || fault.code == net::kBadParams ||
-         fault.code == net::kBadMessage || fault.code == kBadCommand;
-}
 
 }  // namespace
 
@@ -50,9 +44,11 @@ Task<bool> Dispatcher::attempt(Operation& operation, KnownServer& server, Call& 
   } catch (const net::RpcError& refusal) {
     server.heard_at = now();
     operation.silent_in_a_row = 0;
-    refused(operation, server, refusal.fault());
+    refused(operation, server, call, refusal.fault());
   } catch (const Error& error) {
     if (error.code() == std::errc::message_size) {  // nothing was sent, and never will be
+      operation.failed(error.what(), Operation::Reason::refusal);
+      if (operation.may_have_effect) operation.give_up();
       throw net::RpcError(kBadCommand, error.what());
     }
     if (attempt.is_sent && operation.writes()) operation.may_have_effect = true;
@@ -160,9 +156,9 @@ Task<> Dispatcher::learn_from(std::shared_ptr<net::RpcClient> client, ClusterId 
   if (is_ours && !addresses.empty()) servers_.learn(addresses);
 }
 
-// After some refusals another server, or another attempt, may succeed. All others are final. For
-// a repeated write, the service's own codes are the answer to the first attempt.
-void Dispatcher::refused(Operation& operation, KnownServer& server, const net::RpcFault& fault) {
+// After some refusals another server, or another attempt, may succeed. All others are final.
+void Dispatcher::refused(Operation& operation, KnownServer& server, const Call& call,
+                         const net::RpcFault& fault) {
   std::string answer = server.address.to_string() + " says " + fault.code;
   if (!fault.text.empty()) {
     answer += ": " + fault.text;
@@ -182,12 +178,15 @@ void Dispatcher::refused(Operation& operation, KnownServer& server, const net::R
     operation.expired = true;
     return;
   }
-  if (operation.may_have_effect && refuses_only_this_attempt(fault)) operation.give_up();
   const bool may_help_later = fault.code == kOutcomeUnknown || fault.code == net::kBusy ||
                               fault.code == net::kFailed ||
                               (fault.code == kDiskFull && operation.may_have_effect);
   const bool is_too_large = fault.code == net::kTooLarge;  // the result, every time
-  if (!may_help_later && !is_too_large) throw net::RpcError(fault, server.address.to_string());
+  if (!may_help_later && !is_too_large) {
+    if (operation.may_have_effect && refuses_only_this_attempt(fault, call.is_typed()))
+      operation.give_up();
+    throw net::RpcError(fault, server.address.to_string());
+  }
   if (options_.on_delay && std::exchange(delayed_by_, answer) != answer) options_.on_delay(answer);
   operation.is_overloaded = fault.is_overload();
   if (operation.is_overloaded) return;  // nothing was done, and all servers ask the same leader

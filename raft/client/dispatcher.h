@@ -45,7 +45,8 @@ class Dispatcher {
   bool admits(Operation& operation, KnownServer& server);
   bool is_due_to_learn(const KnownServer& server);
   Task<> learn_from(std::shared_ptr<net::RpcClient> client, ClusterId cluster);
-  void refused(Operation& operation, KnownServer& server, const net::RpcFault& fault);
+  void refused(Operation& operation, KnownServer& server, const Call& call,
+               const net::RpcFault& fault);
 
   const ClientOptions& options_;
   KnownServers servers_;

@@ -3,6 +3,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include <coracle/raft/client/refusals.h>
 #include <coracle/raft/service/definition.h>
 
 namespace coracle::service_detail {
@@ -26,7 +27,10 @@ Task<raft::SharedBytes> call_packed(raft::Client& client, const Method& method,
   const raft::ClientMethod called(method.name);
   try {
     if (method.kind == Method::Kind::command) {
-      const Encoded reply = co_await client.write<Encoded>(called, argument);
+      using Write =
+          raft::client_detail::CallOf<Encoded, raft::client_detail::CallKind::typed_write, Encoded>;
+      const Encoded reply =
+          co_await Write::run(client, Write(called.name, argument), called.operation);
       co_return reply.bytes;
     }
     const auto reply =
@@ -36,7 +40,10 @@ Task<raft::SharedBytes> call_packed(raft::Client& client, const Method& method,
   } catch (const net::RpcError& error) {
     const net::RpcFault& fault = error.fault();
     if (!fault.code.starts_with(kRefusedPrefix)) throw;
-    throw raft::Refused(fault.code.substr(kRefusedPrefix.size()), fault.text);
+    constexpr std::string_view kMark = raft::client_detail::kNotAppendedMark;
+    std::string_view text = fault.text;
+    if (text.ends_with(kMark)) text.remove_suffix(kMark.size());
+    throw raft::Refused(fault.code.substr(kRefusedPrefix.size()), text);
   }
 }
 

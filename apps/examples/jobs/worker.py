@@ -16,6 +16,10 @@ class Refused(Exception):
     """The service has said no."""
 
 
+class OutcomeUnknown(Exception):
+    """A retry was turned away, but an earlier attempt may have been applied."""
+
+
 def call(servers: list[str], method: str, once: bool = False, **fields: Any) -> Any:
     """Tries one server after the other. `once` sends a key, which servers keep for an hour."""
     headers = {"Content-Type": "application/json"}
@@ -23,7 +27,7 @@ def call(servers: list[str], method: str, once: bool = False, **fields: Any) -> 
         headers["Idempotency-Key"] = str(uuid.uuid4())
     body = json.dumps(fields).encode()
     deadline = time.monotonic() + 600  # well within that hour
-    pause = 0.05
+    pause, may_be_applied = 0.05, False
     while time.monotonic() < deadline:
         request = urllib.request.Request(f"{servers[0].rstrip('/')}/{method}", body, headers)
         try:
@@ -33,9 +37,14 @@ def call(servers: list[str], method: str, once: bool = False, **fields: Any) -> 
             if error.code == 410:  # it was applied, but the reply is no longer kept
                 return None
             if error.code not in (502, 503, 504):
-                raise Refused(error.read().decode(errors="replace").strip()) from None
+                why = error.read().decode(errors="replace").strip()
+                is_from_key = once and error.code in (409, 422)  # 409: the refusals of apply()
+                if may_be_applied and not is_from_key:
+                    raise OutcomeUnknown(why) from None
+                raise Refused(why) from None
+            may_be_applied = may_be_applied or error.code != 503
         except (OSError, http.client.HTTPException):
-            pass
+            may_be_applied = True
         servers.append(servers.pop(0))
         time.sleep(random.uniform(pause / 2, pause))
         pause = min(2 * pause, 1)  # the servers may be overloaded
@@ -65,6 +74,8 @@ def run(name: str, servers: list[str]) -> None:
             print("finished", job["id"], job["token"], flush=True)
         except Refused as refused:
             print("refused", job["id"], job["token"], refused, flush=True)
+        except OutcomeUnknown as unknown:
+            print("unknown", job["id"], job["token"], unknown, flush=True)
 
 
 if __name__ == "__main__":

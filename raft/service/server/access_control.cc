@@ -22,8 +22,8 @@ constexpr std::array<std::string_view, 8> kOpenToAll = {
     "coracle.open_session", "coracle.close_session", "coracle.cluster", "coracle.await_leader",
     "coracle.members",      "coracle.read_barrier",  "coracle.status",  "GET /openapi.json"};
 
-constexpr std::array<std::string_view, 3> kHealthChecks = {"/healthz", "/readyz",
-                                                           "/grpc.health.v1.Health/Check"};
+constexpr std::array<std::string_view, 3> kHealthChecks = {"GET /healthz", "GET /readyz",
+                                                           "POST /grpc.health.v1.Health/Check"};
 
 constexpr std::string_view kWatching = "events";
 constexpr Duration kTokenCheckMax = std::chrono::seconds(10);
@@ -137,7 +137,7 @@ Task<std::optional<net::HttpResponse>> AccessControl::admit(net::HttpRequest& re
                 .peer = request.peer_name(),
                 .is_member = is_member});
   std::optional<net::HttpResponse> refusal;
-  if (!has_rules_ || std::ranges::count(kHealthChecks, request.route()) > 0) co_return refusal;
+  if (!has_rules_ || std::ranges::count(kHealthChecks, route_of(request)) > 0) co_return refusal;
   const bool is_open =
       request.route().empty() ? is_preflight(request) : open_routes_.contains(route_of(request));
   if (service_.verify_token) {
@@ -148,7 +148,11 @@ Task<std::optional<net::HttpResponse>> AccessControl::admit(net::HttpRequest& re
     }
   }
   try {
-    if (!refusal && !is_open && !request.route().empty()) authorize(method_of(request));
+    if (refusal || is_open || request.route().empty()) co_return refusal;
+    const std::string method = method_of(request);
+    authorize(method);
+    // Whoever may call the query `orders` must not get the service's own `DELETE /orders` with it.
+    if (has_own_route(request) && method != route_of(request)) authorize(route_of(request));
   } catch (const Forbidden& refused) {
     refusal = net::json_error(refused.status(), refused.code(), refused.message());
   }
@@ -185,6 +189,16 @@ std::string AccessControl::method_of(const net::HttpRequest& request) const {
   const std::string_view name = request.route().substr(request.route().empty() ? 0 : 1);
   return name == kWatching || service_.find(name) != nullptr ? std::string(name)
                                                              : route_of(request);
+}
+
+bool AccessControl::has_own_route(net::HttpRequest& request) const {
+  const std::string_view route = net::HttpExchange::of(request).registered_route();
+  const bool is_get = route.starts_with("GET ");
+  const std::string_view name = request.route().substr(1);
+  const Method* const method = service_.find(name);
+  if (is_get && name == kWatching && service_.event != nullptr) return false;
+  if (method == nullptr || method->kind == Method::Kind::timer) return true;
+  return !route.starts_with("POST ") && !(is_get && method->kind == Method::Kind::query);
 }
 
 // ---- What they may do ----

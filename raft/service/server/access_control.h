@@ -57,8 +57,10 @@ class AccessControl {
   void report(Reason reason, std::string_view method, std::string_view why);
   net::HttpResponse demand_token(Reason reason, const net::HttpRequest& request,
                                  std::string_view why);
-  // Returns    the name by which Program::authorize() knows its route.
+  // Returns    the name by which Program::authorize() knows its route, if only its path counts.
   [[nodiscard]] std::string method_of(const net::HttpRequest& request) const;
+  // Returns    whether the service has added its route, instead of add_http_routes().
+  [[nodiscard]] bool has_own_route(net::HttpRequest& request) const;
 
   const Definition& service_;
   raft::ServiceServer& server_;

@@ -2,20 +2,46 @@
 #include <optional>
 #include <utility>
 
+#include <coracle/raft/client/refusals.h>
 #include <coracle/raft/service/server/access_control.h>
 #include <coracle/raft/service/server/interfaces.h>
 
 namespace coracle::service_detail {
 namespace {
 
+using raft::client_detail::CommandAttempt;
+
+net::RpcFault fault_of(const raft::Refused& refused) {
+  const bool is_ours = dynamic_cast<const Forbidden*>(&refused) != nullptr;
+  return {.code = std::string(is_ours ? "" : kRefusedPrefix) + refused.code(),
+          .text = refused.message()};
+}
+
+// A rule can refuse with the same codes as apply(), and a client that has retried must tell them
+// apart.
+raft::SharedBytes checked_command(const Definition& service, raft::ServiceServer& server,
+                                  const Method& method, const raft::SharedBytes& bytes,
+                                  bool is_retry) try {
+  const Object request = checked_request(bytes, method);
+  return service.command_for(method, request.get(), server.access().check(method, request.get()));
+} catch (const raft::Refused& refused) {
+  net::RpcFault fault = fault_of(refused);
+  if (is_retry && !raft::client_detail::refuses_only_this_attempt(fault, /*is_typed=*/true))
+    fault.text += raft::client_detail::kNotAppendedMark;
+  throw net::RpcError(std::move(fault), "");
+}
+
 Task<Encoded> command_by_rpc(const Definition& service, raft::ServiceServer& server,
                              const Method& method, raft::SharedBytes bytes,
-                             std::optional<raft::SessionCommand> once) {
+                             std::optional<CommandAttempt> attempt) {
+  bytes = checked_command(service, server, method, bytes, attempt && attempt->is_retry);
+  std::optional<raft::SessionCommand> once;
+  if (attempt) {
+    once = {.session = attempt->session,
+            .sequence = attempt->sequence,
+            .lowest_unanswered = attempt->lowest_unanswered};
+  }
   try {
-    Object request = checked_request(bytes, method);
-    bytes =
-        service.command_for(method, request.get(), server.access().check(method, request.get()));
-    request.reset();
     raft::SharedBytes result = co_await server.clients().propose(std::move(bytes), once);
     co_return Encoded{reply_for(method, std::move(result))};
   } catch (const raft::Refused& refused) {
@@ -42,20 +68,16 @@ Task<Encoded> query_by_rpc(const Definition& service, raft::ServiceServer& serve
 
 }  // namespace
 
-void throw_as_fault(const raft::Refused& refused) {
-  const bool is_ours = dynamic_cast<const Forbidden*>(&refused) != nullptr;
-  throw net::RpcError(std::string(is_ours ? "" : kRefusedPrefix) + refused.code(),
-                      refused.message());
-}
+void throw_as_fault(const raft::Refused& refused) { throw net::RpcError(fault_of(refused), ""); }
 
 void add_rpc_methods(const Definition& service, raft::ServiceServer& server) {
   for (const Method& method : service.methods) {
     if (method.kind == Method::Kind::command) {
-      server.rpc().handle(method.name, [&](std::optional<Encoded> request,
-                                           std::optional<raft::SessionCommand> once) {
-        return command_by_rpc(service, server, method, std::move(request).value_or(Encoded()).bytes,
-                              once);
-      });
+      server.rpc().handle(
+          method.name, [&](std::optional<Encoded> request, std::optional<CommandAttempt> attempt) {
+            return command_by_rpc(service, server, method,
+                                  std::move(request).value_or(Encoded()).bytes, attempt);
+          });
     } else if (method.kind == Method::Kind::query) {
       server.rpc().handle(method.name, [&](net::RpcPeer& caller, std::optional<Encoded> request,
                                            std::optional<bool> with_position) {

@@ -6,6 +6,7 @@
 #include <coracle/net/http_client.h>
 #include <coracle/net/sim/network.h>
 #include <coracle/raft/service/sim/no_encryption.h>
+#include <coracle/raft/service_client.h>
 #include <coracle/raft/service_server.h>
 #include <coracle/raft/service_simulation.h>
 #include <coracle/runtime/sleep.h>
@@ -29,6 +30,7 @@ struct Book {
   std::map<std::string, std::string> pages;
 
   std::string apply(const Sign& sign, Step& step) {
+    if (sign.page == "torn") throw Refused("torn", "by apply()");
     step.publish(sign.page, sign);
     return pages[sign.page] += step.caller.to_string() + ";";
   }
@@ -45,7 +47,8 @@ CORACLE_FIELDS(Book, pages)
 
 bool may_open(const Caller& caller, std::string_view page) {
   if (page == "bug") throw std::out_of_range("a bug");
-  return page == "open" || caller.token_owner() == page ||
+  if (page == "closed") throw Refused("closed", "by a rule");
+  return page == "open" || page == "torn" || caller.token_owner() == page ||
          caller.subject() == "CN=" + std::string(page);
 }
 
@@ -337,6 +340,78 @@ TEST_F(Callers, WithATokenAreNoSubjectForAuthorize) {
   start();
   EXPECT_HAS(ask("CN=admin", "GET /who"), "403 ");
   EXPECT_HAS(ask("ann", "GET /who"), "200 ");
+}
+
+TEST_F(Callers, NeedBothNamesForARouteOfTheServiceAtThePathOfAMethod) {
+  const std::vector<std::string> lines = {"DELETE /who", "HEAD /who", "GET /sign", "PUT /sign",
+                                          "POST /events"};
+  book_.authorize([](std::string_view client, std::string_view method) {
+    const bool is_route = method.find(' ') != method.npos;
+    return client == "token:both" || client == (is_route ? "token:routes" : "token:names");
+  });
+  book_.on_start([&](ServiceServer& server) {
+    const auto own = [](net::HttpRequest&) { return "own"; };
+    for (const std::string& line : lines)
+      server.api().handle(line.substr(0, line.find(' ')), line.substr(line.find(' ') + 1), own);
+    server.api().del("/healthz", own);
+  });
+  start();
+  for (const std::string& line : lines) {
+    EXPECT_HAS(ask("names", line), "403 ") << line;
+    EXPECT_HAS(ask("routes", line), "403 ") << line;
+    EXPECT_HAS(ask("both", line), "200 ") << line;
+  }
+  for (const char* line : {"GET /who", "POST /who", "HEAD /peek?page=open", "HEAD /healthz"})
+    EXPECT_HAS(ask("names", line), "200 ") << line;
+  EXPECT_HAS(ask("names", "POST /sign", open_), "200 ");
+  EXPECT_HAS(ask("", "DELETE /healthz"), "401 ");
+  EXPECT_HAS(ask("names", "DELETE /healthz"), "403 ");
+  EXPECT_HAS(ask("routes", "DELETE /healthz"), "200 ");
+}
+
+// R4: another server, or another binary, may have let the earlier attempt through.
+TEST_F(Callers, AreToldOfARefusalOnlyIfItHoldsForAllAttempts) {
+  std::vector<std::string> faults;  // of the next attempts
+  book_.on_start([&](ServiceServer& server) {
+    server.rpc().on_call([&](const net::RpcPeer&, std::string_view method) {
+      if (method != "sign" || faults.empty()) return;
+      const std::string code = faults.front();
+      faults.erase(faults.begin());
+      throw net::RpcError(code, "by middleware");
+    });
+  });
+  start();
+  const auto sign = [&](const std::string& page, const std::vector<std::string>& planned) {
+    faults = planned;
+    return outcome([&]() -> Task<std::string> {
+      const std::vector<net::HostPort> servers{setup_.members.at(1), setup_.members.at(2)};
+      ServiceClient<Book> client(book_, servers);
+      const Sign request{page};
+      try {
+        co_return co_await client.call(request);
+      } catch (const OutcomeUnknown&) {
+        co_return "unknown";
+      } catch (const Refused& refused) {
+        co_return refused.code() + ": " + refused.message() + ".";
+      }
+    });
+  };
+  const std::string lost(kOutcomeUnknown);
+  for (const auto& [page, refusal] : std::map<std::string, std::string>{
+           {"bob", "forbidden"}, {"closed", "closed: by a rule."}, {"bug", "internal_error"}}) {
+    EXPECT_HAS(sign(page, {}), refusal);
+    EXPECT_EQ(sign(page, {lost}), "unknown") << page;
+  }
+  for (const std::string code : {"unknown_method", "bad_params", "bad_message", "bad_command",
+                                 "refused.bad_request", "rate_limited"}) {
+    EXPECT_HAS(sign("open", {code}), "by middleware");
+    EXPECT_EQ(sign("open", {lost, code}), "unknown") << code;
+  }
+  EXPECT_EQ(sign("closed", {"not_leader"}), "closed: by a rule.");
+  EXPECT_TRUE(rpc("sign", Sign{"closed"}, SessionCommand()).ends_with("refused.closed: by a rule"));
+  EXPECT_EQ(sign("open", {lost, "session_expired"}), "unknown");
+  EXPECT_HAS(sign("open", {lost, "disk_full"}), ";");
+  EXPECT_EQ(sign("torn", {lost}), "torn: by apply().");
 }
 
 TEST_F(Callers, HaveTheirOwnIdempotencyKeys) {
