@@ -27,6 +27,7 @@ coracle_library(raft
     disk/restore.cc
     disk/segment_files.cc
     disk/segment_slice.cc
+    disk/skipped_commands.cc
     disk/snapshot.cc
     disk/snapshot_file.cc
     disk/snapshot_folder.cc

@@ -45,8 +45,9 @@ class NewServer {
   void set_token_margin(std::uint64_t margin) { token_margin_ = margin; }
   [[nodiscard]] std::uint64_t token_margin() const { return token_margin_; }
 
-  // Leaves out the command of an entry. The entry keeps its index, and counts as refused: a timer
-  // is used up, and a retry gets CommandSkipped. Data of cluster version 3 gets version 4. (R17)
+  // Leaves out the command of an entry, and its other attempts with the same session or key. Each
+  // keeps its index, and counts as refused: a timer is used up, and a retry gets CommandSkipped.
+  // Data of cluster version 3 gets version 4 after its last entry. (R17)
   void skip(LogIndex entry) { skipped_.push_back(entry); }
   [[nodiscard]] const std::vector<LogIndex>& skipped() const { return skipped_; }
   // Leaves out all entries after this one. Both reach back to the oldest snapshot of a directory,
@@ -85,6 +86,8 @@ struct Restored {
   LogIndex source_first = 0;
   LogIndex source_last = 0;
   bool was_upgraded = false;  // to cluster version 4, for a skipped entry
+  std::vector<LogIndex>
+      skipped{};  // those that were named, and the other attempts of their commands
 };
 
 // Restores a snapshot file: a backup, or a file from the folder `snapshots` of a server.

@@ -5,12 +5,12 @@
 #include <exception>
 #include <memory>
 #include <optional>
-#include <set>
 #include <vector>
 
 #include <coracle/raft/disk/disk_log.h>
 #include <coracle/raft/disk/hard_state_file.h>
 #include <coracle/raft/disk/release_0_0.h>
+#include <coracle/raft/disk/skipped_commands.h>
 #include <coracle/raft/disk/snapshot_folder.h>
 #include <coracle/raft/disk_storage.h>
 #include <coracle/raft/log/skipped_entry.h>
@@ -55,22 +55,17 @@ class CopiedImage final : public StateImage {
 constexpr Duration kPatience = std::chrono::minutes(1);
 
 // Returns    the configuration of restored data: that of the new members, with the version and the
-//            state machine of the old cluster. Version 4 applies the entries of 3 by the same
-//            rules.
-Membership with_version_of(const Membership& old, Membership members, bool upgrades) {
+//            state machine of the old cluster.
+Membership with_version_of(const Membership& old, Membership members) {
   members.release = old.release;
-  if (upgrades && old.release.number == 3) members.release.number = 4;
   members.state_machine = old.state_machine;
   members.state_machine_kind = old.state_machine_kind;
   return members;
 }
 
-// Returns    whether the cluster version must be raised, so that it has skipped entries.
-bool needs_upgrade(const Configurations& old, const NewServer& server) {
-  if (server.skipped().empty()) return false;
-  const LogIndex first = std::ranges::min(server.skipped());
-  if ((!old.empty() || old.is_restored()) && has_steady_clock(old.at(first).release))
-    return !compares_replicas(old.at(first).release);
+// Earlier versions have no upgrade that could be stored with a single entry.
+void check_can_skip(const Configurations& old, LogIndex first) {
+  if ((!old.empty() || old.is_restored()) && has_steady_clock(old.at(first).release)) return;
   throw Error(ENOTSUP, "skip",
               "entry " + std::to_string(first) +
                   " (it is from before cluster version 3: stop before it instead)");
@@ -81,8 +76,8 @@ class Making {
  public:
   // `old` is the configuration of the old cluster at the first entry that is copied.
   static Task<Making> begin(NewServer server, std::string path, Term term, Membership old,
-                            std::uint64_t source, bool upgrades = false) {
-    Membership members = with_version_of(old, server.membership(), upgrades);
+                            std::uint64_t source) {
+    Membership members = with_version_of(old, server.membership());
     members.version =
         source + (server.token_margin() - kTokenMargin);  // another margin, other data
     HardStateFile hard_state = co_await HardStateFile::open(path, server.self());
@@ -91,7 +86,7 @@ class Making {
     co_await hard_state.start(made);
     const HardState begin{.term = term, .vote = kNobody};
     co_await hard_state.save(begin, 1, 0);
-    co_return Making(std::move(server), members, std::move(hard_state), std::move(log), upgrades);
+    co_return Making(std::move(server), members, std::move(hard_state), std::move(log));
   }
 
   // Stores a snapshot, and lets the log begin after it.
@@ -99,7 +94,6 @@ class Making {
     SnapshotHeader header = file.header();
     header.id = rng().next();
     header.cluster = 0;
-    if (upgrades_) header.release = members_.release;
     SnapshotFolder folder = co_await SnapshotFolder::open(path(), 0, log_.terms());
     CopiedImage image(std::move(file), encode(members_));
     co_await folder.save(header, image);
@@ -122,12 +116,14 @@ class Making {
     std::vector<Change> changes;
     changes.reserve(entries.size());
     for (Entry& entry : entries) {
-      if (std::ranges::count(server_.skipped(), first) > 0) entry = as_skipped(first, entry);
+      if (std::ranges::binary_search(server_.skipped(), first)) entry = as_skipped(first, entry);
       if (entry.kind == EntryKind::configuration) {
         const Membership old = decode_membership(entry.data).value_or(Membership());
-        entry.data = encode(with_version_of(old, members_, upgrades_));
-        last_release_ = old.release;
+        latest_ = with_version_of(old, members_);
+        entry.data = encode(latest_);
       }
+      last_log_time_ = entry.log_time;
+      has_skipped_ = has_skipped_ || entry.kind == EntryKind::skipped;
       if (entry.kind == EntryKind::restore) {
         token_offset_ += decode_token_margin(entry.data).value_or(0);
       }
@@ -160,7 +156,9 @@ class Making {
                   .members = server_.members(),
                   .source_first = snapshot.index,
                   .source_last = snapshot.index,
-                  .was_upgraded = upgrades_};
+                  .was_upgraded = has_skipped_ && !compares_replicas(latest_.release),
+                  .skipped = server_.skipped()};
+    if (made.was_upgraded) co_await raise_version(made.committed);
     co_await raise_tokens(log_time, made.committed);
     made.fencing_token = token_offset_ + made.last.index;
     co_await shielded(kPatience, publish());
@@ -168,19 +166,31 @@ class Making {
   }
 
  private:
-  Making(NewServer server, Membership members, HardStateFile hard_state, DiskLog log, bool upgrades)
+  Making(NewServer server, Membership members, HardStateFile hard_state, DiskLog log)
       : server_(std::move(server)),
         members_(std::move(members)),
         hard_state_(std::move(hard_state)),
-        log_(std::move(log)),
-        upgrades_(upgrades) {}
+        log_(std::move(log)) {}
 
   [[nodiscard]] std::string path() const { return hard_state_.directory(); }
+  // Binaries that know no skipped entries must refuse the data. As in any upgrade, the entries
+  // before this one keep their version, and so their results.
+  Task<> raise_version(LogIndex committed) {
+    Membership upgraded = latest_;
+    upgraded.release.number = 4;
+    const LogPosition last = log_.terms().last();
+    std::vector<Entry> entries;
+    entries.push_back({.term = last.term,
+                       .kind = EntryKind::configuration,
+                       .log_time = last_log_time_,
+                       .data = encode(upgraded)});
+    co_await add_entries(last.index + 1, std::move(entries), committed);
+  }
   // The entries before this one keep the tokens that they had in the old cluster. (R11)
   Task<> raise_tokens(std::int64_t log_time, LogIndex committed) {
     const std::uint64_t margin =
         std::min(server_.token_margin(), kRestoredTokenMax + 1) + lost_margin_;
-    if (margin == 0 || !has_steady_clock(last_release_)) co_return;
+    if (margin == 0 || !has_steady_clock(latest_.release)) co_return;
     const LogPosition last = log_.terms().last();
     const std::uint64_t room =
         kRestoredTokenMax - std::min(token_offset_ + last.index, kRestoredTokenMax);
@@ -199,7 +209,15 @@ class Making {
   }
   Task<> publish() {
     co_await rename_file(path(), server_.directory());
-    co_await sync_directory(parent_directory(server_.directory()));
+    std::exception_ptr failure;
+    try {
+      co_await sync_directory(parent_directory(server_.directory()));
+      co_return;
+    } catch (const Error&) {
+      failure = std::current_exception();
+    }
+    co_await rename_file(server_.directory(), path());  // so it is removed as a draft
+    std::rethrow_exception(failure);
   }
   Task<> append(std::vector<Change> changes) {
     co_await log_.append(changes, hard_state_.record());
@@ -209,10 +227,11 @@ class Making {
   Membership members_;
   HardStateFile hard_state_;
   DiskLog log_;
-  bool upgrades_;
   std::uint64_t lost_margin_ = 0;
   ChangeNumber change_ = 1;
-  Release last_release_ = members_.release;
+  Membership latest_ = members_;
+  std::int64_t last_log_time_ = 0;
+  bool has_skipped_ = false;  // perhaps by an earlier restore
   std::uint64_t token_offset_ = 0;
 };
 
@@ -245,9 +264,13 @@ Task<Restored> make_from_storage(DiskStorage& old, NewServer server, std::string
   std::uint64_t source = derived_directory(found.change, old.identity().incarnation.directory);
   if (until < last.index) source = Random(source - until).next();
   for (const LogIndex entry : server.skipped()) source = Random(source + entry).next();
-  const bool upgrades = needs_upgrade(found.configurations, server);
-  Making making = co_await Making::begin(std::move(server), draft, std::max<Term>(last.term, 1),
-                                         first, source, upgrades);
+  if (!server.skipped().empty()) {
+    check_can_skip(found.configurations, server.skipped().front());
+    // Release 0.4 gave all entries version 4.
+    if (!compares_replicas(first.release)) source = Random(source).next();
+  }
+  Making making =
+      co_await Making::begin(std::move(server), draft, std::max<Term>(last.term, 1), first, source);
   std::int64_t log_time = 0;
   if (snapshot) {
     SnapshotFileReader file = co_await old.snapshots()->read(*snapshot);
@@ -277,12 +300,12 @@ Task<Restored> make_from_storage(DiskStorage& old, NewServer server, std::string
 }
 
 // Takes what was not given from the old server.
-NewServer complete(const NewServer& given, ServerId self, const Addresses& members) {
+NewServer complete(const NewServer& given, ServerId self, const Addresses& members,
+                   const std::vector<LogIndex>& skipped) {
   NewServer server(given.directory(), given.self() == kNobody ? self : given.self(),
                    given.members().empty() ? members : given.members());
   server.set_token_margin(given.token_margin());
-  for (const LogIndex entry : std::set(given.skipped().begin(), given.skipped().end()))
-    server.skip(entry);
+  for (const LogIndex entry : skipped) server.skip(entry);
   if (const std::optional<LogIndex> until = given.until()) server.stop_at(*until);
   if (server.members().contains(server.self())) return server;
   std::vector<ServerId> ids;
@@ -347,7 +370,7 @@ Task<Restored> restore_backup(std::string file, NewServer server) {
                 damage + ", so it is no complete backup: was it cut off, compressed or damaged?");
   }
   const Membership old = co_await members_in(file);
-  server = complete(server, kNobody, old.addresses());
+  server = complete(server, kNobody, old.addresses(), server.skipped());
   SnapshotFileReader backup = co_await SnapshotFileReader::open(file);
   co_await refuse_existing(server);
   const std::string draft = co_await make_draft_directory(server.directory());
@@ -359,8 +382,14 @@ Task<Restored> restore_directory(std::string old_directory, NewServer server) {
   const ServerId owner = co_await SegmentFiles(old_directory + "/log").owner();
   DiskStorage old = co_await DiskStorage::open_to_copy(old_directory, owner);
   const Configurations& found = old.recovered().configurations;
-  server =
-      complete(server, owner, found.is_restored() ? found.founders() : found.latest().addresses());
+  std::vector<LogIndex> skipped;
+  if (!server.skipped().empty()) {
+    StoredLog log = co_await StoredLog::open(old_directory);
+    const LogIndex until = server.until().value_or(log.scan().terms().last_index());
+    skipped = co_await entries_to_skip(log, *old.snapshots(), server.skipped(), until);
+  }
+  server = complete(server, owner,
+                    found.is_restored() ? found.founders() : found.latest().addresses(), skipped);
   co_await refuse_existing(server);
   const std::string draft = co_await make_draft_directory(server.directory());
   co_return co_await finish(draft, make_from_storage(old, std::move(server), draft));

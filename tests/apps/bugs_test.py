@@ -187,6 +187,23 @@ class Crashes(WithServers):
         self.until(lambda: self.command("members", *self.servers).count("voter") == 3)
         self.verify()
 
+    def test_are_skipped_whichever_attempt_is_named_as_in_the_rehearsal(self):
+        self.begin("")
+        for key, item in (("a", "tea"), ("oops", "cake"), ("b", "tea"), ("oops", "cake")):
+            self.post("/sell", key, item=item, cents=1)
+        self.cluster.stop(1)
+        attempts = [line["index"] for line in self.lines("log", "--commands")
+                    if line.get("request", {}).get("item") == "cake"]
+        self.assertEqual(len(attempts), 2)
+        for named, other in (attempts, reversed(attempts)):
+            said = self.command("restore", self.folder / f"new{named}", "--from", self.folder / "1",
+                                "--skip", named)
+            self.assertIn(f"Entry {other} is another attempt", said)
+            restored = self.lines("replay", "--state", server=f"new{named}")
+            self.assertEqual(restored, self.lines("replay", "--state", "--skip", named))
+            self.assertNotIn("cake", str(restored))
+            self.assertNotEqual(restored, self.lines("replay", "--state"))
+
     def test_hangs_are_named_and_end_by_force_but_a_stopped_process_does_not_hang(self):
         stopped = self.begin("")
         self.provoke("/sell", "stop")

@@ -5,6 +5,7 @@
 #include <cstdio>
 
 #include <coracle/raft/disk/release_0_0.h>
+#include <coracle/raft/disk/skipped_commands.h>
 #include <coracle/raft/disk/snapshot_file.h>
 #include <coracle/raft/disk/snapshot_folder.h>
 #include <coracle/raft/disk/stored_log.h>
@@ -132,6 +133,7 @@ class Replay final : private raft::StateMachine {
   raft::MachineCall& call_ = *applier_.call();
   const CallGuard guard_{log_.server().server, call_};
   raft::LogIndex applied_ = 0;
+  std::vector<raft::LogIndex> skipped_;
   std::optional<ParsedCall> query_;
   std::optional<raft::SharedBytes> answer_;  // the latest, packed: JSON can hide a change
   std::optional<EntryJson> line_;  // of the entry that is being applied, if it may be printed
@@ -156,7 +158,8 @@ Task<> Replay::begin(const raft::SnapshotFolder& folder, raft::LogIndex last) {
   const raft::TermRuns& terms = log_.scan().terms();
   for (const std::string& damage : folder.repairs()) fmt::print(stderr, "Not used: {}\n", damage);
   const raft::LogIndex earliest = folder.earliest_state(terms.beginning());
-  raft::LogIndex start = raft::check_cut(earliest, terms.last_index(), last, flags_.skipped);
+  skipped_ = co_await raft::entries_to_skip(log_, folder, flags_.skipped, last);
+  raft::LogIndex start = raft::check_cut(earliest, terms.last_index(), last, skipped_);
   start = std::clamp<raft::LogIndex>(flags_.from.value_or(0), earliest + 1, start + 1) - 1;
   const raft::ClusterVersion binary({}, machine_->newest_behaviour(),
                                     machine_->state_machine_name(), machine_->state_machine_kind());
@@ -173,6 +176,10 @@ Task<> Replay::begin(const raft::SnapshotFolder& folder, raft::LogIndex last) {
              snapshot ? fmt::format("the snapshot at entry {}", applied_) : "the beginning", last);
   if (const raft::LogIndex sure = std::max(log_.scan().committed(), applied_); sure < last)
     fmt::print(stderr, "Entries after {} may never have been committed.\n", sure);
+  for (const raft::LogIndex entry : skipped_) {
+    if (std::ranges::count(flags_.skipped, entry) == 0)
+      fmt::print(stderr, "Entry {} is another attempt of a skipped command.\n", entry);
+  }
   if (flags_.from && (*flags_.from <= earliest || *flags_.from > last + 1))
     fmt::print(stderr, "Entry {} is not among them.\n", *flags_.from);
   if (!snapshot) co_return;
@@ -191,13 +198,13 @@ Task<> Replay::apply_next() {
     fmt::print("{{\"index\":{},\"answer\":{}}}\n", applied_, json);
   }
   raft::Entry entry = co_await log_.read(index);
-  if (std::ranges::count(flags_.skipped, index) > 0) entry = raft::as_skipped(index, entry);
+  const bool is_tick = entry.kind == raft::EntryKind::tick;
+  if (std::ranges::binary_search(skipped_, index)) entry = raft::as_skipped(index, entry);
   if (is_shown && (flags_.replies || flags_.changes)) line_.emplace(service_, index, entry);
   const raft::Release release = members_at(applied_++).release;
   const auto applied = co_await as("apply", applier_.apply(index, std::span(&entry, 1), release));
-  if (applied.front().is_skipped && !applied.front().result.text().ends_with(raft::kSkippedResult))
-    fmt::print(stderr, "Skipping entry {} changes nothing: it is a retry, or fires no timer.\n",
-               index);
+  if (is_tick && applied.front().is_skipped && applied.front().result.empty())
+    fmt::print(stderr, "Skipping entry {} changes nothing: it fires no timer.\n", index);
   if (!applied.front().has_run) co_return;
   co_await commit(index);
   if (!line_) co_return;

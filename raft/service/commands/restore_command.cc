@@ -41,11 +41,16 @@ void print_what_is_lost(const RestoreFlags& flags, const raft::Restored& made) {
   fmt::print("The source reaches from entry {} to {}.\n", made.source_first, made.source_last);
   for (const raft::LogIndex entry : flags.skipped)
     fmt::print("The command of entry {} is lost: it is skipped, and counts as refused.\n", entry);
-  if (!flags.skipped.empty()) {
+  for (const raft::LogIndex entry : made.skipped) {
+    if (std::ranges::count(flags.skipped, entry) == 0)
+      fmt::print("Entry {} is another attempt of a skipped command, so it is skipped, too.\n",
+                 entry);
+  }
+  if (!made.skipped.empty()) {
     fmt::print(
         "If no server had got past entry {}, skipping loses no acknowledged write. Otherwise, "
         "later commands may now have other results than their clients were told.\n",
-        std::ranges::min(flags.skipped));
+        made.skipped.front());
   }
   if (made.last.index < made.source_last) {
     fmt::print("Entries {} to {} are lost, even if they were acknowledged.\n", made.last.index + 1,
@@ -157,8 +162,8 @@ void add_restore(Flags& program) {
       "Raises the fencing tokens by this much. Double it if you restore the same data again");
   command
       .add("--skip", flags->skipped,
-           "Leaves out the commands of these entries, such as one that crashes every server "
-           "(docs/operate/bugs.md)")
+           "Leaves out the commands of these entries and their retries, such as one that crashes "
+           "every server (docs/operate/bugs.md)")
       .one_word();
   command
       .add("--until", flags->until,

@@ -226,6 +226,8 @@ void interrupt_each_operation(Interruption by) {
         EXPECT_FALSE(name.starts_with("new.")) << "a draft is left";
       }
       EXPECT_EQ(a.host.disk().exists(kNewDirectory), a.has_new_directory());
+      EXPECT_TRUE(by != Interruption::error || a.failure.empty() == a.has_new_directory())
+          << a.failure;
     }
     a.failure.clear();
     if (!a.has_new_directory()) a.run(restore_log);
@@ -256,6 +258,7 @@ TEST(Restore, IsDurableOnceAServerHasStartedEvenWithoutItsLastSync) {
   a.host.disk().observe([&](std::uint64_t, const FileCall& call) {
     if (call.action != FileAction::rename || *call.to != kNewDirectory) return;
     a.host.disk().fail({.action = FileAction::sync_directory, .error = EIO, .nth = 1});
+    a.host.disk().fail({.action = FileAction::rename, .nth = 2});  // so it keeps its name
   });
   a.run(restore_log);
   a.host.disk().observe({});

@@ -3,6 +3,7 @@
 
 #include <coracle/net/sim/network.h>
 #include <coracle/raft/client_codec.h>
+#include <coracle/raft/disk/stored_log.h>
 #include <coracle/raft/disk_storage.h>
 #include <coracle/raft/restore.h>
 #include <coracle/raft/service_server.h>
@@ -25,6 +26,7 @@ struct Quirks {
   Options options{};
   std::string directory = "/data";
   int images = 0;
+  bool notes_entries = false;
 };
 
 // Collects its commands. One that begins with `@` sets a timer for the rest.
@@ -50,7 +52,12 @@ struct Diary final : StateMachine {
       if (word.starts_with('@'))
         command.set_timer(word, quirks->delay, SharedBytes(word.substr(1)));
       command.publish(word, SharedBytes(quirks->event));
-      text += word + " ";
+      text += word;
+      if (quirks->notes_entries) {
+        text += fmt::format("{},{},{},{}", command.index, command.cluster_version,
+                            command.steady_time.count(), command.fencing_token);
+      }
+      text += " ";
       last = command.index;
       token = command.fencing_token;
       results.emplace_back(quirks->reply);
@@ -76,7 +83,7 @@ class Bugs : public testing::Test {
  protected:
   using Work = std::function<Task<>(Node&)>;
 
-  Bugs() {
+  explicit Bugs(std::uint64_t seed = 1) : world_(seed) {
     service_.on_start([this](ServiceServer& server) {
       const ServerId id = server.node().status().id;
       servers_[id] = &server;
@@ -181,6 +188,21 @@ class Bugs : public testing::Test {
     return made;
   }
 
+  // Returns    the entries with a command, in the log of server 1.
+  std::map<LogIndex, Entry> stored_commands() {
+    std::map<LogIndex, Entry> found;
+    on(1, [&](Node&) -> Task<> {
+      StoredLog log = co_await StoredLog::open(directory(1));
+      const TermRuns& terms = log.scan().terms();
+      for (LogIndex index = terms.beginning().index + 1; index <= terms.last_index(); ++index) {
+        const Entry entry = co_await log.read(index);
+        if (entry.kind != EntryKind::skipped && entry.data.text().ends_with('>'))
+          found.emplace(index, entry);
+      }
+    });
+    return found;
+  }
+
   void expect_found_at(LogIndex first) {
     write("@later");
     world_.run_for(3s);
@@ -206,7 +228,7 @@ class Bugs : public testing::Test {
   std::map<ServerId, Work> work_;
   std::exception_ptr failure_;
   std::set<std::uint64_t> sources_;
-  coracle::sim::Simulation world_{1};
+  coracle::sim::Simulation world_;
   net::sim::Network network_{world_};
   std::map<ServerId, coracle::sim::Host*> hosts_;
 };
@@ -386,6 +408,114 @@ TEST_F(Bugs, AreSkippedOnAllServersAndStayRefused) {
     start();
   }
 }
+
+TEST_F(Bugs, ThatWereSkippedKeepEarlierBinariesOutAlsoAfterAFurtherRestore) {
+  for (auto& [id, quirks] : quirks_) quirks.options.keep_release = 3;
+  start();
+  const LogIndex bad = write("a");
+  const LogIndex after = write("b");
+  restore({bad});
+  EXPECT_TRUE(restore({}, after).was_upgraded);
+  EXPECT_EQ(status(2).release.number, 4U);
+  EXPECT_EQ(diary(2).text, "b ");
+}
+
+// After half a minute without entries, the first attempt of a keyed command is too late.
+TEST_F(Bugs, AreSkippedWithAllAttemptsButNotWithALaterUseOfTheirKey) {
+  start();
+  write("a");
+  for (const Duration pause : {40s, 100s}) {
+    world_.run_for(pause);
+    on(1, [](Node& node) -> Task<> {
+      const SharedBytes command("<bad>");
+      const IdempotencyKey key("key", 1min);
+      for (int attempt = 0; attempt < 2; ++attempt) co_await node.propose_once(command, key);
+    });
+  }
+  std::vector<LogIndex> entries;
+  for (const auto& [index, entry] : stored_commands()) entries.push_back(index);
+  ASSERT_EQ(entries.size(), 6U);
+  const std::vector<LogIndex> first(entries.begin(), entries.begin() + 3);
+  const std::vector<LogIndex> second(entries.begin() + 3, entries.end());
+  for (std::size_t i = 0; i < entries.size(); ++i)
+    EXPECT_EQ(copy("/" + std::to_string(i), {entries[i]}, {}).skipped, i < 3 ? first : second);
+  EXPECT_EQ(sources_.size(), 2U);
+  EXPECT_THROW(copy("/early", {entries[0]}, entries[0]), Error);  // no attempt is applied by then
+  restore({entries[0]});
+  EXPECT_EQ(diary(2).text, "a <bad> ");
+  EXPECT_EQ(diary(2).last, entries[4]);
+}
+
+class RandomBugs : public Bugs, public testing::WithParamInterface<std::uint64_t> {
+ protected:
+  RandomBugs() : Bugs(GetParam()) {}
+
+  // Proposes a new command or repeats one, through any server. The leader may crash meanwhile.
+  void send(SessionId session) {
+    std::uint64_t number = ++sent_;
+    if (random_.chance(0.5)) number -= random_.below(sent_);
+    const ServerId through = 1 + random_.below(3);
+    work_[through] = [session, number](Node& node) -> Task<> {
+      const SharedBytes command(fmt::format("<{}>", number));
+      const IdempotencyKey key(std::to_string(number), 24h);
+      const SessionCommand once{.session = session, .sequence = number, .lowest_unanswered = 1};
+      if (number % 3 == 0) co_await node.propose(command);
+      if (number % 3 == 1) co_await node.propose(command, once);
+      if (number % 3 == 2) co_await node.propose_once(command, key);
+    };
+    world_.run_for(random_.between(0ms, 15ms));
+    if (random_.chance(0.15)) start({1});
+    EXPECT_TRUE(world_.run_until([&] { return !work_[through]; }, 1min));
+  }
+
+  // Returns    where the diary has the command of this entry, or npos.
+  std::size_t record_of(LogIndex index, const Entry& entry) {
+    std::string word(entry.data.text().substr(entry.data.text().rfind('<')));
+    if (entry.kind == EntryKind::command) word += std::to_string(index) + ",";
+    return diary(1).text.find(word);
+  }
+
+  Random random_{GetParam()};
+  std::uint64_t sent_ = 0;
+};
+
+// All other commands keep their index, cluster version, time and token.
+TEST_P(RandomBugs, LoseTheSkippedCommandAndNothingElse) {
+  for (auto& [id, quirks] : quirks_) {
+    quirks.notes_entries = true;
+    quirks.options.keep_release = GetParam() % 3 == 0 ? 4 : 3;
+  }
+  start();
+  const SessionId id = session().session;
+  for (int round = 0; round < 3; ++round) {
+    for (int step = 0; step < 12; ++step) {
+      if (random_.chance(0.1)) world_.run_for(31s);
+      if (random_.chance(0.1)) on(1, snapshot);
+      send(id);
+    }
+    if (GetParam() % 3 == 1) {
+      for (auto& [server, quirks] : quirks_) quirks.options.keep_release = 4;
+    }
+    start();
+    const std::map<LogIndex, Entry> stored = stored_commands();
+    if (stored.empty()) continue;
+    const auto& [index, entry] =
+        *std::next(stored.begin(), static_cast<std::ptrdiff_t>(random_.below(stored.size())));
+    std::string expected = diary(1).text;
+    const std::size_t record = record_of(index, entry);
+    if (record == expected.npos) continue;  // an earlier round has skipped its command
+    if (std::stoull(expected.substr(expected.find('>', record) + 1)) >= status(1).first_index) {
+      expected.erase(record, expected.find(' ', record) + 1 - record);
+      restore({index});
+    } else {
+      EXPECT_THROW(copy("/refused", {index}, {}), Error);
+      start();
+    }
+    for (const ServerId server : {1U, 2U, 3U}) ASSERT_EQ(diary(server).text, expected) << index;
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, RandomBugs, testing::Range<std::uint64_t>(1, 13));
 
 TEST_F(Bugs, AreUndoneBackToTheOldestSnapshotWithoutReusingTokens) {
   start();
