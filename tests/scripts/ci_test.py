@@ -108,7 +108,8 @@ class Steps(InTree):
 
 class Release(InTree):
     AFTER_FUZZ = [f"seeds --first {first} --count 2500 --folder build/checks/seeds-{first}"
-                  for first in range(1, 10_001, 2500)] + ["mutants --quick"]
+                  for first in range(1, 10_001, 2500)] + [
+        "seeds jobs --count 1000 --folder build/checks/seeds-jobs", "mutants --quick"]
 
     def setUp(self):
         super().setUp()
