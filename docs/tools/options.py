@@ -53,7 +53,7 @@ def default(initializer: str, type_name: str) -> str:
         return "empty" if type_name.startswith("std::") else "`{}`"
     plain = re.sub(r"std::chrono::(\w+)\((\d+)\)", lambda time: f"{time[2]} {UNITS[time[1]]}",
                    value)
-    plain = re.sub(r"std::size_t\{(\d+)\} << ([123])(\d)U?\b",
+    plain = re.sub(r"std::(?:size_t|uint64_t)\{(\d+)\} << ([123])(\d)U?\b",
                    lambda size: f"{int(size[1]) << int(size[3])} {UNITS[size[2] + '0']}", plain)
     plain = re.sub(r"^\{(?:\.min = )?(\d+ \w+), (?:\.max = )?(\d+ \w+)(, \{\})?\}$", r"\1 to \2",
                    plain)
