@@ -10,7 +10,6 @@ disk, syncs, and repeats. `libraft` and `etcd` (peers.py) use the same disk, in 
 `threads`: `disk` without io_uring. `4KiB`: `rpc` with entries of that size.
 """
 import argparse
-import contextlib
 import itertools
 import json
 import os
@@ -79,11 +78,9 @@ def parse():
 class Cluster:
     """Three servers with an elected leader, which are stopped at the end."""
 
-    def __init__(self, chosen, storage):
+    def __init__(self, chosen, storage, server=None):
         self.load = os.path.join(chosen.binaries, "commit_load")
-        self.server = os.path.join(chosen.binaries, "commit_server")
-        if storage == "baseline":
-            self.server = chosen.baseline
+        self.server = server or os.path.join(chosen.binaries, "commit_server")
         self.flags = STORAGES.get(storage, [])
         self.environment = os.environ | ({"CORACLE_IO_URING": "0"} if storage == "threads" else {})
         place = IN_MEMORY if storage == "unsynced" else chosen.directory
@@ -177,19 +174,17 @@ def compare_with_baseline(chosen: argparse.Namespace) -> None:
     """The clusters run side by side, so that only a moment lies between the turns of a round."""
     ours = [each for each in ON_DISK if each in chosen.storage]
     rows = []
-    for clients, in_flight in itertools.product(chosen.clients, chosen.in_flight):
-        with contextlib.ExitStack() as running:
-            clusters = {name: running.enter_context(Cluster(chosen, name))
-                        for name in ("baseline", *ours)}
+    for storage, clients, in_flight in itertools.product(ours, chosen.clients, chosen.in_flight):
+        with Cluster(chosen, storage, chosen.baseline) as before, Cluster(chosen, storage) as now:
+            clusters = {"before": before, "now": now}
             for cluster in clusters.values():
                 cluster.warm_up()
             taken = take_turns(list(clusters), chosen.rounds, lambda name: clusters[name].measure(
                 clients, in_flight, chosen.seconds))
-        for name in ours:
-            each = ratios(taken, name, "baseline", "per_second")
-            rows.append([name, clients, in_flight,
-                         statistics.median(figure["per_second"] for figure in taken[name]),
-                         statistics.median(each), each[len(each) // 4], each[-1 - len(each) // 4]])
+        each = ratios(taken, "now", "before", "per_second")
+        rows.append([storage, clients, in_flight,
+                     statistics.median(figure["per_second"] for figure in taken["now"]),
+                     statistics.median(each), each[len(each) // 4], each[-1 - len(each) // 4]])
     table.show(f"Commits per second, and their ratio to the baseline; medians of {chosen.rounds} "
                f"rounds of {chosen.seconds:g} s", BASELINE, rows)
     table.save(os.path.join(chosen.out, "commit_baseline.csv"), BASELINE, rows)
