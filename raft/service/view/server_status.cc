@@ -45,8 +45,8 @@ Task<ServerStatus> ask_for_status(net::HostPort server, const net::Encryption* e
   co_return status;
 }
 
-Task<> ask_into(std::optional<ServerStatus>& status, net::HostPort server, Duration timeout,
-                const net::Encryption* encryption) {
+Task<> ask_unless_silent(std::optional<ServerStatus>& status, net::HostPort server,
+                         Duration timeout, const net::Encryption* encryption) {
   try {
     status = co_await ask_status(server, timeout, encryption);
   } catch (const Error&) {
@@ -206,7 +206,7 @@ Task<ServerStatuses> ask_all(std::span<const net::HostPort> servers, Duration ti
   ServerStatuses answers(servers.size());
   co_await task_group([&](TaskGroup& group) -> Task<> {
     for (std::size_t i = 0; i < servers.size(); ++i)
-      group.spawn("ask", ask_into, std::ref(answers[i]), servers[i], timeout, encryption);
+      group.spawn("ask", ask_unless_silent, std::ref(answers[i]), servers[i], timeout, encryption);
     co_return;
   });
   co_return answers;
