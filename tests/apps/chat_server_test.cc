@@ -28,8 +28,11 @@ TEST(ChatServer, SaysGoodbyeOnASignal) {
   const net::RawPeer bob(server.address);
   const std::string question = "* what is your name?\n";
   const std::string welcome = "* welcome; commands: /who, /nick NEW, /quit\n";
-  ann.send("ann\n");
-  EXPECT_EQ(ann.receive(question.size() + welcome.size()), question + welcome);
+  // The welcome precedes "* ann joined", which Bob would hear if he joined in between. The answer
+  // to /who follows both.
+  const std::string alone = question + welcome + "* ann\n";
+  ann.send("ann\n/who\n");
+  EXPECT_EQ(ann.receive(alone.size()), alone);
   bob.send("bob\nhello\n");
   EXPECT_EQ(ann.receive(24), "* bob joined\nbob: hello\n");
   server.program.send(SIGINT);
