@@ -3,7 +3,7 @@ cmake_minimum_required(VERSION 3.25)
 project(Coracle VERSION 0.5.0 LANGUAGES CXX
   DESCRIPTION "Straight-line coroutines for networked services, and Raft written with them")
 
-option(CORACLE_WERROR "Warnings are errors" OFF)
+option(CORACLE_WERROR "Turn on our warnings, as errors" OFF)
 option(CORACLE_APPS "Build the programs in apps/" ${PROJECT_IS_TOP_LEVEL})
 option(CORACLE_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
 option(CORACLE_BENCH "Build the benches and the peers they measure against" ${PROJECT_IS_TOP_LEVEL})

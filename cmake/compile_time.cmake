@@ -48,6 +48,9 @@ function(coracle_precompile name)
 endfunction()
 
 function(coracle_reuse_precompiled target name)
+  if(CMAKE_DISABLE_PRECOMPILE_HEADERS)  # otherwise CMake 4 warns about each target
+    return()
+  endif()
   target_precompile_headers(${target} REUSE_FROM ${name})
   # g++ forgets the pragmas of precompiled headers, with which the standard library turns off
   # false warnings about its strings.
@@ -65,7 +68,7 @@ function(coracle_optimize target)
     list(APPEND options ${coracle_cold_options})
     set(headers coracle_precompiled_cold)
   endif()
-  target_compile_options(${target} PRIVATE ${options})
+  target_compile_options(${target} BEFORE PRIVATE ${options})  # those of a user's project win
   # Without a unity build, each file must have the includes that it needs. A user's project may give
   # one of our targets other options, or have a compiler cache that refuses precompiled headers.
   if(NOT CMAKE_UNITY_BUILD OR NOT PROJECT_IS_TOP_LEVEL)

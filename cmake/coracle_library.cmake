@@ -17,10 +17,6 @@ if(CORACLE_SANITIZE)
   list(APPEND coracle_public_link_options -fsanitize=${CORACLE_SANITIZE})
 endif()
 
-# dlclose() must not unload a shared library with Coracle in it, because our threads and our handlers
-# for signals may outlive a loop. For a program, the option means nothing.
-list(APPEND coracle_public_link_options -Wl,-z,nodelete)
-
 # The threads of musl have 128 KiB of stack, unless the program asks for more.
 include(CheckCXXSymbolExists)
 check_cxx_symbol_exists(__GLIBC__ features.h CORACLE_HAS_GLIBC)
@@ -50,9 +46,10 @@ function(coracle_compile_options target)
   target_compile_features(${target} PUBLIC cxx_std_20)
   set_target_properties(${target} PROPERTIES CXX_EXTENSIONS OFF)
   coracle_file_names(${target})
-  target_compile_options(${target} PRIVATE
-    -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion
-    -Wold-style-cast -Woverloaded-virtual $<$<BOOL:${CORACLE_WERROR}>:-Werror>)
+  if(CORACLE_WERROR)  # users do not act on these warnings, which take a twentieth of the time
+    target_compile_options(${target} PRIVATE -Wall -Wextra -Wpedantic -Wshadow -Wconversion
+      -Wsign-conversion -Wold-style-cast -Woverloaded-virtual -Werror)
+  endif()
   # g++ 12 warns about any "text" + std::string (PR 105651).
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
     target_compile_options(${target} PRIVATE -Wno-restrict)
@@ -67,6 +64,9 @@ function(coracle_compile_options target)
   # Public, because code in headers depends on them: a user's build needs the same ones as ours.
   target_compile_definitions(${target} PUBLIC ${coracle_public_definitions})
   target_link_options(${target} PUBLIC ${coracle_public_link_options})
+  # dlclose() must not unload a shared library with Coracle in it, because our threads and our handlers
+  # for signals may outlive a loop. The .pc files lack this option, because Go's cgo refuses it.
+  target_link_options(${target} PUBLIC -Wl,-z,nodelete)
   if(CORACLE_SANITIZE)
     # Not vptr: that check opens a pipe to test whether memory is readable, and so reports false
     # errors in tests that use up all descriptors.
@@ -117,6 +117,7 @@ function(coracle_archive target)
     # Also what a user's project adds to the library.
     target_compile_options(${target}_cold PRIVATE $<TARGET_PROPERTY:${target},COMPILE_OPTIONS>)
     target_compile_definitions(${target}_cold PRIVATE $<TARGET_PROPERTY:${target},COMPILE_DEFINITIONS>)
+    target_include_directories(${target}_cold PRIVATE $<TARGET_PROPERTY:${target},INCLUDE_DIRECTORIES>)
     coracle_optimize(${target}_cold COLD)
     target_sources(${target} PRIVATE $<TARGET_OBJECTS:${target}_cold>)
   endif()

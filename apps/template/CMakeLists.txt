@@ -21,14 +21,15 @@ target_link_libraries(counter PRIVATE Coracle::service)
 coracle_add_deployment(counter)  # the target counter_deploy fills build/deploy/counter
 
 # After an edit, these lines more than halve the time of the build.
-if(NOT CMAKE_CXX_COMPILER_LAUNCHER)  # by default, ccache refuses precompiled headers
+# ccache and clang-tidy refuse g++'s precompiled headers; CMAKE_DISABLE_PRECOMPILE_HEADERS turns them off.
+if(NOT CMAKE_CXX_COMPILER_LAUNCHER AND NOT CMAKE_CXX_CLANG_TIDY)
   target_precompile_headers(counter PRIVATE "$<$<COMPILE_LANGUAGE:CXX>:<coracle/raft/service.h$<ANGLE-R>>")
 endif()
 include(CheckLinkerFlag)
 foreach(linker mold gold)
   check_linker_flag(CXX -fuse-ld=${linker} HAS_${linker})
-  if(HAS_${linker} AND NOT CMAKE_EXE_LINKER_FLAGS MATCHES -fuse-ld AND NOT CMAKE_LINKER_TYPE)
-    target_link_options(counter PRIVATE -fuse-ld=${linker})
+  if(HAS_${linker} AND NOT CMAKE_LINKER_TYPE AND NOT CMAKE_CXX_FLAGS MATCHES -fuse-ld)
+    string(PREPEND CMAKE_EXE_LINKER_FLAGS "-fuse-ld=${linker} ")  # so that a linker of your choice wins
     break()
   endif()
 endforeach()

@@ -34,6 +34,14 @@ target_link_libraries(plugin PRIVATE Coracle::net)
 add_executable(plugin_host EXCLUDE_FROM_ALL plugin_host.cc)
 target_compile_features(plugin_host PRIVATE cxx_std_20)
 
+# As in docs/guide/install.md: one shared Coracle for a program and its modules.
+add_library(core SHARED EXCLUDE_FROM_ALL plugin.cc)
+target_link_libraries(core PUBLIC Coracle::net)
+target_link_options(core PRIVATE
+  "LINKER:--whole-archive,$<TARGET_FILE:Coracle::net>,$<TARGET_FILE:Coracle::runtime>,--no-whole-archive")
+add_executable(sharing EXCLUDE_FROM_ALL small.cc)
+target_link_libraries(sharing PRIVATE core)
+
 if(CORACLE_READMES)
   include(readmes.cmake)
 endif()

@@ -45,8 +45,8 @@ class Setup(unittest.TestCase):
         (self.tree / "bin" / name).write_text(f"#!/bin/sh\n{script}\n", encoding="utf-8")
         (self.tree / "bin" / name).chmod(0o755)
 
-    def setup(self):
-        return run(self.tree / "cmake/setup", PATH=str(self.tree / "bin"))
+    def setup(self, *words):
+        return run(self.tree / "cmake/setup", *words, PATH=str(self.tree / "bin"))
 
     def with_apt(self, lacks, update_says=""):
         calls = self.tree / "calls"
@@ -84,6 +84,15 @@ class Setup(unittest.TestCase):
         calls.write_text(installed.replace(" make mold ", " "), encoding="utf-8")
         self.stand_in("id", "echo 1000")  # and there is no sudo
         self.assertEqual(self.setup(), (0, ""))
+
+    def test_the_libraries_need_no_package_of_the_tests(self):
+        calls = self.with_apt(lacks="nothing")
+        self.setup()
+        calls.write_text(calls.read_text(encoding="utf-8").replace(" libgtest-dev ", " "),
+                         encoding="utf-8")
+        self.stand_in("id", "echo 1000")  # and there is no sudo
+        self.assertEqual(self.setup()[0], 1)
+        self.assertEqual(self.setup("libraries"), (0, ""))
 
     def test_names_programs_without_apt(self):
         for name in ("cmake", "g++", "python3"):
@@ -125,14 +134,20 @@ class Install(unittest.TestCase):
             status, said = self.install(*words)
             self.assertEqual(status, 0, said)
             listed = self.tree / "home" / folder / "share/coracle/installed_files"
-            self.assertEqual(listed.read_text(encoding="utf-8").strip(),
-                             f"{self.tree}/home/{folder}/include/a header.h")
+            self.assertEqual(listed.read_text(encoding="utf-8"),
+                             "include/a header.h\nshare/coracle/installed_files\n")
             self.assertIn(f"CMAKE_PREFIX_PATH={self.tree}/home/{folder}\n", said.replace("\\", ""))
 
     def test_installed_headers_are_newer_than_what_was_built_with_the_earlier_ones(self):
         self.install()
         self.assertGreater((self.tree / "home/.local/include/a header.h").stat().st_mtime,
                            self.header.stat().st_mtime)
+
+    def test_replaces_a_manifest_that_it_may_not_write(self):
+        (self.tree / "build/release").mkdir(parents=True)
+        (self.tree / "build/release/install_manifest.txt").symlink_to(self.tree / "cmake")
+        status, said = self.install()
+        self.assertEqual(status, 0, said)
 
     def test_refuses_before_it_builds(self):
         for words, reason in (([str(self.header)], "cannot write to"), (["a", "b"], "usage"),
@@ -142,13 +157,13 @@ class Install(unittest.TestCase):
             self.assertIn(reason, said)
         self.assertFalse((self.tree / "build").exists())
 
-    def test_only_the_packages_of_grpc_may_be_missing(self):
+    def test_needs_only_the_packages_of_the_libraries(self):
         self.stand_in("setup", "exit 1")
         self.assertEqual(self.install(), (1, ""))
-        self.stand_in("setup", '[ "$1" != grpc ]')
+        self.stand_in("setup", '[ "$1" = libraries ]')
         status, said = self.install()
         self.assertEqual(status, 0, said)
-        self.assertIn("going on without HTTP/2 and gRPC", said)
+        self.assertIn("going on without these packages", said)
 
 
 class InAProject(unittest.TestCase):
@@ -163,7 +178,8 @@ class InAProject(unittest.TestCase):
             project(Own CXX)
             list(APPEND CMAKE_MODULE_PATH ${{PROJECT_SOURCE_DIR}})
             add_subdirectory("{ROOT}" coracle ${{EXCLUDED}})
-            target_compile_options(coracle_flags PRIVATE -fno-plt)
+            target_compile_options(coracle_flags PRIVATE -fno-plt ${{LEVEL}})
+            target_include_directories(coracle_flags PRIVATE /own)
             target_compile_definitions(coracle_flags PRIVATE OWN)
             add_executable(own main.cc)
             target_link_libraries(own PRIVATE Coracle::net)""", encoding="utf-8")
@@ -192,10 +208,10 @@ class InAProject(unittest.TestCase):
         self.assertNotIn("libcoracle_raft.a", commands)
 
     def test_options_for_a_library_reach_its_cold_sources(self):
-        commands = self.configure("CORACLE_INSTALL=ON")
+        commands = self.configure("CORACLE_INSTALL=ON", "LEVEL=-Og")
         cold = [line for line in commands.splitlines()
                 if TARGET.findall(line) == ["coracle_flags_cold"]]
-        self.assertRegex(cold[0], r" -DOWN .* -fno-plt .*-O1 ")
+        self.assertRegex(cold[0], r" -DOWN .*-I/own .* -O1 .* -fno-plt -Og ")
 
 
 class Configuration(unittest.TestCase):
@@ -216,6 +232,13 @@ class Configuration(unittest.TestCase):
         self.assertEqual(set(levels.values()), {"-O1", "-O2"})
         for target, level in levels.items():
             self.assertEqual(level == "-O1", target.endswith("_cold"), target)
+
+    def test_every_target_has_our_warnings_where_they_are_errors(self):
+        status, said = self.configure("CORACLE_WERROR=ON", "CORACLE_TESTS=OFF", "CORACLE_BENCH=OFF")
+        self.assertEqual(status, 0, said)
+        for unit in json.loads((self.build / "compile_commands.json").read_text(encoding="utf-8")):
+            if "/coracle_" in unit["file"]:
+                self.assertRegex(unit["command"], " -Wall .* -Wconversion .* -Werror ")
 
     def test_goes_on_without_tests_and_with_a_shared_llhttp(self):
         status, said = self.configure("CMAKE_DISABLE_FIND_PACKAGE_rapidcheck=ON",
