@@ -69,7 +69,7 @@ Task<> overwrite_path(std::string path, std::string_view content) {
   if (content.size() < size) co_await file.truncate(content.size());
   try {
     co_await file.datasync();
-    if (size == 0) co_await sync_directory(parent_directory(path));  // it may be new
+    co_await sync_directory(parent_directory(path));  // this or a failed attempt may have made it
   } catch (const Error& error) {
     const bool cannot_sync = error.code() == std::errc::invalid_argument ||  // a device
                              error.code() == std::errc::permission_denied;   // the directory

@@ -93,6 +93,11 @@ add_test(NAME apps:stalled_disk COMMAND /usr/bin/python3 -B
 set_tests_properties(apps:stalled_disk PROPERTIES TIMEOUT 900 SKIP_RETURN_CODE 77)
 coracle_test_part(long:examples PROGRAMS coracle TESTS apps:stalled_disk)
 
+add_test(NAME apps:broken_liburing COMMAND /usr/bin/python3 -B
+  ${CMAKE_CURRENT_SOURCE_DIR}/broken_liburing_test.py $<TARGET_FILE:coracle>)
+set_tests_properties(apps:broken_liburing PROPERTIES TIMEOUT 900)
+coracle_test_part(long:commands PROGRAMS coracle TESTS apps:broken_liburing)
+
 add_test(NAME apps:two_clusters COMMAND /usr/bin/python3 -B
   ${CMAKE_CURRENT_SOURCE_DIR}/two_clusters_test.py $<TARGET_FILE:coracle>)
 set_tests_properties(apps:two_clusters PROPERTIES TIMEOUT 900)

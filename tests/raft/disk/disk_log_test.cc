@@ -218,6 +218,24 @@ TEST(DiskLogTest, ASegmentWhoseZerosFailIsDeletedAndMadeAgain) {
   EXPECT_EQ(host.failure(), nullptr);
 }
 
+// Its name would stay in the cache, and get entries that a power failure takes away.
+TEST(DiskLogTest, ASegmentWhoseNameCannotBeSyncedIsFatalAlsoOnAFullDisk) {
+  sim::Simulation world(1);
+  sim::Host& host = world.add_host("a");
+  host.start([&]() -> Task<> {
+    co_await make_directory("/data");
+    DiskLog log = co_await DiskLog::open("/data", kNewServer, {.segment_bytes = 64 << 10});
+    const Entry entry{.term = 1, .data = std::vector<std::byte>(20'000, std::byte{5})};
+    const std::vector<Change> one = appended(1, entry);
+    co_await log.append(one, kServer);
+    host.disk().fail({.action = FileAction::sync_directory, .error = ENOSPC});
+    co_await log.reserve();
+  });
+  world.run();
+  ASSERT_NE(host.failure(), nullptr);
+  EXPECT_NE(describe_exception(host.failure()).find("No space left"), std::string::npos);
+}
+
 // D3, B56: no second attempt, even if the disk would work again.
 TEST(DiskLogTest, AFailureIsFatalForGood) {
   for (const FileAction action : {FileAction::write, FileAction::datasync}) {

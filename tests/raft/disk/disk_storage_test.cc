@@ -12,6 +12,7 @@
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/sim/simulation.h>
 #include <coracle/runtime/timeout.h>
+#include "tests/raft/disk/disk_faults.h"
 #include "tests/raft/disk/storage_history.h"
 #include "tests/raft/disk/why_refused.h"
 #include "tests/raft/disk/with_directory.h"
@@ -54,6 +55,44 @@ TEST(DiskStorageTest, IsMovedToWhereItIsNeeded) {
     co_await storage->write(batch);
     const std::vector<Entry> entries = co_await storage->read(1, 1, 1);
     EXPECT_EQ(entries.size(), 1U);
+  });
+}
+
+// As under a security module, or a kernel that lacks the operation.
+TEST(DiskStorageTest, StoresOnAThreadWhatTheRingRefuses) {
+  run_with_directory([](std::string directory) -> Task<> {
+    {
+      DiskStorage storage = co_await DiskStorage::open(directory, kSelf);
+      const std::vector<Change> first{vote(1, 1), append(2, 1, 1)};
+      co_await storage.write(first);
+      plan_fault({.kind = DiskFault::Kind::refuse, .nth = 1});
+      for (LogIndex index = 2; index <= 3; ++index) {
+        const std::vector<Change> batch{append(index + 1, index, 1)};
+        co_await storage.write(batch);
+      }
+      plan_fault({});
+    }
+    DiskStorage storage = co_await DiskStorage::open(directory, kSelf);
+    const std::vector<Entry> entries = co_await storage.read(1, 3, 1000);
+    EXPECT_EQ(entries.size(), 3U);
+  });
+}
+
+// D3
+TEST(DiskStorageTest, DoesNotRepeatAWriteThatTheDiskHasFailed) {
+  run_with_directory([](std::string directory) -> Task<> {
+    DiskStorage storage = co_await DiskStorage::open(directory, kSelf);
+    const std::vector<Change> first{vote(1, 1), append(2, 1, 1)};
+    co_await storage.write(first);
+    plan_fault({.kind = DiskFault::Kind::fail, .nth = 1});
+    const std::vector<Change> second{append(3, 2, 1)};
+    try {
+      co_await storage.write(second);
+      ADD_FAILURE();
+    } catch (const Error& error) {
+      EXPECT_EQ(error.code(), std::errc::io_error);
+    }
+    plan_fault({});
   });
 }
 

@@ -189,6 +189,31 @@ TEST(SnapshotFolder, FailsWithoutATraceWhenTheDiskIsFull) {
   }
 }
 
+// D3: the next start would rely on a name that only the cache has.
+TEST(SnapshotFolder, DeletesANewNameThatCouldNotBeSynced) {
+  sim::Simulation world(1);
+  sim::Host& host = world.add_host("a");
+  host.start([&]() -> Task<> {
+    co_await make_directory("/data");
+    SnapshotFolder folder = co_await SnapshotFolder::open("/data", kCluster, one_run_of(50));
+    const std::unique_ptr<StateImage> first = image_of(10);
+    co_await folder.save(header_at(10), *first);
+    for (LogIndex index = 10; index <= 20; index += 10) {
+      const std::unique_ptr<StateImage> image = image_of(10);
+      host.disk().fail({.action = FileAction::sync_directory});
+      try {
+        co_await folder.save(header_at(index), *image);
+        ADD_FAILURE() << index;
+      } catch (const Error& error) {
+        EXPECT_EQ(error.code(), std::errc::io_error);
+      }
+      EXPECT_EQ(host.disk().list("/data/snapshots"), std::vector{snapshot_name(10)}) << index;
+    }
+  });
+  world.run();
+  EXPECT_EQ(host.failure(), nullptr);
+}
+
 // Each byte of the newest file may be damaged: then the older one is used.
 TEST(SnapshotFolder, PassesOverADamagedSnapshot) {
   const std::string newest = std::string(kData) + "/snapshots/000000000000050.snapshot";

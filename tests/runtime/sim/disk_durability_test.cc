@@ -5,6 +5,9 @@
 #include <set>
 #include <string>
 
+#include <coracle/runtime/error.h>
+#include <coracle/runtime/file.h>
+#include <coracle/runtime/sim/simulation.h>
 #include "tests/runtime/sim/disk_outcomes.h"
 
 namespace coracle::sim {
@@ -299,9 +302,8 @@ TEST(DiskDurability, AfterAFailedDatasyncWhatIsWrittenAgainIsDurable) {
   EXPECT_EQ(keys(outcomes), (std::set<std::string>{"ab", "bb"}));
 }
 
-// Returns    what a power failure leaves of a new sector, whose first sync has failed. After
-// `cure`,
-//            it is written in this way, and synced.
+// Returns    what a power failure leaves of a new sector, whose first sync has failed. After a sync
+//            in the way `cure`, it is written again in the other way, and synced.
 std::set<std::string> after_failed_first_sync(FileWay cure, FileWay way) {
   return keys(outcomes_of([&](Disk& disk, DiskUser& user) {
     disk.write_file("/file", sectors("a"));
@@ -329,6 +331,23 @@ TEST(DiskDurability, ASectorWhoseFirstSyncFailedStaysZeroWhileItIsCached) {
   EXPECT_EQ(after_failed_first_sync(FileWay::usual, FileWay::usual), (Texts{"a0", "ac"}));
   EXPECT_EQ(after_failed_first_sync(FileWay::uncached, FileWay::usual), Texts{"ac"});
   EXPECT_EQ(after_failed_first_sync(FileWay::usual, FileWay::direct), Texts{"ac"});
+}
+
+TEST(DiskDurability, OverwritingAFileAgainMakesUpForAFailedAttempt) {
+  const std::string text = sectors("abcd");
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    Simulation world(seed);
+    Host& host = world.add_host("a");
+    host.disk().fail({.action = FileAction::datasync});
+    host.start([&] { return overwrite_file("/file", text); });
+    world.run();
+    EXPECT_NE(host.failure(), nullptr);
+    host.restart();
+    world.run();
+    EXPECT_EQ(host.failure(), nullptr);
+    host.crash_machine();
+    EXPECT_EQ(letters_of(host.disk().read_file("/file").value_or("")), "abcd") << seed;
+  }
 }
 
 TEST(DiskDurability, ADirectoryWhoseSyncFailedMayBeSyncedAgain) {
