@@ -27,6 +27,10 @@ SharedBytes as_result(const Refused& refused) {
   return bytes;
 }
 
+constexpr std::string_view kDatabaseAdvice =
+    "; if this server's volume is full, free some space, and start it again; if its database is "
+    "damaged, move it away";
+
 // Other servers apply this command, so to go on would lose data.
 class WrongBinary final : public std::runtime_error {
   using std::runtime_error::runtime_error;
@@ -157,8 +161,7 @@ SharedBytes StructMachine::apply_one(const raft::Command& command) {
     throw;
   } catch (...) {
     const std::string why = describe_exception(std::current_exception());
-    if (database_ != nullptr)
-      throw std::runtime_error(why + "; if this server's database is damaged, move it away");
+    if (database_ != nullptr) throw std::runtime_error(why + std::string(kDatabaseAdvice));
     unreported_ = Failure{method->name, command.index, why};
     if (call_ != nullptr) uncounted_.emplace_back(method->name);
     return as_result(Refused(kThrew, why, 500));

@@ -107,7 +107,8 @@ void RpcTransport::check_certificate(const net::RpcPeer& caller) {
 net::RpcError RpcTransport::not_a_member(ServerId id) {
   const std::string advice = "server " + std::to_string(id) +
                              " is not a member of this cluster: add it (`coracle add`), or compare "
-                             "the members that both servers were started with";
+                             "the members that both servers were started with, and their cluster "
+                             "ids (`coracle status`)";
   if (const std::uint64_t count = strangers_.count()) {
     log_warn("peer={} event=refused_stranger count={} reason=\"{}\"", id, count, advice);
   }

@@ -89,7 +89,8 @@ class TwoClusters(unittest.TestCase):
 
         backup = self.folder / "backup"
         backup.write_text("precious")
-        for command in (["status", "--check"], ["backup", backup], ["verify"], ["remove", 2]):
+        for command in (["status", "--check"], ["backup", backup], ["verify"], ["remove", 2],
+                        ["members"], ["transfer"]):
             said = self.command(*command, on=[1, 2, 3], status=1).stderr
             for cluster, server in zip(ids, (1, 2)):
                 self.assertIn(f"cluster {cluster} at {self.servers.address(server)};", said)
@@ -103,7 +104,8 @@ class TwoClusters(unittest.TestCase):
         self.servers.serve(3, [1, 3], "--join")
         self.servers.await_answer(3, "coracle.status")
         self.assertNotIn("cluster=", self.command("status", on=[3]).stdout)
-        self.command("backup", self.folder / "backup", "--timeout", "1h", on=[1, 2, 3])
+        ended = self.command("backup", self.folder / "backup", "--timeout", "1h", on=[1, 2, 3])
+        self.assertIn(f"{self.servers.address(2)} does not answer, so its cluster id", ended.stderr)
         said = self.command("status", "--check", on=[1, 2, 3], status=1).stderr
         self.assertNotIn("different clusters", said)
 

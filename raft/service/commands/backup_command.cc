@@ -74,6 +74,11 @@ Task<> back_up(const BackupFlags& flags) {
     answers =
         co_await ask_all(servers, std::min(flags.timeout, kStatusTimeout), flags.tls.encryption());
     check_one_cluster(servers, answers);
+    for (std::size_t i = 0; i < servers.size(); ++i) {
+      if (answers[i]) continue;
+      fmt::print(stderr, "{}: {} does not answer, so its cluster id is not compared\n",
+                 program_name(), servers[i].to_string());
+    }
   }
   for (std::size_t i = 0; i + 1 < servers.size(); ++i) {
     const bool is_ready = co_await is_ready_for_backup(flags, servers[i]);

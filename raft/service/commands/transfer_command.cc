@@ -28,6 +28,7 @@ MemberFlags with_id_from_servers(MemberFlags flags) {
 
 Task<> transfer_leadership(const MemberFlags& parsed) {
   const MemberFlags flags = with_id_from_servers(parsed);
+  co_await flags.check_servers();
   raft::Client client = flags.client();
   const raft::ServerId leader = co_await client.transfer_leadership(flags.id);
   fmt::print("leader={}\n", leader);

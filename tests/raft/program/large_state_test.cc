@@ -517,6 +517,7 @@ TEST_F(LargeState, AnErrorOfTheDatabaseEndsItsServerAndIsNoReply) {
   EXPECT_EQ(call(Put{1, "a"}), 1);
   world_.run_for(5s);
   expect_ending(2, "command=put (the state machine threw \"disk I/O error");
+  expect_ending(2, "free some space");
   EXPECT_EQ(disks_["/2"].shelf.puts, 0);
   disks_["/2"].fails = false;
   start(database_, {2});
