@@ -3,38 +3,23 @@
 coracle_library(raft
   SOURCES
     client/attempt_watch.cc
-    client/backup_stream.cc
     client/client.cc
-    client/client_backup.cc
     client/client_service.cc
     client/client_watches.cc
     client/dispatcher.cc
     client/known_servers.cc
     client/refusals.cc
-    client/server_status.cc
-    disk/database_reserve.cc
     disk/disk_log.cc
     disk/disk_storage.cc
     disk/entry_index.cc
     disk/entry_reader.cc
-    disk/hard_state.cc
-    disk/hard_state_file.cc
     disk/log_record.cc
     disk/log_scan.cc
     disk/log_segment.cc
     disk/log_summary.cc
-    disk/release_0_0.cc
-    disk/restore.cc
-    disk/segment_files.cc
     disk/segment_slice.cc
-    disk/skipped_commands.cc
     disk/snapshot.cc
     disk/snapshot_file.cc
-    disk/snapshot_folder.cc
-    disk/stored_log.cc
-    identity/bootstrap.cc
-    identity/cluster_version.cc
-    identity/handshake.cc
     identity/incarnations.cc
     identity/verdict.cc
     log/configuration.cc
@@ -65,27 +50,21 @@ coracle_library(raft
     node/candidate.cc
     node/clients.cc
     node/command_queue.cc
-    node/comparisons.cc
     node/core.cc
     node/events.cc
-    node/explain.cc
     node/follower.cc
     node/forwarding.cc
     node/keyed_proposals.cc
     node/leader.cc
     node/leader_tasks.cc
-    node/members.cc
-    node/must_not_run.cc
     node/node.cc
     node/progress_journal.cc
     node/proposal_errors.cc
     node/server.cc
     node/snapshot_sender.cc
     node/snapshots.cc
-    node/state_digests.cc
     node/statistics.cc
     node/timekeeper.cc
-    node/transfer.cc
     node/vote_requests.cc
     node/wall_clocks.cc
     node/watch.cc
@@ -100,14 +79,12 @@ coracle_library(raft
     policy/election_timer.cc
     policy/patience.cc
     policy/succession.cc
-    state/options.cc
     state/proposals.cc
     state/state.cc
     state/state_append.cc
     state/state_candidate.cc
     state/state_changes.cc
     state/state_connections.cc
-    state/state_earlier_names.cc
     state/state_forwarding.cc
     state/state_handshake.cc
     state/state_identity.cc
@@ -124,6 +101,30 @@ coracle_library(raft
     transport/rpc_requests.cc
     transport/rpc_transport.cc
     transport/wire.cc
+  COLD_SOURCES
+    client/backup_stream.cc
+    client/client_backup.cc
+    client/server_status.cc
+    disk/database_reserve.cc
+    disk/hard_state.cc
+    disk/hard_state_file.cc
+    disk/release_0_0.cc
+    disk/restore.cc
+    disk/segment_files.cc
+    disk/skipped_commands.cc
+    disk/snapshot_folder.cc
+    disk/stored_log.cc
+    identity/bootstrap.cc
+    identity/cluster_version.cc
+    identity/handshake.cc
+    node/comparisons.cc
+    node/explain.cc
+    node/members.cc
+    node/must_not_run.cc
+    node/state_digests.cc
+    node/transfer.cc
+    state/options.cc
+    state/state_earlier_names.cc
   HEADERS
     client.h
     client/call.h
@@ -322,11 +323,8 @@ coracle_library(program
     service/server/http_routes.cc
     service/server/queries.cc
     service/server/rpc_methods.cc
-    service/server/run_server.cc
     service/server/service_server.cc
-    service/server/status_pages.cc
     service/view/server_observer.cc
-    service/view/server_status.cc
   COLD_SOURCES
     service/commands/add_command.cc
     service/commands/backup_command.cc
@@ -368,10 +366,13 @@ coracle_library(program
     service/page/records.cc
     service/server/certificate_expiry.cc
     service/server/open_api.cc
+    service/server/run_server.cc
+    service/server/status_pages.cc
     service/server/web_pages.cc
     service/view/browser_feed.cc
     service/view/data_texts.cc
     service/view/live_view.cc
+    service/view/server_status.cc
     ${page_document}
   HEADERS
     database_state.h
