@@ -145,13 +145,14 @@ TEST_F(PostgresTest, FindsTheServerInAList) {
   }());
 }
 
-// The next statement must not get the result of the one before.
+// The next statement must not get the result of the one before. After `from`, the series would go
+// into a file first, and a busy disk would delay the stop.
 TEST_F(PostgresTest, StopsAStatementThatIsCanceled) {
   run([]() -> Task<> {
     PostgresConnection database(options());
     const std::string pid = co_await pid_of(database);
     for (const char* slow : {"select 'old' from pg_sleep(3600)",
-                             "select repeat('x', 1000) from generate_series(1, 1000000000)"}) {
+                             "select repeat('x', 1000), generate_series(1, 1000000000)"}) {
       const auto result = co_await try_for(20ms, database.query(slow));
       EXPECT_FALSE(result.has_value());
       const std::string next = co_await ask_postgres(database, "select 'new'");

@@ -134,8 +134,9 @@ class Postgres(Server):
         self.serve(data)
 
     def serve(self, data):
+        # PostgreSQL ignores a request to cancel while its JIT compiles, and loads LLVM from disk.
         self.start("-D", data, "-k", self.folder, "-p", str(self.port), "-c", "fsync=off",
-                   "-c", "listen_addresses=127.0.0.1")
+                   "-c", "jit=off", "-c", "listen_addresses=127.0.0.1")
 
     def close(self, show_log):
         if self.standby is not None:
