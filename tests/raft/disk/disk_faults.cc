@@ -7,7 +7,6 @@
 #include <unistd.h>
 #include <cerrno>
 #include <condition_variable>
-#include <cstdint>
 #include <mutex>
 #include <utility>
 
@@ -94,7 +93,7 @@ int io_uring_submit(io_uring* ring) {
       note("write " + std::to_string(request.len) + " @" + std::to_string(request.off));
   if (fault == DiskFault::Kind::none && (request.rw_flags & RWF_DSYNC) != 0) fault = note("sync");
   if (fails(fault)) request.len = 0;
-  if (fault == DiskFault::Kind::refuse) request.opcode = UINT8_MAX;
+  if (fault == DiskFault::Kind::refuse) request.fd = -1;
   static void* const real = ::dlsym(::dlopen("liburing.so.2", RTLD_NOW), "io_uring_submit");
   return reinterpret_cast<int (*)(io_uring*)>(real)(ring);
 }

@@ -17,7 +17,7 @@ struct DiskFault {
     die_within,  // a write is done in part, then the process ends; other calls: like die_before
     fail,        // the call reports EIO, and does nothing
     hold,        // the call waits for the next plan_fault(), and then proceeds
-    refuse,      // io_uring takes the request, and ends it with EINVAL; other calls proceed
+    refuse,      // io_uring takes the request, and ends it with EBADF; other calls proceed
   };
   Kind kind = Kind::none;
   int nth = 0;

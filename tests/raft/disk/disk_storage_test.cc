@@ -58,7 +58,7 @@ TEST(DiskStorageTest, IsMovedToWhereItIsNeeded) {
   });
 }
 
-// As under a security module, or a kernel that lacks the operation.
+// As under a security module or in a sandbox.
 TEST(DiskStorageTest, StoresOnAThreadWhatTheRingRefuses) {
   run_with_directory([](std::string directory) -> Task<> {
     {
