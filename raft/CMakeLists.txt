@@ -58,6 +58,7 @@ coracle_library(raft
     node/leader.cc
     node/leader_tasks.cc
     node/node.cc
+    node/pre_candidate.cc
     node/progress_journal.cc
     node/proposal_errors.cc
     node/server.cc

@@ -8,6 +8,7 @@
 #include <coracle/net/host_port.h>
 #include <coracle/net/rpc_fault.h>
 #include <coracle/raft/client/backup_stream.h>
+#include <coracle/raft/node/proposal_failure.h>
 #include <coracle/raft/proposal_errors.h>
 #include <coracle/raft/server_status.h>
 #include <coracle/runtime/combinators.h>
@@ -17,6 +18,42 @@ namespace coracle::raft {
 namespace {
 
 constexpr Duration kLongestPoll = std::chrono::seconds(10);
+
+// For the errors of watches, transfers, changes of members, and the function of read_state().
+std::optional<net::RpcError> refusal_of_other_call(const Error& error) {
+  if (dynamic_cast<const WatchExpired*>(&error) != nullptr)
+    return net::RpcError(kWatchExpired, error.subject());
+  if (error.code() == std::errc::no_space_on_device) return net::RpcError(kDiskFull, error.what());
+  if (error.code() == std::errc::message_size) return net::RpcError(net::kTooLarge, error.what());
+  const bool is_wrong = error.code() == std::errc::argument_list_too_long ||
+                        error.code() == std::errc::invalid_argument;
+  if (is_wrong) return net::RpcError(kBadCommand, error.what());
+  return std::nullopt;
+}
+
+// Returns    nothing if the error has no code of its own, and the client gets `failed`.
+std::optional<net::RpcError> refusal_for(const Error& error, const State& state) {
+  using enum ProposalFailure;
+  switch (classify(error)) {
+    case not_leader:
+      return net::RpcError(kNotLeader,
+                           state.address_of(dynamic_cast<const NotLeader&>(error).leader()));
+    case overloaded:
+      return net::RpcError(
+          net::RpcFault::overload("this attempt was not appended (command_wait_max)"), "");
+    case disk_full: return net::RpcError(kDiskFull, error.what());
+    case command_too_large:
+    case skipped: return net::RpcError(kBadCommand, error.what());
+    case session_expired: return net::RpcError(kSessionExpired, error.what());
+    case outcome_unknown: return net::RpcError(kOutcomeUnknown, error.what());
+    case result_too_large: return net::RpcError(net::kTooLarge, error.what());
+    case key_refused:
+    case key_reused:
+    case result_dropped: return std::nullopt;  // RPC has no idempotency keys
+    case none: break;
+  }
+  return refusal_of_other_call(error);
+}
 
 }  // namespace
 
@@ -183,23 +220,8 @@ template <class Result>
 Task<Result> ClientService::with_codes(Task<Result> task) {
   try {
     co_return co_await std::move(task);
-  } catch (const NotLeader& refused) {
-    throw net::RpcError(kNotLeader, node_.state().address_of(refused.leader()));
-  } catch (const ClusterOverloaded&) {
-    throw net::RpcError(net::RpcFault::overload("this attempt was not appended (command_wait_max)"),
-                        "");
-  } catch (const OutcomeUnknown& lost) {
-    throw net::RpcError(kOutcomeUnknown, lost.what());
-  } catch (const SessionExpired& expired) {
-    throw net::RpcError(kSessionExpired, expired.what());
-  } catch (const WatchExpired& expired) {
-    throw net::RpcError(kWatchExpired, expired.subject());
   } catch (const Error& error) {
-    if (error.code() == std::errc::no_space_on_device) throw net::RpcError(kDiskFull, error.what());
-    if (error.code() == std::errc::message_size) throw net::RpcError(net::kTooLarge, error.what());
-    const bool is_wrong = error.code() == std::errc::argument_list_too_long ||
-                          error.code() == std::errc::invalid_argument;
-    if (is_wrong) throw net::RpcError(kBadCommand, error.what());
+    if (auto refusal = refusal_for(error, node_.state())) throw *std::move(refusal);
     throw;
   }
 }

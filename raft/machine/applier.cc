@@ -112,6 +112,8 @@ Applier::Applier(StateMachine& machine)
       call_(std::make_shared<MachineCall>()),
       sums_(std::make_shared<ResultSums>()) {}
 
+// Gathers commands in `waiting`, so that one call of the state machine applies many. flush() makes
+// that call: when there are enough commands, and whenever an entry depends on their results.
 Task<std::vector<Applied>> Applier::apply(LogIndex first, std::span<const Entry> entries,
                                           Release release, std::size_t bytes_max,
                                           TimePoint deadline) {
@@ -128,10 +130,15 @@ Task<std::vector<Applied>> Applier::apply(LogIndex first, std::span<const Entry>
         break;
       }
     }
+
+    // An entry that a restore has skipped takes the way of the original entry, in a call of its
+    // own, which flush() leaves out.
     const std::optional<Entry> skipped = original_of(entries[place]);
     applied[place].is_skipped = skipped.has_value();
     if (skipped || (place > 0 && applied[place - 1].is_skipped)) co_await flush(waiting, applied);
     const Entry& entry = skipped ? originals.emplace_front(*skipped) : entries[place];
+
+    // Sessions and keys expire by the time of the entries, so at the same entry on every server.
     const LogIndex index = first + place;
     const std::int64_t time = advance_clock(entry, release);
     sessions_.advance(time);
@@ -140,48 +147,25 @@ Task<std::vector<Applied>> Applier::apply(LogIndex first, std::span<const Entry>
       if (waiting.in_session) co_await flush(waiting, applied);
       if (release.number >= 1) sessions_.limit_results();  // the first release had no limit
     }
-    if (entry.kind == EntryKind::configuration) release = release_of_membership(entry.data);
-    if (entry.kind == EntryKind::restore) {
-      token_offset_ += decode_token_margin(entry.data).value_or(0);
-    }
-    Command command{.index = index,
-                    .log_time = entry.log_time,
-                    .data = entry.data.view(),
-                    .behaviour = release.behaviour,
-                    .term = entry.term,
-                    .steady_time = Duration(time),
-                    .fencing_token = fencing_token_at(index),
-                    .cluster_version = release.number,
-                    .effects = &applied[place].effects};
-    if (entry.kind == EntryKind::tick) {
-      co_await flush(waiting, applied);  // any command before it may set or cancel timers
-      waiting.timer = timers_.take_due(time);
-      if (!waiting.timer) continue;
-      command.timer = waiting.timer->key;
-      command.data = std::as_bytes(std::span(waiting.timer->command));
-      waiting.add(command, place, {});
-    }
-    if (entry.kind == EntryKind::command) waiting.add(command, place, {});
-    if (entry.kind == EntryKind::session) applied[place] = change_session(index, entry, time);
-    if (entry.kind == EntryKind::keyed_command)
-      co_await take_keyed(command, place, waiting, applied);
-    if (entry.kind != EntryKind::session_command) continue;
 
-    const std::optional<SessionCommand> session = decode_command(command.data);
-    if (!session) {  // of an unknown version: no server applies it (wire.cc)
-      applied[place].expired = true;
-      continue;
-    }
-    command.data = command.data.subspan(kSessionCommandBytes);
-    Sessions::Lookup looked = sessions_.look_up(*session, time);
-    if (looked.verdict == Sessions::Verdict::pending) {
-      co_await flush(waiting, applied);
-      looked = sessions_.look_up(*session, time);
-    }
-    switch (looked.verdict) {
-      case Sessions::Verdict::apply: waiting.add(command, place, session); break;
-      case Sessions::Verdict::repeated: applied[place].result = looked.result; break;
-      default: applied[place].expired = true;
+    const Command command = command_of(index, entry, release, time, applied[place]);
+    switch (entry.kind) {
+      case EntryKind::command: waiting.add(command, place, {}); break;
+      case EntryKind::session_command:
+        while (!take_in_session(command, place, waiting, applied[place]))
+          co_await flush(waiting, applied);
+        break;
+      case EntryKind::keyed_command: co_await take_keyed(command, place, waiting, applied); break;
+      case EntryKind::tick:
+        co_await flush(waiting, applied);  // any command before the tick may set or cancel timers
+        take_due_timer(command, place, waiting);
+        break;
+      case EntryKind::session: applied[place] = change_session(index, entry, time); break;
+      case EntryKind::configuration: release = release_of_membership(entry.data); break;
+      case EntryKind::restore: token_offset_ += decode_token_margin(entry.data).value_or(0); break;
+      case EntryKind::no_op:
+      case EntryKind::verify:
+      case EntryKind::skipped: break;
     }
   }
   co_await flush(waiting, applied);
@@ -191,6 +175,50 @@ Task<std::vector<Applied>> Applier::apply(LogIndex first, std::span<const Entry>
   co_return applied;
 }
 
+Command Applier::command_of(LogIndex index, const Entry& entry, const Release& release,
+                            std::int64_t time, Applied& applied) const {
+  return {.index = index,
+          .log_time = entry.log_time,
+          .data = entry.data.view(),
+          .behaviour = release.behaviour,
+          .term = entry.term,
+          .steady_time = Duration(time),
+          .fencing_token = fencing_token_at(index),
+          .cluster_version = release.number,
+          .effects = &applied.effects};
+}
+
+// Adds the command to `waiting`, unless it is a retry: that gets the result of the first attempt.
+// (Dissertation §6.3)
+//   Returns    false, and does nothing, if the first attempt is still in `waiting`.
+bool Applier::take_in_session(Command command, std::size_t place, Waiting& waiting,
+                              Applied& applied) {
+  const std::optional<SessionCommand> session = decode_command(command.data);
+  if (!session) {  // of an unknown version: no server applies it (wire.cc)
+    applied.expired = true;
+    return true;
+  }
+  command.data = command.data.subspan(kSessionCommandBytes);
+  const Sessions::Lookup looked = sessions_.look_up(*session, command.steady_time.count());
+  if (looked.verdict == Sessions::Verdict::pending && !waiting.commands.empty()) return false;
+  switch (looked.verdict) {
+    case Sessions::Verdict::apply: waiting.add(command, place, session); break;
+    case Sessions::Verdict::repeated: applied.result = looked.result; break;
+    default: applied.expired = true;
+  }
+  return true;
+}
+
+// A tick applies the command of the first timer that is due, if there is one.
+void Applier::take_due_timer(Command tick, std::size_t place, Waiting& waiting) {
+  waiting.timer = timers_.take_due(tick.steady_time.count());
+  if (!waiting.timer) return;
+  tick.timer = waiting.timer->key;
+  tick.data = std::as_bytes(std::span(waiting.timer->command));
+  waiting.add(tick, place, {});
+}
+
+// Adds the command to `waiting`, unless its idempotency key is known already. (R13)
 Task<> Applier::take_keyed(Command command, std::size_t place, Waiting& waiting,
                            std::vector<Applied>& applied) {
   std::optional<KeyedCommand> keyed = decode_keyed(command.data);
@@ -227,6 +255,8 @@ std::size_t Applier::first_part(LogIndex first, std::span<const Entry> entries) 
   return entries.size();
 }
 
+// Calls the state machine with the waiting commands, and records their results and effects. After a
+// restart, a database has applied some of them already: those get the results of their receipts.
 Task<> Applier::flush(Waiting& waiting, std::vector<Applied>& applied) {
   if (waiting.commands.empty()) co_return;
   std::span<const Command> rest = waiting.commands;

@@ -129,6 +129,11 @@ class Applier {
   struct Waiting;
 
   [[nodiscard]] Task<> flush(Waiting& waiting, std::vector<Applied>& applied);
+  [[nodiscard]] Command command_of(LogIndex index, const Entry& entry, const Release& release,
+                                   std::int64_t time, Applied& applied) const;
+  [[nodiscard]] bool take_in_session(Command command, std::size_t place, Waiting& waiting,
+                                     Applied& applied);
+  void take_due_timer(Command tick, std::size_t place, Waiting& waiting);
   [[nodiscard]] Task<> take_keyed(Command command, std::size_t place, Waiting& waiting,
                                   std::vector<Applied>& applied);
   [[nodiscard]] std::int64_t advance_clock(const Entry& entry, const Release& release);

@@ -26,19 +26,21 @@ ApplyLoop::ApplyLoop(NodeCore& node, StateMachine& machine, Snapshots& snapshots
   }
 }
 
-// The leader may send a snapshot during any wait, so each step looks at everything again.
+// If commitIndex > lastApplied, applies the entries in between. (Raft Figure 2) Snapshots, and the
+// journal of a state machine that is a database, have their turn first. The leader may send a
+// snapshot during any wait, so each step looks at everything again.
 Task<> ApplyLoop::run() {
   const ScopeGuard at_end([this] { has_ended_ = true; });
   snapshots_.schedule();
   std::optional<LogIndex> checkpoint;
   if (journal_) checkpoint = co_await journal_->load();
   if (!checkpoint) co_await restore();
-  const LogIndex stored = checkpoint.value_or(0);  // not applied again
+  const LogIndex stored = checkpoint.value_or(0);  // the database has the entries up to here
   for (;;) {
     if (journal_) journal_->check_log();
     const LogIndex applied = state_.applied_index();
     if (std::max(applied, stored) < state_.log().beginning().index) {
-      co_await restore();
+      co_await restore();  // the leader's snapshot has replaced the entries
     } else if (applied < std::min(stored, state_.commit_index())) {
       state_.applied_up_to(std::min(stored, state_.commit_index()));
       node_.applied.notify_all();
@@ -57,18 +59,18 @@ Task<> ApplyLoop::run() {
   }
 }
 
-// A long queue of slow readers lets the entries go first.
+// Queries and the apply loop share one mutex, first come, first served. Once the apply loop has
+// waited for kApplyWaitMax, each query gives up the mutex and queues again, behind the apply loop.
 Task<WatchPosition> ApplyLoop::pause_for(const std::function<Task<>()>& read) {
-  constexpr Duration kReadersTurn = std::chrono::milliseconds(10);
+  constexpr Duration kApplyWaitMax = std::chrono::milliseconds(10);
   std::optional<LimitWait> wait;
   if (changing_.locked()) wait.emplace("queries", "a query");
-  std::optional<Mutex::Guard> turn;
-  turn.emplace(co_await changing_.lock());
-  for (bool others_wait = true;
-       others_wait && now() > deadline_after(waits_since_, kReadersTurn);) {
-    turn.reset();
-    others_wait = changing_.locked();
-    turn.emplace(co_await changing_.lock());
+  Mutex::Guard turn = co_await changing_.lock();
+  while (now() > deadline_after(apply_waits_since_, kApplyWaitMax)) {
+    turn.unlock();
+    const bool had_waiter = changing_.locked();
+    turn = co_await changing_.lock();
+    if (!had_waiter) break;
   }
   wait.reset();
   if (has_ended_) throw NotLeader("read", kNobody);
@@ -94,12 +96,13 @@ Task<> ApplyLoop::restore() {
   watches_.restart({.begin = {.index = std::min(node_.applier.last_event(), index)}, .end = index});
 }
 
-// Applies a batch in parts, and lets go of each part's results and events before the next. (R14)
+// Applies a batch of committed entries. It does so in parts, and lets go of each part's results and
+// events before the next part, so that they need little memory. (R14)
 Task<> ApplyLoop::apply_committed() {
   const std::vector<Entry> entries = co_await committed_entries();
-  waits_since_ = now();
+  apply_waits_since_ = now();
   const Mutex::Guard turn = co_await changing_.lock();
-  waits_since_ = kNever;
+  apply_waits_since_ = kNever;
   const TimePoint began = now();
   std::span<const Entry> rest = entries;
   while (!rest.empty()) {
@@ -124,7 +127,9 @@ Task<> ApplyLoop::apply_committed() {
   node_.statistics.apply_seconds.observe(node_.apply_time);
 }
 
-// Returns how many of the entries it has applied. To a database, they are one transaction.
+// Applies entries, and hands each result to the proposal that waits for it on this server. To a
+// database, the entries are one transaction.
+//   Returns    how many of the entries it has applied.
 Task<std::size_t> ApplyLoop::apply_next(std::span<const Entry> entries) {
   constexpr std::size_t kHeldBytesMax = std::size_t{1} << 20;
   constexpr Duration kHeldFor = std::chrono::milliseconds(100);  // then progress becomes visible
@@ -156,7 +161,7 @@ Task<std::size_t> ApplyLoop::apply_next(std::span<const Entry> entries) {
   if (node_.applier.take_new_first_timer()) node_.earlier_timer.notify_all();
   node_.applied.notify_all();
   node_.room.notify_all();
-  if (state_.hands_over()) node_.changed.notify_all();  // it waits for these results
+  if (state_.hands_over()) node_.changed.notify_all();  // a transfer waits for these results
   co_return entries.size();
 }
 

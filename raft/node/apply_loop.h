@@ -33,8 +33,6 @@ class ApplyLoop {
   //   Throws     NotLeader when this task has ended.
   [[nodiscard]] Task<WatchPosition> pause_for(const std::function<Task<>()>& read);
 
-  [[nodiscard]] bool has_database() const { return journal_.has_value(); }
-
  private:
   [[nodiscard]] Task<> restore();
   [[nodiscard]] Task<> apply_committed();
@@ -49,8 +47,8 @@ class ApplyLoop {
   StateDigests* digests_;
   std::optional<ProgressJournal> journal_;  // if the state machine is durable
   Mutex changing_;
-  TimePoint waits_since_ = kNever;  // for that mutex, to apply entries
-  bool has_ended_ = false;          // perhaps in the middle of a change
+  TimePoint apply_waits_since_ = kNever;  // for `changing_`
+  bool has_ended_ = false;                // perhaps in the middle of a change
 };
 
 }  // namespace coracle::raft

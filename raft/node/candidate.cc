@@ -3,13 +3,13 @@
 //   (a) It wins, with the votes of a majority.
 //   (b) It hears a leader, or a later term. That ends the epoch, and cancels this task.
 //   (c) Its election timeout passes. It waits for that even if a majority has refused (K6).
-#include <coracle/raft/node/server.h>
+#include <coracle/raft/node/node_server.h>
 #include <coracle/raft/policy/election_timer.h>
 
 namespace coracle::raft {
 
 Task<> Node::Server::stand_for_election() {
-  core_.wall_clocks.begin();  // votes carry the date (R8)
+  core_.wall_clocks.begin();  // a new leader compares its date with the voters' dates (R8)
   co_await task_group([this](TaskGroup& requests) -> Task<> {
     for (const ServerId voter : state_.voting_peers()) {
       requests.spawn("ask_voter", &Server::request_vote, this, state_.compose_request_vote(voter));
@@ -28,7 +28,7 @@ Task<> Node::Server::stand_for_election() {
   }
 }
 
-// State::handle() counts the vote.
+// ask_until_answered() passes the reply to State::handle(), which counts the vote.
 Task<> Node::Server::request_vote(Outgoing<RequestVote> request) {
   co_await ask_until_answered(request);
 }

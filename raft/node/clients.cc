@@ -18,12 +18,33 @@
 namespace coracle::raft {
 namespace {
 
-// Servers of 0.3 ignore the result, and try again.
+// Overload has no Outcome of its own: it is `not_appended` with a result that is not empty. So a
+// server of 0.3, which ignores the result, tries again.
 CommandResult refusal_of_overload() {
   return {.outcome = Outcome::not_appended, .result = SharedBytes("overloaded")};
 }
 
-// A keyed command without a time could arrive after its key has expired. (R13)
+bool is_overload(const CommandResult& done) {
+  return done.outcome == Outcome::not_appended && !done.result.empty();
+}
+
+// Throws if an attempt has ended in a way that no further attempt would change. A refusal speaks
+// only of this attempt, so the outcome is unknown if an earlier attempt `may_be_applied`.
+void throw_if_final(const CommandResult& done, bool may_be_applied) {
+  const bool is_refused = done.outcome == Outcome::expired || done.outcome == Outcome::disk_full;
+  if (is_refused && may_be_applied) throw OutcomeUnknown("propose");
+  if (done.outcome == Outcome::expired) throw SessionExpired("propose");
+  if (done.outcome == Outcome::disk_full)
+    throw Error(ENOSPC, "propose", "(" + std::string(done.result.text()) + ")");
+  if (done.outcome == Outcome::too_large) {
+    throw Error(EMSGSIZE, "propose",
+                "(the command was applied, but the leader forwards at most " +
+                    std::to_string(kForwardedResultBytesMax) + " bytes of results at a time)");
+  }
+}
+
+// Returns the data for a retry. The retry of a keyed command without a time only asks for the
+// result, because it could arrive after its key has expired. (R13)
 SharedBytes repetition_of(EntryKind kind, const SharedBytes& data) {
   const auto keyed = kind == EntryKind::keyed_command ? decode_keyed(data) : std::nullopt;
   return keyed && !keyed->since ? encode(keyed->only_asking()) : data;
@@ -34,8 +55,8 @@ SharedBytes repetition_of(EntryKind kind, const SharedBytes& data) {
 Clients::Clients(NodeCore& node)
     : node_(node),
       state_(node.state),
-      leader_(node),
-      queue_(std::make_unique<CommandQueue>(node, leader_)) {
+      forwarding_(node),
+      queue_(std::make_unique<CommandQueue>(node, forwarding_)) {
   declare_limits({"command_bytes_max", "command_wait_max", "idempotency_bytes_max",
                   "proposal_bytes_max", "queries", "quota"});
 }
@@ -74,8 +95,9 @@ Task<SessionId> Clients::open_session(Duration idle_max) {
   co_return open != nullptr ? open->session : done.index;
 }
 
-// Only the leader knows by which release its next entry will be applied.
-SharedBytes Clients::with_number(SharedBytes session_change) {
+// Puts a random id into an entry that opens a session. Before cluster version 2, the entry's index
+// is the id instead; only the leader knows which version its next entry will have.
+SharedBytes Clients::assign_session_id(SharedBytes session_change) {
   std::optional<SessionChange> change = decode_change(session_change);
   auto* const open = change ? std::get_if<OpenSession>(&*change) : nullptr;
   if (open == nullptr || state_.release().number < 2) return session_change;
@@ -107,64 +129,57 @@ Task<Clients::Done> Clients::propose_entry(EntryKind kind, SharedBytes data, Bus
   }
 }
 
-// A command without a session is not tried again once it may have been appended: else it could be
-// applied twice. (R4)
+// The leader appends the command to its log, and answers once the entry is applied. (Raft Figure 2)
+// Any other server forwards the command to the leader. An attempt is repeated if nothing was
+// appended. After an unknown outcome it is repeated only if a session or an idempotency key keeps
+// the command from being applied twice. (R4)
 Task<Clients::Done> Clients::repeat_proposal(EntryKind kind, SharedBytes data, Busy if_busy,
                                              std::optional<Term> term) {
   const std::size_t bytes = bytes_of(Entry{.data = data});
-  const bool passes_on = state_.options().passes_on && !term;
-  bool may_be_applied = false;
+  const bool forwards = state_.options().passes_on && !term;
+  bool may_be_applied = false;  // by an earlier attempt
   std::optional<TimePoint> leaderless;
   for (;;) {
-    TimePoint turn = now();
+    TimePoint admitted_at = now();
     const CommandQueue::Ticket ticket{.bytes = bytes,
                                       .waits = if_busy == Busy::wait || may_be_applied,
-                                      .arrived = node_.admission->busy_time(turn)};
+                                      .arrived = node_.admission->busy_time(admitted_at)};
     if (!queue_->is_open_to(ticket)) {
       const bool is_admitted = co_await queue_->await_turn(ticket);
       if (!is_admitted) throw ClusterOverloaded();
-      turn = now();
+      admitted_at = now();
     }
+
     const ServerId asked = state_.leader();
-    CommandResult done;
+    CommandResult done{.outcome = Outcome::not_appended};
     if (!node_.ended && state_.role() == Role::leader && (!term || *term == state_.term())) {
       Proposal proposal;
       append_command(kind, data, proposal);
-      done = co_await proposal.result.wait();
-    } else if (!node_.ended && passes_on) {
-      done = co_await leader_.forward(kind, data, ticket.waits);
+      done = co_await proposal.result.wait();  // for the apply loop, or the end of the leadership
+    } else if (!node_.ended && forwards) {
+      done = co_await forwarding_.forward(kind, data, ticket.waits);
     }
-    if (term && done.outcome == Outcome::disk_full) {  // no client could do better than to wait
+    if (done.outcome == Outcome::applied) {
+      queue_->answered_in(now() - admitted_at);
+      co_return Done{
+          .index = done.index, .result = std::move(done.result), .was_repeated = may_be_applied};
+    }
+
+    if (term && done.outcome == Outcome::disk_full) {  // a task of the leader waits for space
       co_await node_.room.wait();
       continue;
     }
-    const bool is_refused = done.outcome == Outcome::expired || done.outcome == Outcome::disk_full;
-    if (is_refused && may_be_applied) throw OutcomeUnknown("propose");  // by an earlier attempt
-    switch (done.outcome) {
-      case Outcome::applied:
-        queue_->answered_in(now() - turn);
-        co_return Done{
-            .index = done.index, .result = std::move(done.result), .was_repeated = may_be_applied};
-      case Outcome::expired: throw SessionExpired("propose");
-      case Outcome::disk_full:
-        throw Error(ENOSPC, "propose", "(" + std::string(done.result.text()) + ")");
-      case Outcome::too_large:
-        throw Error(EMSGSIZE, "propose",
-                    "(the command was applied, but the leader forwards at most " +
-                        std::to_string(kForwardedResultBytesMax) + " bytes of results at a time)");
-      case Outcome::unknown:
-        if (kind == EntryKind::command || node_.ended) throw OutcomeUnknown("propose");
-        may_be_applied = true;
-        data = repetition_of(kind, data);
-        leaderless.reset();
-        break;
-      case Outcome::not_appended:
-        if (!ticket.waits && !done.result.empty()) throw ClusterOverloaded();
-        break;
+    throw_if_final(done, may_be_applied);
+    if (is_overload(done) && !ticket.waits) throw ClusterOverloaded();
+    if (done.outcome == Outcome::unknown) {
+      if (kind == EntryKind::command || node_.ended) throw OutcomeUnknown("propose");
+      may_be_applied = true;
+      data = repetition_of(kind, data);
+      leaderless.reset();
     }
-    bool goes_on = false;
-    if (passes_on) goes_on = co_await worth_another_try(asked, leaderless);
-    if (goes_on) continue;
+    bool tries_again = false;
+    if (forwards) tries_again = co_await await_leader_change(asked, leaderless);
+    if (tries_again) continue;
     if (may_be_applied) throw OutcomeUnknown("propose");
     throw NotLeader("propose", state_.leader());
   }
@@ -178,15 +193,15 @@ void Clients::append_command(EntryKind kind, SharedBytes data, Proposal& proposa
     return proposal.result.complete(
         CommandResult{.outcome = Outcome::disk_full, .result = SharedBytes(why)});
   }
-  if (kind == EntryKind::session) data = with_number(std::move(data));
-  if (kind == EntryKind::keyed_command) data = within_room(std::move(data));
+  if (kind == EntryKind::session) data = assign_session_id(std::move(data));
+  if (kind == EntryKind::keyed_command) data = apply_key_limit(std::move(data));
   const std::size_t bytes = bytes_of(Entry{.data = data});
   const TimePoint time = now();
   const LogPosition at = state_.append(kind, std::move(data), time, node_.wall_clocks.date(time));
   node_.statistics.appended(at.index, time);
   state_.proposals().add(at.index, bytes, proposal);
-  node_.unsaved.notify_one();
-  node_.to_send.notify_all();
+  node_.unsaved.notify_one();  // write_changes() stores the entry,
+  node_.to_send.notify_all();  // and send_entries() sends it to each follower
 }
 
 void Clients::set_quota(std::function<std::string(std::span<const std::byte>)> objection) {
@@ -213,7 +228,7 @@ std::string Clients::lack_of_space(EntryKind kind, const SharedBytes& data) cons
   return why;
 }
 
-Task<bool> Clients::worth_another_try(ServerId asked, std::optional<TimePoint>& since) {
+Task<bool> Clients::await_leader_change(ServerId asked, std::optional<TimePoint>& since) {
   const Timing& timing = state_.options().timing;
   if (!since) since = now();
   const TimePoint end = deadline_after(*since, 2 * state_.liveness().quorum_timeout());
@@ -242,7 +257,7 @@ void Clients::check_size(const SharedBytes& command) {
 
 void Clients::end() {
   state_.proposals().end_all();
-  leader_.end();
+  forwarding_.end();
   node_.room.notify_all();
   node_.applied.notify_all();
   node_.read_confirmed.notify_all();
@@ -271,7 +286,7 @@ Task<> Clients::confirm_read() {
     if (state_.role() == Role::leader) {
       index = co_await own_read_index();
     } else {
-      index = co_await leader_.read_index();
+      index = co_await forwarding_.read_index();
     }
     if (index) leaderless.reset();
     // This server may be cut off before it has got these entries.
@@ -279,7 +294,7 @@ Task<> Clients::confirm_read() {
       co_await node_.read_confirmed.wait();
     }
     if (index && *index <= state_.commit_index()) break;
-    const bool goes_on = co_await worth_another_try(asked, leaderless);
+    const bool goes_on = co_await await_leader_change(asked, leaderless);
     if (!goes_on) throw NotLeader("read", state_.leader());
   }
   co_await applied_up_to(*index);
@@ -303,12 +318,13 @@ Task<LogIndex> Clients::await_applied(LogIndex index) {
 }
 
 Task<> Clients::await_no_leader(TimeSpan span) {
-  for (bool has_one = true; has_one && !node_.ended;) {
+  while (!node_.ended) {
     if (state_.leader() != kNobody) {
       co_await node_.leader_unknown.wait();
-    } else {
-      has_one = co_await node_.leader_changed.wait_until(deadline_after(now(), span));
+      continue;
     }
+    const bool has_leader = co_await node_.leader_changed.wait_until(deadline_after(now(), span));
+    if (!has_leader) co_return;
   }
 }
 
@@ -341,14 +357,16 @@ Task<std::optional<AnyReply>> Clients::answer(const Propose& request) {
   node_.state_changed();
   if (!leads) co_return std::nullopt;
   std::vector<CommandResult> results(request.commands.size());
-  if (*leads) results = co_await carry_out(request.commands);
+  if (*leads) results = co_await propose_forwarded(request.commands);
   const Outgoing<ProposeReply> reply = state_.compose_propose_reply(request, std::move(results));
   co_await node_.durable(reply.durable_first);
   co_return reply.message;
 }
 
-// Never forwards them again: two servers could each consider the other one the leader.
-Task<std::vector<CommandResult>> Clients::carry_out(const std::vector<ForwardedCommand>& commands) {
+// Appends the commands that a follower has forwarded, and waits for their results. They are never
+// forwarded again: two servers could each consider the other one the leader.
+Task<std::vector<CommandResult>> Clients::propose_forwarded(
+    const std::vector<ForwardedCommand>& commands) {
   std::deque<Proposal> proposals(commands.size());
   CommandQueue::Ticket ticket{.arrived = node_.admission->busy_time(now())};
   for (std::size_t i = 0; i < commands.size(); ++i) {
@@ -358,7 +376,7 @@ Task<std::vector<CommandResult>> Clients::carry_out(const std::vector<ForwardedC
     if (!is_admitted) is_admitted = co_await queue_->await_turn(ticket);
     if (is_admitted) {
       append_command(commands[i].kind, commands[i].data, proposals[i]);
-      ticket.has_company = true;
+      ticket.batch_is_partly_admitted = true;
     } else {
       proposals[i].result.complete(refusal_of_overload());
     }

@@ -25,7 +25,7 @@ class Clients {
   explicit Clients(NodeCore& node);
   ~Clients();
 
-  // What becomes of a command while the cluster is overloaded.
+  // Whether a command waits or is refused while the cluster is overloaded.
   enum class Busy : std::uint8_t { wait, refuse };
 
   [[nodiscard]] Task<SharedBytes> propose(SharedBytes command, Busy if_busy = Busy::wait);
@@ -44,12 +44,12 @@ class Clients {
   [[nodiscard]] Task<LogIndex> await_applied(LogIndex index);
   [[nodiscard]] Task<> await_no_leader(TimeSpan span);
   [[nodiscard]] std::size_t pending_bytes() const {
-    return state_.proposals().bytes() + leader_.bytes();
+    return state_.proposals().bytes() + forwarding_.bytes();
   }
   void set_quota(std::function<std::string(std::span<const std::byte>)> objection);
 
   // What this server asks the leader for, on behalf of its own clients.
-  [[nodiscard]] Forwarding& leader() { return leader_; }
+  [[nodiscard]] Forwarding& leader() { return forwarding_; }
   // What other servers ask of this one, on behalf of theirs.
   [[nodiscard]] Task<std::optional<AnyReply>> answer(const Propose& request);
   [[nodiscard]] Task<std::optional<AnyReply>> answer(const ReadIndex& request);
@@ -70,21 +70,19 @@ class Clients {
                                          Busy if_busy = Busy::wait, std::optional<Term> term = {});
   [[nodiscard]] Task<Done> repeat_proposal(EntryKind kind, SharedBytes data, Busy if_busy,
                                            std::optional<Term> term);
-  // Gives a session that is opened by an entry its number.
-  [[nodiscard]] SharedBytes with_number(SharedBytes session_change);
-  [[nodiscard]] SharedBytes within_room(SharedBytes keyed_command);
+  [[nodiscard]] SharedBytes assign_session_id(SharedBytes session_change);
+  [[nodiscard]] SharedBytes apply_key_limit(SharedBytes keyed_command);
   [[nodiscard]] Release committed_release() const;
   // Returns    why there is no space for this entry; empty if there is.
   [[nodiscard]] std::string lack_of_space(EntryKind kind, const SharedBytes& data) const;
   // Appends a command, if this server leads and there is space. `proposal` gets the result in any
   // case.
   void append_command(EntryKind kind, SharedBytes data, Proposal& proposal);
-  // Waits until it makes sense to look for the leader again: at most one heartbeat interval if
-  // `asked` was the leader so far.
-  //   Returns    false when there has been no leader for too long. `since` is the first attempt.
-  [[nodiscard]] Task<bool> worth_another_try(ServerId asked, std::optional<TimePoint>& since);
+  // Waits until the leader is no longer `asked`, but at most for one heartbeat interval.
+  //   Returns    false when no leader has helped for too long. `since` is the first attempt.
+  [[nodiscard]] Task<bool> await_leader_change(ServerId asked, std::optional<TimePoint>& since);
   void check_size(const SharedBytes& command);
-  [[nodiscard]] Task<std::vector<CommandResult>> carry_out(
+  [[nodiscard]] Task<std::vector<CommandResult>> propose_forwarded(
       const std::vector<ForwardedCommand>& commands);
   // Waits until this entry is applied, or the node has ended.
   [[nodiscard]] Task<> applied_up_to(LogIndex index);
@@ -95,7 +93,7 @@ class Clients {
 
   NodeCore& node_;
   State& state_;
-  Forwarding leader_;
+  Forwarding forwarding_;
   const std::unique_ptr<CommandQueue> queue_;
   std::function<std::string(std::span<const std::byte>)> quota_;
   LogThrottle keys_full_;

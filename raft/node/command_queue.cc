@@ -34,7 +34,7 @@ Task<bool> CommandQueue::await_turn(Ticket ticket) {
     const Admission::Verdict verdict = judge(ticket, 0);
     if (verdict == refuse) co_return refused("apply() is behind");
     if (verdict == admit && !state_.hands_over() && has_room_for(ticket.bytes)) break;
-    const TimePoint again = ticket.waits ? kNever : now() + node_.admission->moment();
+    const TimePoint again = ticket.waits ? kNever : now() + node_.admission->recheck_interval();
     co_await node_.room.wait_until(again);
   }
   co_return true;
@@ -46,7 +46,8 @@ bool CommandQueue::has_room_for(std::size_t bytes) const {
   return taken == 0 || taken + bytes <= state_.options().replication.proposal_bytes_max;
 }
 
-// Each `proposal_bytes_max` that wait take one more round.
+// Returns whether the waiting commands would take longer than `command_wait_max` to replicate. One
+// round of replication takes `proposal_bytes_max` of them.
 bool CommandQueue::is_long_in_bytes() const {
   const Options& options = state_.options();
   const std::size_t rounds =
@@ -65,7 +66,7 @@ Admission::Verdict CommandQueue::judge(const Ticket& ticket, std::size_t before)
   return node_.admission->judge({.unapplied = last - std::min(last, state_.applied_index()),
                                  .held = before,
                                  .waited = node_.admission->busy_time(time) - ticket.arrived,
-                                 .has_company = ticket.has_company},
+                                 .batch_is_partly_admitted = ticket.batch_is_partly_admitted},
                                 time);
 }
 

@@ -1,5 +1,5 @@
 // Where commands wait, in order, before they are appended or forwarded: for room among those that
-// have no result yet, for the end of a hand-over, and for their admission. (R15)
+// have no result yet, for the end of a leadership transfer, and for their admission. (R15)
 #pragma once
 
 #include <cstddef>
@@ -17,15 +17,15 @@ class CommandQueue {
 
   struct Ticket {
     std::size_t bytes = 0;
-    bool waits = true;         // for any time, instead of being refused
-    bool has_company = false;  // as in Admission::Queue
-    Duration arrived{};        // by Admission::busy_time()
+    bool waits = true;                      // however long it takes, instead of being refused
+    bool batch_is_partly_admitted = false;  // as in Admission::Queue
+    Duration arrived{};                     // by Admission::busy_time()
   };
 
-  // Returns    whether the command may go on at once.
+  // Returns    whether the command may be appended or forwarded at once.
   [[nodiscard]] bool is_open_to(const Ticket& ticket);
-  // Waits until it may, or the node has ended.
-  //   Returns    false if it is refused, which is reported.
+  // Waits until the command may, or the node has ended.
+  //   Returns    false if the command is refused, which is logged and counted.
   [[nodiscard]] Task<bool> await_turn(Ticket ticket);
 
   // A command has got its result, so long after its turn.

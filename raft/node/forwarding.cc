@@ -67,15 +67,15 @@ Task<> Forwarding::forward_commands() {
   });
 }
 
-// Batches that wait for a slow apply() do not count: the leader cannot refuse what waits here.
-// (R15)
+// Returns when the next batch may be sent. Usually few batches are in flight. More are sent while
+// those wait for a slow apply(), because the leader cannot refuse commands that wait here. (R15)
 TimePoint Forwarding::next_batch_at() const {
   if (batches_.size() < kUsualBatchesMax) return TimePoint::min();
   if (impatient_ == 0 || batches_.size() >= kBatchesMax || state_.release().number < 3)
     return kNever;
   const bool is_full = commands_.size() >= node_.admission->commands_per_message();
   if (is_full && !commands_.front()->command.waits) return TimePoint::min();
-  return *std::prev(batches_.end(), kUsualBatchesMax) + node_.admission->moment();
+  return *std::prev(batches_.end(), kUsualBatchesMax) + node_.admission->recheck_interval();
 }
 
 Forwarding::Batch Forwarding::take_batch() {

@@ -57,8 +57,10 @@ Release Clients::committed_release() const {
       .release;
 }
 
-// The entry is appended even without room: it may be a retry, and keys age only with entries.
-SharedBytes Clients::within_room(SharedBytes keyed_command) {
+// Changes the entry if the keys exceed Options::idempotency_bytes_max: it then drops old results,
+// or only asks for the result of a known key. The entry is appended in any case, because it may be
+// a retry, and keys age only with entries.
+SharedBytes Clients::apply_key_limit(SharedBytes keyed_command) {
   const IdempotencyKeys& keys = node_.applier.keys();
   const std::size_t bytes_max = state_.options().idempotency_bytes_max;
   if (keys.bytes() <= bytes_max) return keyed_command;

@@ -81,7 +81,8 @@ Task<> MemberChanges::begin_to_add(ServerId id, const std::string& address) {
   const Mutex::Guard turn = co_await with_deadline(deadline, adding_.lock());
   look_for({});  // an earlier call was canceled
   std::optional<Unreachable> trouble;
-  for (bool was_tried = id == state_.identity().self;;) {
+  bool was_tried = id == state_.identity().self;
+  for (;;) {
     node_.demand_leadership(kAdd);
     const Member* const member = state_.members().find(id);
     const bool is_new = member == nullptr || is_abandoned(*member);
@@ -233,8 +234,8 @@ void MemberChanges::update_peers() {
   if (peers_known_ == depends_on) return;
   peers_known_ = depends_on;
   node_.transport.set_peers(addresses_of_peers());
-  const bool has_company = state_.members().members.size() > 1;
-  if (!has_company || !bootstraps_alone() || std::exchange(has_warned_, true)) return;
+  const bool has_peers = state_.members().members.size() > 1;
+  if (!has_peers || !bootstraps_alone() || std::exchange(has_warned_, true)) return;
   log_warn(
       "node={} event=could_bootstrap_alone advice=\"--members names only this server, so with an "
       "empty data directory it would bootstrap a second cluster, and acknowledge writes there: "

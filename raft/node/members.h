@@ -36,14 +36,16 @@ class MemberChanges {
 
   // Tells the transport who the peers are, if that has changed.
   void update_peers();
-  // See Status.
-  [[nodiscard]] bool bootstraps_alone() const {
-    return started_with_.size() == 1 && !state_.options().joins;
-  }
   // See MessageHandler.
   [[nodiscard]] PeerAddresses own_addresses() const;
 
  private:
+  friend class Node;
+
+  // See Status.
+  [[nodiscard]] bool bootstraps_alone() const {
+    return started_with_.size() == 1 && !state_.options().joins;
+  }
   [[nodiscard]] PeerAddresses addresses_of_peers() const;
   [[nodiscard]] Task<> confirm_members(std::string_view operation);
   [[nodiscard]] Task<> begin_to_add(ServerId id, const std::string& address);

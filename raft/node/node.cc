@@ -5,8 +5,7 @@
 #include <utility>
 
 #include <coracle/raft/machine/machine_call.h>
-#include <coracle/raft/node/comparisons.h>
-#include <coracle/raft/node/server.h>
+#include <coracle/raft/node/node_server.h>
 
 namespace coracle::raft {
 
@@ -94,7 +93,7 @@ Task<> Node::remove_server(ServerId id) { return server_->members_.remove(id); }
 Task<Snapshot> Node::take_snapshot() { return server_->snapshots_.take(); }
 
 Task<StateVerification> Node::verify(Duration patience) {
-  return server_->comparisons_->verify(patience);
+  return server_->comparisons_.verify(patience);
 }
 
 MachineCall& MachineCall::of(Node& node) { return *node.server_->core_.applier.call(); }

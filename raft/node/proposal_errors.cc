@@ -1,10 +1,39 @@
 #include <coracle/raft/proposal_errors.h>
 
-#include <coracle/raft/idempotency_key.h>
 #include <cerrno>
 #include <string>
 
+#include <coracle/raft/idempotency_key.h>
+#include <coracle/raft/node/proposal_failure.h>
+
 namespace coracle::raft {
+namespace {
+
+template <class Kind>
+bool is_a(const Error& error) {
+  return dynamic_cast<const Kind*>(&error) != nullptr;
+}
+
+}  // namespace
+
+ProposalFailure classify(const Error& error) {
+  using enum ProposalFailure;
+  if (is_a<NotLeader>(error)) return not_leader;
+  if (is_a<ClusterOverloaded>(error)) return overloaded;
+  if (is_a<SessionExpired>(error)) return session_expired;
+  if (is_a<IdempotencyKeyReused>(error)) return key_reused;
+  if (is_a<CommandSkipped>(error)) return skipped;
+  if (is_a<OutcomeUnknown>(error)) return outcome_unknown;
+  if (is_a<ResultDropped>(error)) return result_dropped;
+
+  // The other failures have no class. A service's own files and sockets fail with the same errno.
+  if (error.operation() != "propose") return none;
+  if (error.code() == std::errc::no_space_on_device) return disk_full;
+  if (error.code() == std::errc::resource_unavailable_try_again) return key_refused;
+  if (error.code() == std::errc::argument_list_too_long) return command_too_large;
+  if (error.code() == std::errc::message_size) return result_too_large;
+  return none;
+}
 
 NotLeader::NotLeader(std::string_view operation, ServerId leader)
     : Error(EAGAIN, operation,

@@ -1,4 +1,4 @@
-#include <coracle/raft/node/server.h>
+#include <coracle/raft/node/node_server.h>
 
 #include <algorithm>
 #include <chrono>
@@ -7,7 +7,6 @@
 #include <utility>
 
 #include <coracle/raft/must_not_run.h>
-#include <coracle/raft/node/comparisons.h>
 #include <coracle/raft/peers/liveness.h>
 #include <coracle/raft/policy/election_timer.h>
 #include <coracle/runtime/core/loop.h>
@@ -18,16 +17,25 @@
 #include <coracle/runtime/sleep.h>
 
 namespace coracle::raft {
+namespace {
+
+// Like yield(), but also waits for the tasks that the ready tasks wake: a deadline that has passed
+// expires only after those.
+Task<> yield_to_woken_tasks() {
+  Condition never;
+  co_await never.wait_until(TimePoint());
+}
+
+}  // namespace
 
 Node::Server::Server(Storage& storage, const Addresses& members, Transport& transport,
                      StateMachine& machine, const Options& options, EventSink observer,
                      TimeoutSource timeouts)
     : core_(storage, members, transport, machine, options, std::move(observer), std::move(timeouts),
             [this] { state_changed(); }),
-      digests_(std::make_shared<StateDigests>(core_, snapshots_)),
-      comparisons_(std::make_shared<Comparisons>(core_, *digests_)),
       members_(core_, members, hand_over_, clients_),
-      apply_loop_(core_, machine, snapshots_, watches_, leader_tasks_, digests_.get()) {
+      apply_loop_(core_, machine, snapshots_, watches_, leader_tasks_, &digests_),
+      has_database_(machine.as_durable() != nullptr) {
   for (const Member& member : state_.members().members) {
     const auto given = members.find(member.id);
     if (given == members.end() || given->second == member.address) continue;
@@ -45,7 +53,7 @@ Task<> Node::Server::run() {
   if (!state_.dismissal().empty()) throw MustNotRun(core_.storage.name(), state_.dismissal());
   co_await task_group([this](TaskGroup& outer) -> Task<> {
     outer.spawn("await_cancellation", &Server::await_cancellation, this);
-    co_await shielded(Duration::max(), take_part());
+    co_await shielded(Duration::max(), run_tasks());
   });
   co_await yield();  // throws Canceled
 }
@@ -56,8 +64,9 @@ Task<> Node::Server::await_cancellation() {
   co_await never.wait();
 }
 
-// Shielded, because a server that is told to stop still needs all of these tasks for a moment.
-Task<> Node::Server::take_part() {
+// Runs all tasks of the node. run() shields them from cancellation, because a server that is told
+// to stop still needs them to transfer its leadership, and to answer the requests in progress.
+Task<> Node::Server::run_tasks() {
   co_await task_group([this](TaskGroup& node) -> Task<> {
     tasks_ = &node;
     node.spawn("disk", &Server::write_changes, this);
@@ -75,7 +84,7 @@ Task<> Node::Server::take_part() {
     node.spawn("forward_reads", &Forwarding::forward_reads, &clients_.leader());
     node.spawn("forward_commands", &Forwarding::forward_commands, &clients_.leader());
     node.spawn("transport", &Transport::run, &core_.transport, std::ref<MessageHandler>(*this));
-    node.spawn("digests", &StateDigests::run, digests_.get());
+    node.spawn("digests", &StateDigests::run, &digests_);
     node.spawn("watchdog", &Watchdog::run, &core_.watchdog);
     co_await canceled_.wait();
     co_await hand_over_.leave();
@@ -99,7 +108,8 @@ Task<> Node::Server::await_dismissal() {
   throw MustNotRun(core_.storage.name(), state_.dismissal());
 }
 
-// (D8) A checkpoint is announced once it is durable: no restart may lack one that members know.
+// Tells the members of each checkpoint of this incarnation, by which they recognize an old copy of
+// its directory. The checkpoint is stored first: no restart may lack one that they know. (D8)
 Task<> Node::Server::keep_checkpoints() {
   for (;;) {
     if (!state_.needs_checkpoint()) {
@@ -113,14 +123,18 @@ Task<> Node::Server::keep_checkpoints() {
   }
 }
 
-// Figure 4 of the paper. state_changed() cancels a role when its epoch ends, and all of its tasks
-// have ended before the next role begins. Each pre-vote round is a new follow().
+// Runs the coroutine of the current role, as in Figure 4 of the paper. wake_tasks() cancels a role
+// when its epoch ends, and all of its tasks have ended before the next role begins.
 Task<> Node::Server::run_roles() {
   for (;;) {
     co_await task_group([this](TaskGroup& role) -> Task<> {
       const ScopeGuard at_end([this] { role_ = nullptr; });
       role_ = &role;
       role_epoch_ = state_.epoch();
+      if (state_.asks_for_pre_votes()) {  // between follower and candidate
+        co_await ask_for_pre_votes();
+        co_return;
+      }
       switch (state_.role()) {
         case Role::follower: co_await follow(); break;               // §5.2 wait for silence
         case Role::candidate: co_await stand_for_election(); break;  // §5.2 ask, and count
@@ -135,6 +149,7 @@ TimePoint Node::Server::deadline_of_role() const {
   return state_.role() == Role::leader ? state_.leader_deadline() : state_.timer().deadline();
 }
 
+// Also wakes up about once per heartbeat interval, and reports to Pauses that the process runs.
 Task<bool> Node::Server::await_change_or_timeout() {
   Pauses& pauses = state_.liveness().pauses();
   const TimePoint next_report = pauses.report_running(now());
@@ -143,19 +158,22 @@ Task<bool> Node::Server::await_change_or_timeout() {
   const bool changed = co_await role_concerned_.wait_until(role_wakes_at_);
   if (changed || next_report < due) co_return false;
 
-  // After a stall, the tasks that handle what has arrived may have to give way to this one.
+  // After a pause of this process, the peers' messages may still be unread. The other tasks handle
+  // them first: until the deadline moves, the loop is idle, or one heartbeat interval has passed.
   constexpr Duration kOnePass = std::chrono::milliseconds(1);
   const Duration heartbeat = state_.options().timing.heartbeat;
   const TimePoint woken = now();
   pauses.report_running(woken);
-  for (bool waits = woken - due > heartbeat; waits && deadline_of_role() == due;) {
+  const bool was_paused = woken - due > heartbeat;
+  while (was_paused && deadline_of_role() == due) {
     co_await sleep_for(kOnePass);
-    waits = Loop::current().has_ready() && now() - woken < heartbeat;
+    if (!Loop::current().has_ready() || now() - woken >= heartbeat) break;
   }
   co_return deadline_of_role() <= due;  // unless a message, or the pause, has postponed it
 }
 
-// A vote waits for the voter's disk, so it says little about the distance.
+// Reports the time of a reply to the election timer, which lengthens its timeouts if replies are
+// slow. (C10) The watchdog, which warns of long round trips, gets no votes: they wait for a disk.
 void Node::Server::measure_answer(const RequestHeader& request, MessageKind kind, TimePoint sent) {
   const TimePoint time = now();
   const Duration took = state_.liveness().pauses().running_since(sent, time);
@@ -164,11 +182,11 @@ void Node::Server::measure_answer(const RequestHeader& request, MessageKind kind
 }
 
 void Node::Server::state_changed() {
-  batch_advanced();
+  wake_tasks();
   role_concerned_.notify_all();
 }
 
-void Node::Server::batch_advanced() {
+void Node::Server::wake_tasks() {
   if (role_ != nullptr && !state_.still(role_epoch_)) role_->cancel();
   leader_tasks_.update();
   if (core_.stops) watches_.wake_all();
@@ -191,14 +209,13 @@ void Node::Server::batch_advanced() {
 
 // ---- Durable before sent ----
 
-// Changes that accumulate during one write go into the next.
+// Stores the changes of term, vote and log that State has made, and then wakes the messages that
+// wait for them. Changes that accumulate during one write go into the next write (group commit).
 Task<> Node::Server::write_changes() {
-  Condition never;
   for (;;) {
     while (!state_.has_changes()) co_await core_.unsaved.wait();
-    // The followers' way is longer, so the leader sends first. A deadline that has passed expires
-    // after the ready tasks, and those that they wake.
-    if (!served_.empty()) co_await never.wait_until(TimePoint());
+    // A leader sends new entries before it writes them, because the followers' way is longer.
+    if (!served_.empty()) co_await yield_to_woken_tasks();
     const std::vector<Change> changes = state_.take_changes();
     const TimePoint began = now();
     co_await core_.storage.write(changes);
@@ -206,10 +223,10 @@ Task<> Node::Server::write_changes() {
     core_.statistics.write_seconds.observe(ended - began);
     state_.timer().wrote_in(state_.liveness().pauses().running_since(began, ended));
     core_.watchdog.wrote();
-    state_.durable_up_to(changes.back().number, ended);
+    state_.durable_up_to(changes.back().number, ended);  // a leader may commit entries here
     core_.became_durable.notify_all();
     if (state_.space() != Space::enough || core_.storage.needs_reserve()) has_written_.set();
-    batch_advanced();
+    wake_tasks();
   }
 }
 
@@ -217,8 +234,7 @@ Task<> Node::Server::write_changes() {
 // depends on it. It does so beside the writes: to make or delete a large file takes long, and a
 // leader that stores nothing meanwhile could be deposed.
 Task<> Node::Server::keep_space() {
-  const std::uint64_t reserve =
-      apply_loop_.has_database() ? state_.options().database_reserve_bytes : 0;
+  const std::uint64_t reserve = has_database_ ? state_.options().database_reserve_bytes : 0;
   core_.storage.set_database_reserve(reserve);
   const Duration usual_pause = std::chrono::seconds(reserve > 0 ? 1 : 60);
   for (;;) {
@@ -268,18 +284,22 @@ Task<std::optional<AnyReply>> Node::Server::handle(const ReadIndex& request) {
   return clients_.answer(request);
 }
 
+// Answers PreVote, RequestVote and AppendEntries. State decides and composes the reply, which is
+// sent once the term, vote and entries that it reports are on disk. (Raft Figure 2)
 template <class Request>
 Task<std::optional<AnyReply>> Node::Server::handle(const Request& request) {
   Reply<typename Request::Reply> reply = state_.handle(request, now());
-  bool is_batch = false;
-  if constexpr (requires { request.entries; }) is_batch = !request.entries.empty();
-  is_batch ? batch_advanced() : state_changed();
-  if (!reply) co_return std::nullopt;
+  bool has_entries = false;
+  if constexpr (requires { request.entries; }) has_entries = !request.entries.empty();
+  has_entries ? wake_tasks() : state_changed();
+  if (!reply) co_return std::nullopt;  // State has ignored the request
   co_await core_.durable(reply->durable_first);
+
+  // Replies also carry this server's date (R8), and hashes by which the leader compares replicas.
   if constexpr (requires { reply->message.wall_time; }) {
     reply->message.wall_time = WallClocks::own_date();
   }
-  if constexpr (requires { request.comparison; }) comparisons_->answer(request, reply->message);
+  if constexpr (requires { request.comparison; }) comparisons_.answer(request, reply->message);
   co_return std::move(reply->message);
 }
 
@@ -296,7 +316,7 @@ Hello Node::Server::make_hello(ServerId peer) { return state_.compose_hello(peer
 Task<Meeting> Node::Server::handle_hello_reply(const Hello& request, const HelloReply& reply) {
   const Meeting meeting = state_.handle(request, reply, now());
   state_changed();
-  if (meeting == Meeting::accepted) comparisons_->meet(reply.header.from, reply.header.incarnation);
+  if (meeting == Meeting::accepted) comparisons_.meet(reply.header.from, reply.header.incarnation);
   if (meeting == Meeting::accepted) co_await core_.durable(state_.known_change());
   co_return meeting;
 }
@@ -358,7 +378,7 @@ Status Node::Server::status() const {
                 .watches = watches_.waiting(),
                 .idempotency_key_bytes = core_.applier.keys().bytes(),
                 .disk_use = core_.storage.used_percent(),
-                .comparisons = comparisons_->status(),
+                .comparisons = comparisons_.status(),
                 .cluster = state_.identity().cluster,
                 .configuration = state_.members().members,
                 .bootstraps_alone = members_.bootstraps_alone()};

@@ -91,7 +91,7 @@ Task<> StateDigests::run() {
     while (job_ == nullptr || job_->report.is_final()) co_await changed_.wait();
     const std::shared_ptr<Job> job = job_;
     const std::function<Task<>()> work = [&] {
-      return with_cleanup(carry_out(*job), free_images(job->images), Duration::max());
+      return with_cleanup(propose_forwarded(*job), free_images(job->images), Duration::max());
     };
     try {
       co_await when_any(snapshots_.hold_back(work), await_end_of(*job));
@@ -103,7 +103,7 @@ Task<> StateDigests::run() {
   }
 }
 
-Task<> StateDigests::carry_out(Job& job) {
+Task<> StateDigests::propose_forwarded(Job& job) {
   job.report.is_ready = true;
   while (!job.images) co_await changed_.wait();
   const ComparedImages& images = *job.images;

@@ -53,7 +53,7 @@ class StateDigests {
     std::uint64_t behaviour = 1;
   };
 
-  [[nodiscard]] Task<> carry_out(Job& job);
+  [[nodiscard]] Task<> propose_forwarded(Job& job);
   [[nodiscard]] Task<> await_end_of(const Job& job);
 
   NodeCore& node_;

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include <coracle/raft/proposal_errors.h>
+#include <coracle/raft/node/proposal_failure.h>
 #include <coracle/raft/state/state.h>
 #include <coracle/runtime/canceled.h>
 #include <coracle/runtime/error.h>
@@ -13,6 +13,24 @@ namespace {
 template <class Tallies, class Enum>
 void increment(Tallies& tallies, Enum which) {
   ++tallies[static_cast<std::size_t>(which)];
+}
+
+RequestFailure label_of(ProposalFailure failure) {
+  switch (failure) {
+    case ProposalFailure::not_leader: return RequestFailure::not_leader;
+    case ProposalFailure::overloaded: return RequestFailure::overloaded;
+    case ProposalFailure::disk_full: return RequestFailure::disk_full;
+    case ProposalFailure::session_expired: return RequestFailure::session_expired;
+    case ProposalFailure::outcome_unknown: return RequestFailure::outcome_unknown;
+    case ProposalFailure::command_too_large:
+    case ProposalFailure::result_too_large: return RequestFailure::too_large;
+    case ProposalFailure::key_refused:
+    case ProposalFailure::key_reused:
+    case ProposalFailure::skipped:
+    case ProposalFailure::result_dropped:
+    case ProposalFailure::none: break;
+  }
+  return RequestFailure::other;
 }
 
 }  // namespace
@@ -34,19 +52,8 @@ std::string_view to_string(RequestFailure failure) {
 void RequestStatistics::count_failure() {
   try {
     throw;
-  } catch (const NotLeader&) {
-    increment(failures, RequestFailure::not_leader);
-  } catch (const OutcomeUnknown&) {
-    increment(failures, RequestFailure::outcome_unknown);
-  } catch (const ClusterOverloaded&) {
-    increment(failures, RequestFailure::overloaded);
-  } catch (const SessionExpired&) {
-    increment(failures, RequestFailure::session_expired);
   } catch (const Error& error) {
-    RequestFailure failure = RequestFailure::other;
-    if (error.code() == std::errc::no_space_on_device) failure = RequestFailure::disk_full;
-    if (error.code() == std::errc::message_size) failure = RequestFailure::too_large;
-    increment(failures, failure);
+    increment(failures, label_of(classify(error)));
   } catch (const Canceled&) {
     increment(failures, RequestFailure::canceled);
   } catch (...) {

@@ -3,58 +3,63 @@
 #include <memory>
 #include <type_traits>
 
-#include <coracle/raft/node/server.h>
+#include <coracle/raft/node/node_server.h>
 #include <coracle/raft/policy/election_timer.h>
 
 namespace coracle::raft {
 
-// What the copies of one request share.
-struct Node::Server::Question {
+// A request that the voter has not answered yet. All copies that are sent of it share this record.
+struct Node::Server::PendingVoteRequest {
   TimePoint first_sent = kNever;
   coracle::Event answered;
   Refusal refusal = Refusal::none;
 };
 
+// Sends another copy of the request each heartbeat interval.
 template <class Request>
 Task<Refusal> Node::Server::ask_until_answered(const Outgoing<Request>& request) {
   co_await core_.durable(request.durable_first);  // term and vote are on disk (Figure 2, V11)
-  const auto question = std::make_shared<Question>();
-  while (!question->answered.is_set()) {
+  const auto pending = std::make_shared<PendingVoteRequest>();
+  while (!pending->answered.is_set()) {
     const bool connected = co_await core_.transport.connected(request.message.header.to, kNever);
-    if (!connected || question->answered.is_set()) break;
-    tasks_->spawn("ask_once", &Server::ask_once<Request>, this, request, question);
-    co_await question->answered.wait_until(
-        deadline_after(now(), state_.options().timing.heartbeat));
+    if (!connected || pending->answered.is_set()) break;
+    tasks_->spawn("ask_once", &Server::ask_once<Request>, this, request, pending);
+    co_await pending->answered.wait_until(deadline_after(now(), state_.options().timing.heartbeat));
   }
-  co_return question->refusal;
+  co_return pending->refusal;
 }
 
-// A task of the node, not of the round: a reply that comes too late to count still shows how long
-// the next round must last. (C10)
+// Sends one copy, and passes the first reply to State. This task belongs to the node, and outlives
+// the round: a reply that comes too late to count still shows how long the next round must last.
+// (C10)
 template <class Request>
-Task<> Node::Server::ask_once(Outgoing<Request> request, std::shared_ptr<Question> question) {
+Task<> Node::Server::ask_once(Outgoing<Request> request,
+                              std::shared_ptr<PendingVoteRequest> pending) {
   if (!state_.still(request.epoch)) co_return;
   const TimePoint sent = now();
-  question->first_sent = std::min(question->first_sent, sent);
+  pending->first_sent = std::min(pending->first_sent, sent);
   TimePoint deadline = state_.timer().deadline();
   if (state_.options().adaptive_timeouts) {
     deadline = std::max(deadline, deadline_after(sent, kSlowestAnswer));
   }
   const auto reply = co_await core_.transport.call(request.message, deadline);
   if (!reply) co_return;
-  const bool is_first = !question->answered.is_set();
+  const bool is_first = !pending->answered.is_set();
+
+  // Measures the reply, unless the voter has a better log: then other voters decide the round.
   const RequestHeader& header = request.message.header;
-  const bool may_help = reply->refusal != Refusal::log_behind;  // else slower voters are needed
+  const bool may_help = reply->refusal != Refusal::log_behind;
   if constexpr (std::is_same_v<Request, PreVote>) {
     if (may_help) measure_answer(header, Request::kKind, sent);
   } else if (is_first) {  // all copies wait for the same write of the voter
-    if (may_help) measure_answer(header, Request::kKind, question->first_sent);
-    core_.wall_clocks.note(header.to, reply->wall_time, question->first_sent);
+    if (may_help) measure_answer(header, Request::kKind, pending->first_sent);
+    core_.wall_clocks.note(header.to, reply->wall_time, pending->first_sent);
   }
+
   if (is_first) {  // replies to further copies count as lost
-    question->refusal = reply->refusal;
-    question->answered.set();
-    state_.handle(request, *reply, now());
+    pending->refusal = reply->refusal;
+    pending->answered.set();
+    state_.handle(request, *reply, now());  // counts the vote
   }
   state_changed();
 }

@@ -75,7 +75,8 @@ Task<WatchBatch> Watches::watch(WatchPosition after, std::string prefix, Duratio
   const TimePoint deadline = deadline_after(now(), wait_max);
   WatchPosition seen{.index = after.index, .offset = after.offset};
   const std::size_t reports = reports_;
-  for (bool is_confirmed = false;;) {
+  bool is_confirmed = false;  // by a read barrier: this server has all events up to now
+  for (;;) {
     if (node_.ended || node_.stops) throw NotLeader("watch", state.leader());
     if (seen < history_.begin()) expire(after, "this server no longer has the next events");
     if (is_confirmed && seen > history_.end()) expire(after, "the log is not that long");

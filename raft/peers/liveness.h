@@ -34,7 +34,7 @@ class Liveness {
   // ---- Followers, as their leader sees them ----
   // In a majority, this server counts as alive. A server that is no member is never alive.
   void heard_follower(ServerId follower, Contact contact, TimePoint now);
-  // Its last message has answered a request of this time, so it is not older than that.
+  // The follower's last message has answered a request that was sent then, so it is no older.
   void answered_request_of(TimePoint sent, ServerId follower);
   // Returns    false if it ignores this round trip, because it knows that of a later request.
   bool note_round_trip(ServerId member, RequestId request, Duration took);
@@ -57,7 +57,7 @@ class Liveness {
 
   // ---- The last leader, as its follower sees it ----
   void heard_leader(Contact contact, TimePoint now);
-  // Its process has ended; or it has not, after all. (H1 to H7)
+  // The leader's process has ended; or it has not, after all. (H1 to H7)
   void set_leader_has_ended(bool has_ended) { leader_has_ended_ = has_ended; }
   [[nodiscard]] bool leader_has_ended() const { return leader_has_ended_; }
 

@@ -48,7 +48,7 @@ TimePoint Pauses::applying_time(TimePoint now) const {
   return running_time(now) + blocked_ + (blocks ? current(now) : Duration());
 }
 
-// It allows two heartbeat intervals to read what has piled up.
+// Assumes that the process needs two heartbeat intervals to read what has piled up in a pause.
 Duration Pauses::age_of_input(TimePoint now) const {
   Duration longest = current(now);
   for (const Pause& pause : latest_) {

@@ -59,11 +59,11 @@ bool Progress::accept(LogIndex previous, LogIndex entries, LogIndex matched) {
 
 // The search only moves down. A refusal at or after the next entry to send is old news, and entries
 // that are known to match are never checked again.
-bool Progress::refuse(LogIndex previous, LogIndex look_at) {
+bool Progress::refuse(LogIndex previous, LogIndex next) {
   if (previous <= matched_ || previous >= next_) return false;
   probes_ = true;
   waits_ = false;
-  next_ = std::clamp(look_at, matched_ + 1, previous);
+  next_ = std::clamp(next, matched_ + 1, previous);
   forget_in_flight();
   return true;
 }

@@ -49,15 +49,15 @@ class Progress {
   void sent(RequestId request, LogIndex entries, std::size_t bytes);
   void ended(RequestId request, std::size_t bytes);
 
-  // The follower's reply to a message with `entries` entries after index `previous`:
-  // It has them all, and they are durable up to `matched`.
+  // The follower has accepted a message with `entries` entries after index `previous`. It has all
+  // of these entries, and they are durable up to `matched`.
   //   Returns    whether matched() is higher than before.
   //   Requires   matched <= previous + entries.
   bool accept(LogIndex previous, LogIndex entries, LogIndex matched);
-  // It does not have `previous`, and `look_at` is the entry to send next.
+  // The follower does not have the entry `previous`, and `next` is the entry to try instead.
   //   Returns    false if that is old news, which changes nothing: when many requests in flight are
   //              refused, entries are sent again only once. (A9)
-  bool refuse(LogIndex previous, LogIndex look_at);
+  bool refuse(LogIndex previous, LogIndex next);
   // A request will get no reply, and may have arrived or not. Nothing is sent until the follower
   // answers another message. Then a probe is repeated; if it was replicating, all entries that are
   // not known to match are sent again.

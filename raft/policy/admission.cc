@@ -36,32 +36,38 @@ void Admission::end_applying(std::size_t applied, Duration committing, TimePoint
   measured_at_ = now;
 }
 
-// A burst may be cheaper than the commands before it, so it gets a moment to show that.
+// Refuses a command that would wait too long even at a low estimate of the cost of an entry. Holds
+// a command outside the log while a high estimate says so: an appended entry cannot be taken back.
 Admission::Verdict Admission::judge(const Queue& queue, TimePoint now) {
   if (wait_max_ == Duration::zero()) return Verdict::admit;
-  if (queue.unapplied + queue.held == 0) {
+  const std::uint64_t ahead = queue.unapplied + queue.held;
+  if (ahead == 0) {
     if (queue.waited == Duration::zero()) idle_at_ = busy_time(now);
     return Verdict::admit;
   }
-  const Duration bound = std::min<Duration>(wait_max_, std::chrono::hours(24)) +
-                         (queue.has_company ? 2 * moment() : Duration());
-  const bool is_measured = busy_time(now) - idle_at_ >= moment() + moment() / 2;
-  const bool is_late = take_longer(queue.unapplied + queue.held, std::min(usual_cost(), costs_[0]),
-                                   bound - queue.waited);
-  if (running(now) > bound || (is_late && is_measured)) return Verdict::refuse;
-  const Duration worst = std::max({usual_cost(), costs_[0], running(now) / entries_});
-  const bool is_unproven =
-      static_cast<double>(queue.unapplied) >= kUnmeasuredMax + kGrowth * recent(now);
-  return is_unproven || take_longer(queue.unapplied, worst, bound) ? Verdict::hold : Verdict::admit;
+  const Duration grace = queue.batch_is_partly_admitted ? 2 * recheck_interval() : Duration();
+  const Duration limit = std::min<Duration>(wait_max_, std::chrono::hours(24)) + grace;
+  if (running(now) > limit) return Verdict::refuse;  // apply() hangs
+
+  // Costs from before the last idle time may be stale: a burst may consist of cheaper commands.
+  const bool cost_is_fresh =
+      busy_time(now) - idle_at_ >= recheck_interval() + recheck_interval() / 2;
+  const Duration low_cost = std::min(usual_cost(), costs_[0]);
+  if (cost_is_fresh && take_longer(ahead, low_cost, limit - queue.waited)) return Verdict::refuse;
+
+  const double slow_start_window = kUnmeasuredMax + kGrowth * recent(now);
+  if (static_cast<double>(queue.unapplied) >= slow_start_window) return Verdict::hold;
+  const Duration high_cost = std::max({usual_cost(), costs_[0], running(now) / entries_});
+  return take_longer(queue.unapplied, high_cost, limit) ? Verdict::hold : Verdict::admit;
 }
 
-Duration Admission::moment() const {
+Duration Admission::recheck_interval() const {
   using namespace std::chrono_literals;
   return wait_max_ == 0s ? 1h : std::clamp<Duration>(wait_max_ / 25, 1ms, 1h);
 }
 
 std::size_t Admission::commands_per_message() const {
-  return static_cast<std::size_t>(1 + moment() / std::max(usual_cost(), Duration(1)));
+  return static_cast<std::size_t>(1 + recheck_interval() / std::max(usual_cost(), Duration(1)));
 }
 
 Duration Admission::running(TimePoint now) const { return now - std::min(began_, now); }

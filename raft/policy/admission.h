@@ -29,16 +29,17 @@ class Admission {
 
   struct Queue {
     std::uint64_t unapplied = 0;  // entries in the log
-    std::uint64_t held = 0;       // commands before this one that are not
+    std::uint64_t held = 0;       // commands that wait before this one, outside the log
     Duration waited{};            // by busy_time()
-    // An earlier command of the same message was admitted, whose result a refusal would wait for.
-    bool has_company = false;
+    // An earlier command of the same forwarded batch was admitted. The reply waits for the result
+    // of that command, so a refusal of this one would save little time.
+    bool batch_is_partly_admitted = false;
   };
   enum class Verdict : std::uint8_t { admit, hold, refuse };
   [[nodiscard]] Verdict judge(const Queue& queue, TimePoint now);
 
-  // Returns    a small part of the longest wait. A command that is held is judged again this often.
-  [[nodiscard]] Duration moment() const;
+  // Returns    how often a command that is held is judged again: a small part of the longest wait.
+  [[nodiscard]] Duration recheck_interval() const;
   // Returns    how many commands a follower may forward together: they should get one verdict.
   [[nodiscard]] std::size_t commands_per_message() const;
 

@@ -11,8 +11,8 @@ using namespace std::chrono_literals;
 
 // The range of the election timeouts is divided into at least so many turns.
 constexpr Duration::rep kTurns = 8;
-// The turns after a leader's process has ended. The first server need not be sure that the others
-// have noticed, too, if it asks them again. (P11)
+// The time between two hurried turns, and before the first. The first server may ask before the
+// others have noticed the leader's end, because it asks them again. (P11)
 constexpr Duration kHurriedTurn = 2ms;
 constexpr Duration kFirstHurriedTurn = 500us;
 // Enough for the timeout of any other server to run out, and for its election.
@@ -65,7 +65,8 @@ bool ElectionTimer::hurry(Term term, TimePoint now) {
 
 // ---- In turns ----
 
-// The followers stand one after the other, so that the first need not wait for a random time. (C9)
+// Returns how much longer than the minimum timeout this follower waits for its leader. Followers
+// stand in the order of their ranks, so the first need not wait for a random time. (C9)
 Duration ElectionTimer::turn() const {
   const auto turns = std::max(kTurns, std::ssize(configuration_.voters()));
   const Duration range = options_.timing.timeout_max - options_.timing.timeout_min;

@@ -30,7 +30,7 @@ namespace coracle::raft {
 
 class ElectionTimer {
  public:
-  // It is stopped at first.
+  // The timer is stopped at first.
   //   Borrows    all but `timeouts` for its own life.
   ElectionTimer(const Options& options, const Configuration& configuration, Liveness& liveness,
                 Random& random, TimeoutSource timeouts);
@@ -40,10 +40,10 @@ class ElectionTimer {
   [[nodiscard]] TimePoint deadline() const;
   // Draws a new timeout. What the server waits for decides how long it is. (C7)
   enum class Wait : std::uint8_t {
-    for_anybody,    // random
-    for_leader,     // that it has just heard: by its rank
+    for_anybody,    // no leader or candidate is known: random, as in the paper
+    for_leader,     // the leader was just heard: the minimum timeout, plus a turn for each rank
     for_pre_votes,  // random, and long enough for a round trip
-    for_election,   // its own or another one: the same, and for the writes of the votes
+    for_election,   // as candidate or voter: the same, and long enough to store the votes
   };
   void restart(Wait wait, TimePoint now);
   void stop();
@@ -54,8 +54,9 @@ class ElectionTimer {
   // The leader's connection has ended; that hint holds until the timer restarts. (H1 to H7)
   void note_hint() { has_hint_ = true; }
   [[nodiscard]] bool has_hint() const { return has_hint_; }
-  // The process of this term's leader has ended: the timer expires within milliseconds.
-  //   Returns    false if it does not, because it has done so before in this term.
+  // The process of this term's leader has ended: the timer expires within milliseconds, in the
+  // order of the ranks. That is the server's *hurried turn*.
+  //   Returns    false if the timer is unchanged, because it has hurried before in this term.
   bool hurry(Term term, TimePoint now);
   void stop_hurrying() { early_ = kNever; }
 
@@ -64,15 +65,16 @@ class ElectionTimer {
   void set_rank(std::uint32_t rank) { rank_ = rank; }
   // Returns    that place, during the first pre-vote round after a leader.
   [[nodiscard]] std::optional<std::uint32_t> rank_in_round() const;
-  // This server has answered a request for a vote or a pre-vote, which may have named a rank.
-  // It defers to a better rank; and it yields no more if its log is the better one.
+  // This server has answered a request for a vote or a pre-vote, which may have named a rank. In
+  // its own round, the server defers to a better rank. If its log is the better one, it lets no
+  // more timeouts pass for its priority of 0.
   void answered_candidate(Refusal refusal, std::optional<std::uint32_t> its_rank = {});
-  // Returns    whether it leaves the current pre-vote round to a server that is ahead in line.
+  // Returns    whether this server leaves its pre-vote round to a server that is ahead in line.
   [[nodiscard]] bool defers() const { return defers_; }
 
   // ---- Later, or never ----
   // The deadline has passed.
-  //   Returns    whether it lets this timeout pass, because it has priority 0. (L8)
+  //   Returns    whether this server lets the timeout pass, because it has priority 0. (L8)
   [[nodiscard]] bool try_yield();
   // Leaves the others the time to elect one of themselves. (U4)
   void hold_back();

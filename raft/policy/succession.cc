@@ -46,7 +46,9 @@ void Succession::elected(ServerId failed, TimePoint now) {
   leading_ = {};
 }
 
-void Succession::be_modest(TimePoint now) { modest_until_ = deadline_after(now, kLongestPause); }
+void Succession::suspend_priority(TimePoint now) {
+  priority_suspended_until_ = deadline_after(now, kLongestPause);
+}
 
 void Succession::count_failure(ServerId member, TimePoint now) {
   Peer* const peer = peers_.find(member);
@@ -63,7 +65,7 @@ Fitness Succession::fitness(LogIndex leaders_commit, TimePoint now) {
   applying_.update(server_.applied_index, std::max(server_.commit_index, leaders_commit), time);
   Duration lag_max = quorum_timeout();
   if (options.apply_timeout > 0s) lag_max = std::min(lag_max, options.apply_timeout);
-  return {.priority = now < modest_until_ ? 0 : options.priority,
+  return {.priority = now < priority_suspended_until_ ? 0 : options.priority,
           .can_serve = applying_.at(time) < lag_max && !server_.timer.is_retired(),
           .applied = server_.applied_index,
           .write_time = server_.timer.patience().write_time(),
@@ -122,7 +124,8 @@ std::vector<ServerId> Succession::successors(TimePoint now) const {
   return answering;
 }
 
-// Its round trip counts only up to a limit: entries that wait in a slow link make it long, too.
+// The follower's round trip counts only up to a limit, because entries that wait in a slow link
+// make it long, too.
 bool Succession::is_far_behind(ServerId follower, TimePoint now) const {
   const Peer& peer = peers_.member(follower);
   const bool needs_snapshot = peer.progress.next() <= server_.log.beginning().index;
@@ -159,8 +162,8 @@ std::optional<TransferCause> Succession::advantage_of(ServerId follower, TimePoi
   return is_due ? std::optional(TransferCause::priority) : std::nullopt;
 }
 
-// (L6) Among equally slow disks, any one may be behind by a write. But any disk is better than a
-// full one.
+// Returns whether this leader's disk is full, or much slower than the peer's. Among equally slow
+// disks, any one may be behind by a write. But any disk is better than a full one. (L6)
 std::optional<TransferCause> Succession::stores_worse_than(const Peer& peer, TimePoint now) const {
   if (!server_.options.check_quorum || peer.is_full || !peer.fitness.can_serve) return std::nullopt;
   const bool is_full = server_.space != Space::enough;
@@ -173,7 +176,7 @@ std::optional<TransferCause> Succession::stores_worse_than(const Peer& peer, Tim
   return is_full ? TransferCause::full_disk : TransferCause::slow_disk;
 }
 
-// (L9)
+// Returns whether this leader's state machine has been behind the peer's for too long. (L9)
 bool Succession::applies_worse_than(const Peer& peer, TimePoint now) const {
   if (!peer.keeps_up || peer.fitness.applied <= server_.applied_index) return false;
   const Options& options = server_.options;
@@ -182,7 +185,7 @@ bool Succession::applies_worse_than(const Peer& peer, TimePoint now) const {
   return options.adaptive_timeouts && !has_served() && peer.is_fit() && lag >= quorum_timeout();
 }
 
-// (L10)
+// Returns whether the peer should lead because of its higher priority. (L10)
 bool Succession::is_preferred(const Peer& peer) const {
   return !is_chosen_ && peer.is_fit() && peer.fitness.priority > server_.options.priority;
 }
@@ -238,7 +241,7 @@ bool Succession::count_failed_trial() { return ++leading_.failed_trials > kTrial
 void Succession::gives_way(const BetterLeader& better, TimePoint now) {
   count_failure(better.id, now);
   given_to_ = better.id;
-  if (better.cause != TransferCause::priority && has_served()) be_modest(now);
+  if (better.cause != TransferCause::priority && has_served()) suspend_priority(now);
 }
 
 // While its followers commit, the term works, and the leader stays as long as memory allows.

@@ -37,7 +37,7 @@ class Succession {
     const ElectionTimer& timer;
   };
 
-  // It keeps its assessment of each member in `peers`.
+  // Keeps its assessment of each member in `peers`.
   //   Borrows    `peers`, and what `server` refers to, for its own life.
   Succession(const Server& server, Peers& peers) : server_(server), peers_(peers) {}
 
@@ -47,7 +47,7 @@ class Succession {
   void elected(ServerId failed, TimePoint now);
   // This server has done badly as leader, or failed to take over: it claims no priority for a
   // while.
-  void be_modest(TimePoint now);
+  void suspend_priority(TimePoint now);
   // Whether an operator wants this server to lead, whatever its priority.
   void set_chosen(bool is_chosen) { is_chosen_ = is_chosen; }
 
@@ -100,7 +100,7 @@ class Succession {
   const Server server_;
   Peers& peers_;
   Lag applying_ = Lag::unknown();  // as follower
-  TimePoint modest_until_{};
+  TimePoint priority_suspended_until_{};
   bool is_chosen_ = false;
   ServerId given_to_ = kNobody;  // until the next leader is known
 

@@ -91,7 +91,9 @@ void State::durable_up_to(ChangeNumber change, TimePoint now) {
   forget_entries();
 }
 
-// (TLA+ UpdateTerm; §5.1, T1) The election timer continues (V5); a deposed leader starts one (T4).
+// If a request or a reply has a later term, the server adopts that term and becomes a follower.
+// (Raft Figure 2; TLA+ UpdateTerm; T1) The election timer of a follower or a candidate continues
+// (V5), and a deposed leader starts its timer (T4).
 void State::update_term(Term term, ServerId from, TimePoint now) {
   CORACLE_CHECK(term > hard_state_.term, "a server's term must never decrease (Raft §5.1)");
   end_pre_vote();
@@ -102,15 +104,16 @@ void State::update_term(Term term, ServerId from, TimePoint now) {
   emit({.kind = EventKind::adopted_term, .peer = from});
 }
 
-// The server keeps its vote, because the term does not change. (T4, B03)
+// A candidate or a leader becomes a follower. It keeps its vote, because stepping down does not
+// change the term. (T4, B03)
 void State::step_down(StepDown reason, TimePoint now) {
   CORACLE_CHECK(role_ != Role::follower, "a server must be a candidate or leader to step down");
-  if (leadership_transfer_) succession().be_modest(now);
+  if (leadership_transfer_) succession().suspend_priority(now);  // it has failed to take over
   if (role_ == Role::leader) {
     leader_ = kNobody;
     transfer_to_ = kNobody;
     timer().restart(ElectionTimer::Wait::for_anybody, now);
-    proposals_.end_all();  // (L4, R4)
+    proposals_.end_all();  // their outcome is unknown (L4, R4)
   }
   role_ = Role::follower;
   leadership_transfer_ = false;
@@ -124,7 +127,7 @@ void State::end_pre_vote() {
   enter_next_epoch();
 }
 
-// (V2) Term and vote are one record, with one number.
+// Queues term and vote for the disk. They are one record, so a crash cannot separate them. (V2)
 void State::change_hard_state(HardState changed, TimePoint now) {
   hard_state_ = changed;
   has_voted_ = has_voted_ || changed.vote != kNobody;
@@ -133,6 +136,8 @@ void State::change_hard_state(HardState changed, TimePoint now) {
 
 // ---- The log ----
 
+// Appends an entry to the log in memory, and queues it for the disk. A configuration applies at
+// once, before it is committed. (Dissertation §4.1)
 void State::add_entry(Entry entry, TimePoint now) {
   const ChangeNumber change = changes_.add(
       AppendedEntry{.index = log_.last().index + 1, .entry = entry, .committed = commit_index_},
@@ -170,11 +175,11 @@ void State::forget_entries() {
   log_.forget_beyond(options_.replication.cache_bytes);
 }
 
-// A vote counts only in its round.
+// Ends the running role (node_server.h), and forgets the votes: a vote counts only in its round.
 void State::enter_next_epoch() {
   epoch_ = static_cast<Epoch>(static_cast<std::uint64_t>(epoch_) + 1);
   grants_.clear();
-  knows_more_ = kNobody;
+  vetoed_by_ = kNobody;
 }
 
 RequestHeader State::header_to(ServerId peer) {

@@ -7,31 +7,43 @@
 
 namespace coracle::raft {
 
-// (TLA+ Timeout; §5.2) After a failed election a server asks for pre-votes again (P6). With
-// pre-vote off, it begins the next term, with a new timeout (K5).
+// When the election timeout of a follower or a candidate passes, it starts an election in the next
+// term. (Raft §5.2; TLA+ Timeout; K5) With pre-vote, it first asks whether it could win, also after
+// a failed election. (P6)
 void State::timeout(TimePoint now) {
   CORACLE_CHECK(role_ != Role::leader, "a leader must not have an election timeout");
   CORACLE_CHECK(now >= timer().deadline(), "the election deadline must have passed");
-  if (role_ == Role::candidate && !is_durable(hard_state_change_)) {
-    // No vote has been requested yet, because this server's own vote is still being written.
-    // Another term would only queue up after this one: forever, if the disk is slower than the
-    // timeout.
-    timer().restart(ElectionTimer::Wait::for_election, now);
-    return;
-  }
   leader_ = kNobody;
-  const bool may_stand = is_voter() && takes_part() && !timer().is_retired();
-  const bool has_begun = role_ == Role::candidate || asks_for_pre_votes_;
-  if (!may_stand || (!has_begun && timer().try_yield())) {
-    timer().restart(ElectionTimer::Wait::for_anybody, now);
-  } else if (options_.pre_vote) {
+  if (postpone_election(now)) return;
+  if (options_.pre_vote) {
     start_pre_vote(now);
   } else {
     start_election(/*transfer=*/false, now);
   }
 }
 
-// The server stays a follower in every rule, and changes nothing durable. (P1, P8, P10)
+// Restarts the election timer if this server must not stand for election now.
+//   Returns    whether it has done so.
+bool State::postpone_election(TimePoint now) {
+  if (role_ == Role::candidate && !is_durable(hard_state_change_)) {
+    // No vote has been requested yet, because this server's own vote is still being written.
+    // Another term would only queue up after this one: forever, if the disk is slower than the
+    // timeout.
+    timer().restart(ElectionTimer::Wait::for_election, now);
+    return true;
+  }
+  // Learners, refused servers and stopping servers never stand. Priority 0 lets others go first.
+  const bool may_stand = is_voter() && takes_part() && !timer().is_retired();
+  const bool has_begun = role_ == Role::candidate || asks_for_pre_votes_;
+  if (!may_stand || (!has_begun && timer().try_yield())) {
+    timer().restart(ElectionTimer::Wait::for_anybody, now);
+    return true;
+  }
+  return false;
+}
+
+// Begins a round of pre-votes. The server stays a follower in every rule, and changes neither its
+// term nor its vote. (P1, P8, P10)
 void State::start_pre_vote(TimePoint now) {
   if (role_ == Role::candidate) step_down(StepDown::round_failed, now);
   asks_for_pre_votes_ = true;
@@ -45,7 +57,8 @@ void State::begin_election(TimePoint now) {
   start_election(/*transfer=*/false, now);
 }
 
-// To begin an election, a follower increments its term and votes for itself. (§5.2)
+// To begin an election, a server increments its term, votes for itself, and restarts its election
+// timer. (Raft §5.2) With `transfer`, the leader has asked it to take over.
 void State::start_election(bool transfer, TimePoint now) {
   asks_for_pre_votes_ = false;
   role_ = Role::candidate;
@@ -57,14 +70,17 @@ void State::start_election(bool transfer, TimePoint now) {
   emit({.kind = EventKind::became_candidate});
 }
 
+// A majority must have granted its pre-votes. Even so, the server does not stand if it defers to a
+// server that is ahead in line (P12), or lacks a committed entry (V16).
 bool State::pre_vote_won() const {
-  return asks_for_pre_votes_ && !timer().defers() && knows_more_ == kNobody &&
+  return asks_for_pre_votes_ && !timer().defers() && vetoed_by_ == kNobody &&
          configuration_.has_majority(votes());
 }
 
-// The server's own vote must be durable before it counts, and before the server leads. (V11, V14)
+// A candidate wins with the votes of a majority. (Raft §5.2) Its own vote must be durable first
+// (V11, V14), and no voter may have named a committed entry that the candidate lacks (V16).
 bool State::election_won() const {
-  return role_ == Role::candidate && is_durable(hard_state_change_) && knows_more_ == kNobody &&
+  return role_ == Role::candidate && is_durable(hard_state_change_) && vetoed_by_ == kNobody &&
          configuration_.has_majority(votes());
 }
 
@@ -74,7 +90,7 @@ std::vector<ServerId> State::votes() const {
   return votes;
 }
 
-// It does not wait for entries that are being written, so it must not name them. (V11)
+// The request names only durable entries, because it does not wait for the others. (V11)
 Outgoing<PreVote> State::compose_pre_vote(ServerId voter) {
   CORACLE_CHECK(asks_for_pre_votes_, "a server must be in a pre-vote round to ask for pre-votes");
   return outgoing(PreVote{.header = header_to(voter),
@@ -83,8 +99,8 @@ Outgoing<PreVote> State::compose_pre_vote(ServerId voter) {
                           .rank = timer().rank_in_round()});
 }
 
-// Sent once the server's own vote is durable. By then all its entries are, too, because they are
-// earlier changes. (V11)
+// The request is sent once the candidate's own vote is durable. By then all entries of its log are
+// durable, too, because they are earlier changes. (V11)
 Outgoing<RequestVote> State::compose_request_vote(ServerId voter) {
   CORACLE_CHECK(role_ == Role::candidate, "a server must be a candidate to ask for votes");
   return outgoing(RequestVote{.header = header_to(voter),
@@ -93,8 +109,8 @@ Outgoing<RequestVote> State::compose_request_vote(ServerId voter) {
                               .leadership_transfer = leadership_transfer_});
 }
 
-// A granted reply names the requested term, so only a refusal can reveal a later term. A refusal
-// from a lower term is only a refusal. (T1, T3, P3)
+// Counts a granted pre-vote. A grant names the requested term, which has not begun, so only a
+// refusal can reveal a later term. (T1, T3, P3)
 void State::handle(const Outgoing<PreVote>& request, const PreVoteReply& reply, TimePoint now) {
   if (!accept(request.message.header, reply.header)) return;
   if (!reply.granted && reply.term > term()) return update_term(reply.term, reply.header.from, now);
@@ -107,6 +123,7 @@ void State::handle(const Outgoing<PreVote>& request, const PreVoteReply& reply, 
   }
 }
 
+// Counts a granted vote, unless the reply has a later term or belongs to an earlier election.
 // (TLA+ HandleRequestVoteResponse; UpdateTerm, DropStaleResponse)
 void State::handle(const Outgoing<RequestVote>& request, const RequestVoteReply& reply,
                    TimePoint now) {
@@ -129,20 +146,21 @@ void State::record_grant(ServerId voter, EventKind kind) {
   report_lost_entries();
 }
 
-// (V16) A server that lacks committed entries must not lead, whoever votes for it.
+// Notes a veto if this server lacks the voter's last committed entry: it must not lead, whoever
+// votes for it. A majority would elect such a server only after disks were rolled back. (V16)
 void State::compare_committed(ServerId voter, LogPosition committed) {
   const bool is_held = committed.index < log_.beginning().index || log_.holds(committed);
   if (is_held) return;
-  knows_more_ = voter;
+  vetoed_by_ = voter;
   report_lost_entries();
 }
 
-// If a majority votes for a log without a committed entry, one of these voters has lost that entry.
-// Pre-votes show nothing: it may have been committed after some of them were granted.
+// Logs an error if a majority has voted for a log without a committed entry: one of these voters
+// has lost that entry. Pre-votes prove nothing, because the entry may have been committed since.
 void State::report_lost_entries() {
-  if (role_ != Role::candidate || knows_more_ == kNobody) return;
+  if (role_ != Role::candidate || vetoed_by_ == kNobody) return;
   if (!configuration_.has_majority(votes())) return;
-  report_fault(knows_more_, MessageFault::deletes_committed);
+  report_fault(vetoed_by_, MessageFault::deletes_committed);
 }
 
 }  // namespace coracle::raft

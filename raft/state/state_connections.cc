@@ -19,7 +19,8 @@ void State::connection_refused(ServerId peer, TimePoint now) {
   if (timer().has_hint() && peer == leader_) forget_leader(now);
 }
 
-// From now on it grants votes, as if the leader had been silent for long.
+// The leader's process has ended. From now on this follower grants votes, as if the leader had been
+// silent for long, and its own election timer expires within milliseconds.
 void State::forget_leader(TimePoint now) {
   const bool follows = role_ == Role::follower && leader_ != kNobody;
   if (!follows || !is_voter() || !timer().hurry(term(), now)) return;
@@ -38,7 +39,7 @@ void State::recall_leader() {
   emit({.kind = EventKind::found_leader, .peer = leader_});
 }
 
-// On either connection, because both share the link. (N6)
+// Progress on either connection to a peer counts as contact, because both share the link. (N6)
 void State::transfer_progresses(ServerId server, TimePoint now) {
   if (role_ == Role::leader) liveness().heard_follower(server, Contact::part_of_message, now);
   if (role_ != Role::follower || server != leader_ || !takes_part()) return;

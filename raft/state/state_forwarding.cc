@@ -5,7 +5,7 @@
 
 namespace coracle::raft {
 
-// It promises nothing, so it names a term that is durable already, and need not wait for the disk.
+// The request names the last durable term, so it need not wait for the disk: it promises nothing.
 Outgoing<Propose> State::compose_propose(std::vector<ForwardedCommand> commands) {
   Propose request{
       .header = header_to(leader_), .term = durable_term_, .commands = std::move(commands)};

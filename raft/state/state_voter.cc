@@ -6,17 +6,16 @@
 
 namespace coracle::raft {
 
-// (TLA+ HandleRequestVoteRequest) A voter first checks whether the leader is alive, and only then
-// adopts the term. So a server that was cut off cannot depose a leader by asking for votes. (T1,
-// V8)
+// A voter adopts a later term, and then grants its vote unless refusal_of() finds a reason against
+// it. (Raft Figure 2; TLA+ HandleRequestVoteRequest; T1) But while it hears a leader, it does
+// neither: so a server that was cut off cannot depose the leader. (Dissertation §4.2.3; V8)
 Reply<RequestVoteReply> State::handle(const RequestVote& request, TimePoint now) {
   if (!accept(request.header)) return std::nullopt;
   const ServerId candidate = request.header.from;
-  const bool held_off =
-      request.term >= term() && !request.leadership_transfer && leader_is_alive(candidate, now);
-  if (request.term > term() && !held_off) update_term(request.term, candidate, now);
+  const bool is_disruptive = would_disrupt_leader(request, now);
+  if (request.term > term() && !is_disruptive) update_term(request.term, candidate, now);
 
-  const Refusal refusal = held_off ? Refusal::leader_alive : refusal_of(request);
+  const Refusal refusal = is_disruptive ? Refusal::leader_alive : refusal_of(request);
   timer().answered_candidate(refusal);
   if (refusal == Refusal::none) {
     grant_vote(candidate, now);
@@ -33,8 +32,9 @@ Reply<RequestVoteReply> State::handle(const RequestVote& request, TimePoint now)
                                    .committed = log_.at(commit_index_)});
 }
 
-// (V1, V3) Called after the term was adopted. Considers only log and term, never the configuration
-// (V9).
+// A voter refuses an earlier term, a second candidate in one term, and a log that is less up to
+// date than its own: log positions compare by term, and then by index. (Raft §5.1, §5.2, §5.4.1;
+// V1, V3) Whether the candidate is a member does not matter. (V9)
 Refusal State::refusal_of(const RequestVote& request) const {
   if (request.term < term()) return Refusal::stale_term;
   if (vote() != kNobody && vote() != request.header.from) return Refusal::voted_for_another;
@@ -42,7 +42,8 @@ Refusal State::refusal_of(const RequestVote& request) const {
   return Refusal::none;
 }
 
-// A voter waits for the outcome: it ends its own pre-vote round and restarts its timer. (V4)
+// Records the vote, and waits for the outcome of that election: the voter ends its own pre-vote
+// round, and restarts its election timer. (Raft §5.2; V4)
 void State::grant_vote(ServerId candidate, TimePoint now) {
   CORACLE_CHECK(role_ == Role::follower, "a server must be a follower to vote for another");
   CORACLE_CHECK(vote() == kNobody || vote() == candidate,
@@ -53,7 +54,8 @@ void State::grant_vote(ServerId candidate, TimePoint now) {
   emit({.kind = EventKind::granted_vote, .peer = candidate});
 }
 
-// Changes no term, no vote and no deadline. (P1)
+// A voter says whether it would grant its vote. It changes no term, no vote and no deadline.
+// (Dissertation §9.6; P1)
 Reply<PreVoteReply> State::handle(const PreVote& request, TimePoint now) {
   if (!accept(request.header)) return std::nullopt;
   if (request.is_trial.value_or(false)) return answer_trial(request, now);
@@ -71,7 +73,7 @@ Reply<PreVoteReply> State::handle(const PreVote& request, TimePoint now) {
                                .committed = log_.at(commit_index_)});
 }
 
-// (P2)
+// A pre-vote must pass the tests that the vote itself would have to pass in that term. (P2)
 Refusal State::refusal_of(const PreVote& request, TimePoint now) const {
   const ServerId candidate = request.header.from;
   if (request.term < term()) return Refusal::stale_term;
@@ -80,6 +82,12 @@ Refusal State::refusal_of(const PreVote& request, TimePoint now) const {
   if (!is_free) return Refusal::voted_for_another;
   if (request.last_log < log_.last()) return Refusal::log_behind;
   return Refusal::none;
+}
+
+// The candidate of a leadership transfer is exempt, because the leader has asked it to stand. (P7)
+bool State::would_disrupt_leader(const RequestVote& request, TimePoint now) const {
+  return request.term >= term() && !request.leadership_transfer &&
+         leader_is_alive(request.header.from, now);
 }
 
 // A follower considers a leader alive for one shortest timeout after it heard from it; unless that

@@ -4,6 +4,7 @@ the order of the layers."""
 import pathlib
 import re
 import subprocess
+import tarfile
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -65,6 +66,26 @@ class Structure(unittest.TestCase):
         lines = (ROOT / "tests/scripts/internal_headers.txt").read_text("utf-8").splitlines()
         self.assertEqual({path for path in installed if folder_of(path) and (ROOT / path).exists()},
                          {line for line in lines if line and not line.startswith("#")})
+
+    def test_the_list_says_truly_which_headers_0_3_has_installed(self):
+        with tarfile.open(ROOT / "tests/releases/0.3.0/recorded.tar.xz") as recorded:
+            released = set(recorded.extractfile("headers.txt").read().decode().split())
+        moves = [line.split() for line in
+                 (ROOT / "cmake/moved_headers.txt").read_text("utf-8").splitlines()
+                 if not line.startswith("#")]
+        released |= {now for earlier, now in moves if earlier in released}
+        text = (ROOT / "tests/scripts/internal_headers.txt").read_text("utf-8")
+        section = text.split("\n# Release 0.3 ")[1].split("\n\n")[0].splitlines()[1:]
+        self.assertGreater(len(section), 100)
+        self.assertEqual(set(section) - released, set())
+
+    def test_no_installed_header_defines_the_server_of_a_node(self):
+        installed = subprocess.run([ROOT / "tests/consumer/public_headers", ROOT], check=True,
+                                   capture_output=True, text=True).stdout.split()
+        defining = {str(path.relative_to(ROOT)) for path in (ROOT / "raft").rglob("*.h")
+                    if "class Node::Server" in path.read_text("utf-8")}
+        self.assertEqual(len(defining), 1)
+        self.assertEqual(defining & set(installed), set())
 
 
 if __name__ == "__main__":

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <coracle/net/http/http_exchange.h>
+#include <coracle/raft/node/proposal_failure.h>
 #include <coracle/raft/service/server/access_control.h>
 #include <coracle/raft/service/server/interfaces.h>
 #include <coracle/raft/service/server/status_pages.h>
@@ -83,32 +84,33 @@ std::optional<HttpResponse> response_for(const HttpRequest& /*request*/, const E
   const auto later = [&](std::string_view code) {
     return net::json_error(503, code, error.what()).set_header("Retry-After", "1");
   };
-  if (dynamic_cast<const raft::NotLeader*>(&error) != nullptr) return later("no_leader");
-  if (dynamic_cast<const raft::OutcomeUnknown*>(&error) != nullptr) {
-    return net::json_error(504, raft::kOutcomeUnknown,
-                           "the command may have been applied, or may still be: only with an "
-                           "Idempotency-Key is it safe to repeat");
+  using enum raft::ProposalFailure;
+  switch (raft::classify(error)) {
+    case not_leader: return later("no_leader");
+    case overloaded:
+    case key_refused: return later("try_again");
+    case disk_full: return net::json_error(507, raft::kDiskFull, error.what());
+    case command_too_large:
+      return net::json_error(413, "content_too_large",
+                             "the command is too large " + error.subject());
+    case key_reused:
+      return net::json_error(422, "idempotency_key_reused",
+                             "this Idempotency-Key was used with another command or body");
+    case skipped:
+      return net::json_error(422, "skipped", "an operator has left this command out, by a restore");
+    case outcome_unknown:
+      return net::json_error(504, raft::kOutcomeUnknown,
+                             "the command may have been applied, or may still be: only with an "
+                             "Idempotency-Key is it safe to repeat");
+    case result_too_large: return net::json_error(500, "reply_too_large", error.what());
+    case result_dropped:
+      return net::json_error(410, "reply_dropped",
+                             "the command was applied, but its reply is no longer kept");
+    case session_expired:  // the HTTP API has no sessions
+    case none: break;
   }
   if (dynamic_cast<const raft::WatchExpired*>(&error) != nullptr)
     return net::json_error(410, raft::kWatchExpired, "cannot watch " + error.subject());
-  if (dynamic_cast<const raft::IdempotencyKeyReused*>(&error) != nullptr) {
-    return net::json_error(422, "idempotency_key_reused",
-                           "this Idempotency-Key was used with another command or body");
-  }
-  if (dynamic_cast<const raft::CommandSkipped*>(&error) != nullptr)
-    return net::json_error(422, "skipped", "an operator has left this command out, by a restore");
-  if (dynamic_cast<const raft::ResultDropped*>(&error) != nullptr) {
-    return net::json_error(410, "reply_dropped",
-                           "the command was applied, but its reply is no longer kept");
-  }
-  if (error.operation() != "propose") return std::nullopt;
-  if (error.code() == std::errc::argument_list_too_long)
-    return net::json_error(413, "content_too_large", "the command is too large " + error.subject());
-  if (error.code() == std::errc::message_size)
-    return net::json_error(500, "reply_too_large", error.what());
-  if (error.code() == std::errc::no_space_on_device)
-    return net::json_error(507, raft::kDiskFull, error.what());
-  if (error.code() == std::errc::resource_unavailable_try_again) return later("try_again");
   return std::nullopt;
 }
 

@@ -191,14 +191,14 @@ class Pair {
     if (!message.answered) arrive(message);
     if (message.conflict) {
       const LogIndex next = progress_.next();
-      const bool is_news = progress_.refuse(message.previous, look_at(*message.conflict));
+      const bool is_news = progress_.refuse(message.previous, next_index_after(*message.conflict));
       RC_ASSERT((is_news ? progress_.next() < next : progress_.next() == next));
     } else {
       progress_.accept(message.previous, message.entries.size(), message.matched);
     }
     if (message.request > 0) progress_.ended(message.request, bytes_of(message));
   }
-  [[nodiscard]] LogIndex look_at(LogPosition conflict) const {
+  [[nodiscard]] LogIndex next_index_after(LogPosition conflict) const {
     for (LogIndex index = leader_.size(); index > 0; --index) {
       if (leader_[index - 1] == conflict.term) return index + 1;
     }
