@@ -350,7 +350,8 @@ struct AppendEntriesReply {
   LogPosition durable{};  // the last durable entry now, whether it matches or not (A10)
   LogPosition conflict{};        // if the previous entry is missing: where to look next (A7)
   std::uint64_t read_round = 0;  // that of the request
-  // The follower's disk is full. It stores entries in flight; the leader must accept no commands.
+  // The follower's disk is full, though it still stores the entries in flight. The leader refuses
+  // commands once no majority has space.
   bool is_full = false;
   std::optional<Fitness> fitness{};
   std::optional<std::int64_t> wall_time{};  // as in RequestVoteReply

@@ -355,8 +355,9 @@ Task<std::optional<LogIndex>> Clients::own_read_index() {
 Task<std::optional<AnyReply>> Clients::answer(const Propose& request) {
   const std::optional<bool> leads = state_.handle(request, now());
   node_.state_changed();
-  if (!leads) co_return std::nullopt;
-  std::vector<CommandResult> results(request.commands.size());
+  if (!leads.has_value()) co_return std::nullopt;  // State has ignored the request
+
+  std::vector<CommandResult> results(request.commands.size());  // `not_appended`, unless it leads
   if (*leads) results = co_await propose_forwarded(request.commands);
   const Outgoing<ProposeReply> reply = state_.compose_propose_reply(request, std::move(results));
   co_await node_.durable(reply.durable_first);

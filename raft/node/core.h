@@ -33,8 +33,9 @@ class NodeCore {
   NodeCore(const NodeCore&) = delete;
   NodeCore& operator=(const NodeCore&) = delete;
 
-  // To be called after every call that may have changed `state`: wakes all tasks that wait for
-  // that.
+  // Wakes all tasks that wait for a change of `state`. A caller that knows which tasks its change
+  // concerns, such as Clients::append_command() or the apply loop, notifies their conditions
+  // instead.
   const std::function<void()> state_changed;
 
   // Waits until a change survives any crash.

@@ -127,8 +127,9 @@ Task<> Forwarding::forward_batch(Batch batch, std::list<TimePoint>::iterator sen
   }
 }
 
-// Commands of sessions go to the next leader at once. The others must not be repeated, so they wait
-// a little: a leader that was replaced may still answer, unless it hangs or was cut off.
+// Commands with a session or an idempotency key go to the next leader at once. Plain commands must
+// not be repeated, so they wait a little: a leader that was replaced may still answer, unless it
+// hangs or was cut off.
 Task<> Forwarding::give_up_on(ServerId leader, const Batch& batch) {
   do {
     co_await await_end_of(leader);
@@ -136,13 +137,13 @@ Task<> Forwarding::give_up_on(ServerId leader, const Batch& batch) {
         deadline_after(now(), kLeaderlessTimeouts * state_.liveness().quorum_timeout());
     while (state_.leader() == kNobody && now() < end) co_await node_.leader_changed.wait_until(end);
   } while (state_.leader() == leader);
-  bool waits = false;
+  bool has_plain_command = false;
   for (const auto& each : batch) {
     const bool is_repeated = each->command.kind != EntryKind::command;
     if (is_repeated) each->result.complete(CommandResult{.outcome = Outcome::unknown});
-    waits = waits || !is_repeated;
+    has_plain_command = has_plain_command || !is_repeated;
   }
-  if (waits) co_await sleep_for(state_.options().timing.heartbeat);
+  if (has_plain_command) co_await sleep_for(state_.options().timing.heartbeat);
 }
 
 Task<> Forwarding::await_end_of(ServerId leader) {

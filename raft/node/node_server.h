@@ -91,9 +91,9 @@ class Node::Server final : private MessageHandler {
   Task<> ask_once(Outgoing<Request> request, std::shared_ptr<PendingVoteRequest> pending);
   void measure_answer(const RequestHeader& request, MessageKind kind, TimePoint sent);
 
-  // One of these two is called whenever State may have changed. wake_tasks() cancels the role if
-  // its epoch is over, and wakes each task that has work. state_changed() also wakes the role's own
-  // task in any case; the paths of entries spare that wake-up.
+  // For a change of State. wake_tasks() cancels the role if its epoch is over, and wakes each task
+  // that has work. state_changed() also wakes the role's own task. Batches of entries use only
+  // wake_tasks(): they just postpone the role's deadline, which the role sees when it wakes up.
   void state_changed();
   void wake_tasks();
   void wake_senders();

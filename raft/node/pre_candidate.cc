@@ -1,7 +1,8 @@
 // Before a server increments its term, it asks the voters whether they would vote for it. That
 // changes no term, so a server that cannot win disturbs nobody. (Dissertation §9.6) The
 // pre-candidate asks all other voters in parallel, until one of three things happens.
-//   (a) A majority grants its pre-votes. The pre-candidate becomes a candidate (candidate.cc).
+//   (a) A majority grants its pre-votes. The pre-candidate becomes a candidate (candidate.cc),
+//       unless State::pre_vote_won() finds that it should leave the election to another server.
 //   (b) It hears a leader or a later term, or grants a vote. That ends the epoch, and cancels this
 //       task.
 //   (c) Its election timeout passes. It begins another round of pre-votes.

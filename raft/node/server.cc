@@ -123,8 +123,9 @@ Task<> Node::Server::keep_checkpoints() {
   }
 }
 
-// Runs the coroutine of the current role, as in Figure 4 of the paper. wake_tasks() cancels a role
-// when its epoch ends, and all of its tasks have ended before the next role begins.
+// Runs the coroutine of the current role, as in Figure 4 of the paper. A role that ends its epoch
+// itself, as a winning candidate does, returns. If a message ends the epoch, wake_tasks() cancels
+// the role. Either way, all of its tasks have ended before the next role begins.
 Task<> Node::Server::run_roles() {
   for (;;) {
     co_await task_group([this](TaskGroup& role) -> Task<> {
@@ -141,7 +142,7 @@ Task<> Node::Server::run_roles() {
         case Role::leader: co_await lead(); break;                   // §5.3 heartbeats, and the log
       }
     });
-    state_changed();
+    state_changed();  // wakes write_changes() for a candidate's term and vote, or a leader's no-op
   }
 }
 
@@ -173,7 +174,8 @@ Task<bool> Node::Server::await_change_or_timeout() {
 }
 
 // Reports the time of a reply to the election timer, which lengthens its timeouts if replies are
-// slow. (C10) The watchdog, which warns of long round trips, gets no votes: they wait for a disk.
+// slow. (C10) The watchdog warns of long round trips. It is not told those of votes, which
+// include a write to the disk.
 void Node::Server::measure_answer(const RequestHeader& request, MessageKind kind, TimePoint sent) {
   const TimePoint time = now();
   const Duration took = state_.liveness().pauses().running_since(sent, time);
@@ -214,7 +216,7 @@ void Node::Server::wake_tasks() {
 Task<> Node::Server::write_changes() {
   for (;;) {
     while (!state_.has_changes()) co_await core_.unsaved.wait();
-    // A leader sends new entries before it writes them, because the followers' way is longer.
+    // A leader with followers sends new entries before it writes them: their way is longer.
     if (!served_.empty()) co_await yield_to_woken_tasks();
     const std::vector<Change> changes = state_.take_changes();
     const TimePoint began = now();

@@ -1,4 +1,5 @@
-// Declares nothing any more. Programs that were written for a release may rely on these includes.
+// Node::Server is in node_server.h, which is not installed. Programs that were written for a
+// release may rely on these includes.
 #pragma once
 
 #include <memory>

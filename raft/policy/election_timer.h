@@ -6,13 +6,13 @@
 //   - A leader that lacks a majority steps down (L5), and its followers vote again after
 //     timeout_min (V8).
 //   - All of the majority may vote for the one with the best log. It has every committed entry, so
-//     nobody vetoes it (V16). Its timer expires: a refused candidate never restarts it (V4).
+//     nobody vetoes it (V16). Its timer expires: refusing a candidate restarts no timer (V4).
 //   - The leader gives each follower a *rank*, its place in the line of successors. Ranks decide
 //     only the first *round* of requests after that leader (C9, P12), and a server with priority 0
 //     lets only two timeouts pass (L8). All later timeouts are random, as in the paper, so that
 //     soon one server stands alone.
 //   - Its round lasts longer than answers have been measured to take (C10).
-// Options::plain() leaves the second point and random timeouts, with the paper's premise (§5.6).
+// With Options::plain(), only the second point and random timeouts remain, as in the paper (§5.6).
 #pragma once
 
 #include <cstdint>
@@ -38,10 +38,11 @@ class ElectionTimer {
   // ---- The timer of the paper ----
   // Returns    kNever while it is stopped. Any call may move it, even to an earlier time.
   [[nodiscard]] TimePoint deadline() const;
-  // Draws a new timeout. What the server waits for decides how long it is. (C7)
+  // Begins a new timeout. What the server waits for decides how long it is. Without
+  // Options::adaptive_timeouts, every timeout is random, as in the paper. (C7)
   enum class Wait : std::uint8_t {
     for_anybody,    // no leader or candidate is known: random, as in the paper
-    for_leader,     // the leader was just heard: the minimum timeout, plus a turn for each rank
+    for_leader,     // the leader was just heard: Patience::silence_max(), and a turn per rank
     for_pre_votes,  // random, and long enough for a round trip
     for_election,   // as candidate or voter: the same, and long enough to store the votes
   };
