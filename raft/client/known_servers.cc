@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <optional>
 #include <span>
 #include <utility>
@@ -10,6 +11,13 @@
 #include <coracle/runtime/check.h>
 
 namespace coracle::raft {
+
+// A connection that was idle for longer than a graceful shutdown takes says nothing about the
+// server: a proxy may have closed it.
+bool KnownServer::seems_to_stop() const {
+  constexpr Duration kShutdownMax = std::chrono::seconds(2);
+  return client != nullptr && now() - heard_at < kShutdownMax && !client->is_open();
+}
 
 Task<> KnownServer::connect(const ClientOptions& options, TimePoint dial_until,
                             std::shared_ptr<net::RpcClient>& connection) {
@@ -57,6 +65,17 @@ KnownServers::KnownServers(const std::vector<net::HostPort>& listed) : listed_(l
     order_.push_back(all_.back().get());
   }
   target_ = order_.front();
+}
+
+// The port of a stopping server may still take connections that nobody answers: with a server of
+// 0.4, or if a service manager holds the socket. Unlike leave(), this counts no failed attempt.
+KnownServer& KnownServers::target() {
+  if (target_->seems_to_stop()) {
+    target_->client.reset();
+    if (target_ == order_[at_] && at_ < listed_) at_ = (at_ + 1) % listed_;
+    target_ = order_[at_];
+  }
+  return *target_;
 }
 
 Task<> KnownServers::connect_in_background() {

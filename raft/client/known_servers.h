@@ -42,6 +42,8 @@ struct KnownServer {
 
   // Returns    whether a ping may have to wait until the server has finished another call.
   [[nodiscard]] bool is_crowded() const { return in_flight >= net::RpcServerOptions().calls_max; }
+  // Returns    whether the server has closed a connection on which it has answered a moment ago.
+  [[nodiscard]] bool seems_to_stop() const;
   [[nodiscard]] ClusterId cluster_id() const { return cluster ? cluster->id : 0; }
   [[nodiscard]] ServerId id() const { return cluster ? cluster->server : kNobody; }
 
@@ -65,8 +67,9 @@ class KnownServers {
   //   Requires   at least one server.
   explicit KnownServers(const std::vector<net::HostPort>& listed);
 
-  // Returns    the server to ask now. It lives as long as this object.
-  [[nodiscard]] KnownServer& target() { return *target_; }
+  // Returns    the server to ask now. It lives as long as this object. If the last target has just
+  //            closed its connection, this is the next server on the list.
+  [[nodiscard]] KnownServer& target();
 
   // `server` did not answer, or did, but cannot help: the next one is asked.
   void leave(KnownServer& server);

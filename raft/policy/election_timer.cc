@@ -28,8 +28,10 @@ ElectionTimer::ElectionTimer(const Options& options, const Configuration& config
       random_(random),
       timeouts_(std::move(timeouts)) {}
 
-TimePoint ElectionTimer::deadline() const {
-  return std::min(deadline_after(deadline_after(began_, drawn_), extension_), early_);
+TimePoint ElectionTimer::deadline() const { return std::min(normal_deadline(), early_); }
+
+TimePoint ElectionTimer::normal_deadline() const {
+  return deadline_after(deadline_after(began_, drawn_), extension_);
 }
 
 void ElectionTimer::restart(Wait wait, TimePoint now) {
@@ -78,9 +80,13 @@ std::optional<std::uint32_t> ElectionTimer::rank_in_round() const {
 }
 
 void ElectionTimer::answered_candidate(Refusal refusal, std::optional<std::uint32_t> its_rank) {
-  // Far apart, the second in line asks before it hears the first. Both would stand. (P12)
-  const bool is_ahead = its_rank && rank_in_round() && *its_rank < rank_;
-  if (refusal == Refusal::none && is_ahead) defers_ = true;
+  if (refusal == Refusal::none && its_rank) {
+    // The candidate must store its vote before it can ask for votes, which may take longer than a
+    // hurried turn. This server would stand meanwhile, and split the vote. (P12)
+    if (wait_ == Wait::for_leader) stop_hurrying();
+    // Far apart, the second in line asks before it hears the first. Both would stand. (P12)
+    if (rank_in_round() && *its_rank < rank_) defers_ = true;
+  }
   // Perhaps only this server can win.
   if (refusal == Refusal::log_behind) yielded_ = kTimeoutsToYield;
 }

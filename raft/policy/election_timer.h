@@ -38,6 +38,8 @@ class ElectionTimer {
   // ---- The timer of the paper ----
   // Returns    kNever while it is stopped. Any call may move it, even to an earlier time.
   [[nodiscard]] TimePoint deadline() const;
+  // Returns    the end of the timeout itself, without what "Sooner" does below.
+  [[nodiscard]] TimePoint normal_deadline() const;
   // Begins a new timeout. What the server waits for decides how long it is. Without
   // Options::adaptive_timeouts, every timeout is random, as in the paper. (C7)
   enum class Wait : std::uint8_t {
@@ -66,9 +68,10 @@ class ElectionTimer {
   void set_rank(std::uint32_t rank) { rank_ = rank; }
   // Returns    that place, during the first pre-vote round after a leader.
   [[nodiscard]] std::optional<std::uint32_t> rank_in_round() const;
-  // This server has answered a request for a vote or a pre-vote, which may have named a rank. In
-  // its own round, the server defers to a better rank. If its log is the better one, it lets no
-  // more timeouts pass for its priority of 0.
+  // This server has answered a request for a vote or a pre-vote, which may have named a rank.
+  // After granting a ranked pre-vote, the server leaves the election to that candidate: it gives up
+  // a hurried turn that has not begun, and in its own round it defers to a better rank. If its log
+  // is the better one, it lets no more timeouts pass for its priority of 0.
   void answered_candidate(Refusal refusal, std::optional<std::uint32_t> its_rank = {});
   // Returns    whether this server leaves its pre-vote round to a server that is ahead in line.
   [[nodiscard]] bool defers() const { return defers_; }

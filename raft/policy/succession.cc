@@ -17,6 +17,7 @@ constexpr int kProbationDoublingsMax = 7;
 constexpr Duration kFailureCounts = 30min;
 constexpr Duration kLongestPause = 1min;
 constexpr int kTrialDoublingsMax = 3;
+constexpr int kDiskDoublingsMax = 3;
 // A lower Options::newest_release simulates an old binary.
 constexpr std::uint64_t kReleaseOfTrials = 3;
 
@@ -34,6 +35,7 @@ Duration backed_off(Duration first, const Peer& peer, TimePoint now) {
 
 void Succession::heard_leader(ServerId leader) {
   is_chosen_ = false;
+  disk_step_downs_ = 0;
   if (std::exchange(given_to_, kNobody) != leader) return;
   Peer* const peer = peers_.find(leader);
   if (peer != nullptr && peer->failures > 0) --peer->failures;
@@ -245,7 +247,8 @@ void Succession::gives_way(const BetterLeader& better, TimePoint now) {
 }
 
 // While its followers commit, the term works, and the leader stays as long as memory allows.
-// Otherwise the others may be a majority that this leader does not reach. (L6)
+// Otherwise the others may be a majority that this leader does not reach. If this server is elected
+// again instead, they may need its disk: it waits twice as long, so that a slow write can end. (L6)
 TimePoint Succession::disk_deadline() const {
   const Configuration& configuration = server_.configuration;
   if (configuration.voters().size() - 1 < configuration.majority()) return kNever;
@@ -254,8 +257,10 @@ TimePoint Succession::disk_deadline() const {
   const bool fills_memory = server_.commit_index > durable && log.first_cached() > durable &&
                             log.cached_bytes() > server_.options.replication.cache_bytes;
   const TimePoint stalled = server_.changes.waits_since();
-  return pauses().deadline(fills_memory ? stalled : std::max(stalled, leading_.stuck_since),
-                           std::max(kSlowestAnswer, quorum_timeout()));
+  const Duration timeout = std::max(kSlowestAnswer, quorum_timeout());
+  if (fills_memory) return pauses().deadline(stalled, timeout);
+  return pauses().deadline(std::max(stalled, leading_.stuck_since),
+                           timeout * (1 << std::min(disk_step_downs_, kDiskDoublingsMax)));
 }
 
 }  // namespace coracle::raft

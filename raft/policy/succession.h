@@ -48,6 +48,8 @@ class Succession {
   // This server has done badly as leader, or failed to take over: it claims no priority for a
   // while.
   void suspend_priority(TimePoint now);
+  // This leader has reached its disk_deadline().
+  void stepped_down_for_disk() { ++disk_step_downs_; }
   // Whether an operator wants this server to lead, whatever its priority.
   void set_chosen(bool is_chosen) { is_chosen_ = is_chosen; }
 
@@ -101,6 +103,7 @@ class Succession {
   Peers& peers_;
   Lag applying_ = Lag::unknown();  // as follower
   TimePoint priority_suspended_until_{};
+  int disk_step_downs_ = 0;  // since another server has led
   bool is_chosen_ = false;
   ServerId given_to_ = kNobody;  // until the next leader is known
 

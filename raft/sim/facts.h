@@ -19,6 +19,7 @@ struct Facts {
   ServerId leader = kNobody;
   Epoch epoch{};
   TimePoint election_deadline{};
+  TimePoint normal_deadline{};  // the same, without a hurried turn
   ChangeNumber last_change = 0;
   LogPosition last_log{};
   TimePoint now{};                  // the server's own clock
@@ -37,6 +38,7 @@ struct Facts {
           .leader = state.leader(),
           .epoch = state.epoch(),
           .election_deadline = state.timer().deadline(),
+          .normal_deadline = state.timer().normal_deadline(),
           .last_change = state.last_change(),
           .last_log = state.log().last(),
           .now = now,

@@ -262,7 +262,7 @@ void DurableBeforeAcknowledged::sends(const Message& message, const View& server
   LogPosition told;
   if (message.kind == MessageKind::append_entries_reply && message.granted) told = message.matched;
   if (message.kind == MessageKind::request_vote) told = message.log;
-  if (message.kind == MessageKind::pre_vote) told = message.log;
+  if (message.kind == MessageKind::pre_vote && message.trial) told = message.log;
   if (told.index == 0) return;
   if (holds(server.disk.log(), told)) return;
   // It was durable when the reply was decided, and another leader's entries have replaced it since.

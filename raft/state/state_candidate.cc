@@ -90,12 +90,13 @@ std::vector<ServerId> State::votes() const {
   return votes;
 }
 
-// The request names only durable entries, because it does not wait for the others. (V11)
+// The request names the whole log, also entries that are still being written, because voters
+// compare it with their whole logs. That is safe: a pre-vote elects nobody. (P2, V11)
 Outgoing<PreVote> State::compose_pre_vote(ServerId voter) {
   CORACLE_CHECK(asks_for_pre_votes_, "a server must be in a pre-vote round to ask for pre-votes");
   return outgoing(PreVote{.header = header_to(voter),
                           .term = term() + 1,
-                          .last_log = log_.durable(),
+                          .last_log = log_.last(),
                           .rank = timer().rank_in_round()});
 }
 

@@ -54,8 +54,8 @@ void State::grant_vote(ServerId candidate, TimePoint now) {
   emit({.kind = EventKind::granted_vote, .peer = candidate});
 }
 
-// A voter says whether it would grant its vote. It changes no term, no vote and no deadline.
-// (Dissertation §9.6; P1)
+// A voter says whether it would grant its vote. It changes neither its term nor its vote, and does
+// not restart its election timer. (Dissertation §9.6; P1)
 Reply<PreVoteReply> State::handle(const PreVote& request, TimePoint now) {
   if (!accept(request.header)) return std::nullopt;
   if (request.is_trial.value_or(false)) return answer_trial(request, now);

@@ -85,9 +85,14 @@ bool RpcTransport::introduce_again() {
   return true;
 }
 
+// The process may need long to free its state afterwards. If the port stayed open meanwhile,
+// clients would connect to it and get no answer.
 Task<> RpcTransport::run(MessageHandler& handler) {
   handler_ = &handler;
-  const ScopeGuard at_end([this] { running_ = nullptr; });
+  const ScopeGuard at_end([this] {
+    running_ = nullptr;
+    if (!listener_.is_accepting()) listener_.stop_listening();
+  });
   co_await task_group([this](TaskGroup& group) -> Task<> {
     group.spawn("dial_peers", &RpcTransport::dial_peers, this, std::ref(group));
     const net::ServeOptions encrypted{.encryption = options_.encryption,

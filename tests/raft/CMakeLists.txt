@@ -34,6 +34,7 @@ coracle_test(raft_tests
     node/node_release_test.cc
     node/node_replication_test.cc
     node/node_test.cc
+    node/proposal_failure_test.cc
     node/paused_node_test.cc
     node/result_sums_test.cc
     state/any_peers_test.cc

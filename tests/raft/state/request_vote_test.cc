@@ -248,7 +248,7 @@ TEST(RequestVote, NamesTheLastLogPositionThatIsDurableWhenItLeaves) {
   (void)server.state.handle(append_request(2, 2, {1, 1}, {2, 2}), at(1ms));
   const ChangeNumber entries = server.state.last_change();
   server.time_out();
-  EXPECT_EQ(server.state.compose_pre_vote(2).message.last_log, (LogPosition{1, 1}));
+  EXPECT_EQ(server.state.compose_pre_vote(2).message.last_log, (LogPosition{2, 3}));
   const auto asked = server.state.compose_pre_vote(2);
   server.state.handle(asked, grant(asked), at(1s));
   EXPECT_TRUE(server.state.is_durable(asked.durable_first));

@@ -413,6 +413,25 @@ TEST(RpcTransportTest, FinishesTheRequestsInProgress) {
   });
 }
 
+// Its owner may need long to free its state. Meanwhile clients must be refused, not left waiting.
+TEST(RpcTransportTest, StopsListeningWhenItsTaskEnds) {
+  Echo handler;
+  const auto test = [&]() -> Task<> {
+    net::TcpListener listener = net::TcpListener::listen(net::Address::loopback(0));
+    const net::Address address = listener.local_address();
+    RpcTransport transport(std::move(listener));
+    co_await try_for(1ms, transport.run(handler));
+    std::error_code failure;
+    try {
+      co_await net::RpcClient::connect(address);
+    } catch (const Error& error) {
+      failure = error.code();
+    }
+    EXPECT_EQ(failure, std::errc::connection_refused);
+  };
+  run(test());
+}
+
 Task<std::string> why_not_moved(Node& leader, ServerId member, std::string address) {
   try {
     co_await leader.add_server(member, std::move(address));
