@@ -68,7 +68,7 @@ class KnownServers {
   explicit KnownServers(const std::vector<net::HostPort>& listed);
 
   // Returns    the server to ask now. It lives as long as this object. If the last target has just
-  //            closed its connection, this is the next server on the list.
+  //            closed its connection, this is the next server on the user's list, if it was on it.
   [[nodiscard]] KnownServer& target();
 
   // `server` did not answer, or did, but cannot help: the next one is asked.

@@ -65,6 +65,15 @@ bool ElectionTimer::hurry(Term term, TimePoint now) {
   return true;
 }
 
+// The candidate must store its vote before it can ask for votes, which often takes longer than a
+// hurried turn. This server would stand meanwhile, and split the vote. It estimates the candidate's
+// disk by its own, and does not wait much longer, because that disk may have stalled.
+void ElectionTimer::postpone_hurried_turn(TimePoint now) {
+  if (wait_ != Wait::for_leader) return;
+  const Duration election = options_.timing.heartbeat + 2 * patience_.write_time();
+  early_ = std::max(early_, deadline_after(now, election + rank_ * kHurriedTurn));
+}
+
 // ---- In turns ----
 
 // Returns how much longer than the minimum timeout this follower waits for its leader. Followers
@@ -80,13 +89,9 @@ std::optional<std::uint32_t> ElectionTimer::rank_in_round() const {
 }
 
 void ElectionTimer::answered_candidate(Refusal refusal, std::optional<std::uint32_t> its_rank) {
-  if (refusal == Refusal::none && its_rank) {
-    // The candidate must store its vote before it can ask for votes, which may take longer than a
-    // hurried turn. This server would stand meanwhile, and split the vote. (P12)
-    if (wait_ == Wait::for_leader) stop_hurrying();
-    // Far apart, the second in line asks before it hears the first. Both would stand. (P12)
-    if (rank_in_round() && *its_rank < rank_) defers_ = true;
-  }
+  // Far apart, the second in line asks before it hears the first. Both would stand. (P12)
+  const bool is_ahead = its_rank && rank_in_round() && *its_rank < rank_;
+  if (refusal == Refusal::none && is_ahead) defers_ = true;
   // Perhaps only this server can win.
   if (refusal == Refusal::log_behind) yielded_ = kTimeoutsToYield;
 }

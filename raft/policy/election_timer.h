@@ -62,16 +62,17 @@ class ElectionTimer {
   //   Returns    false if the timer is unchanged, because it has hurried before in this term.
   bool hurry(Term term, TimePoint now);
   void stop_hurrying() { early_ = kNever; }
+  // This server has granted a pre-vote: a hurried turn waits for that candidate. (P12)
+  void postpone_hurried_turn(TimePoint now);
 
   // ---- In turns (C9, P12) ----
   // The leader has named this server's place in the line of successors.
   void set_rank(std::uint32_t rank) { rank_ = rank; }
   // Returns    that place, during the first pre-vote round after a leader.
   [[nodiscard]] std::optional<std::uint32_t> rank_in_round() const;
-  // This server has answered a request for a vote or a pre-vote, which may have named a rank.
-  // After granting a ranked pre-vote, the server leaves the election to that candidate: it gives up
-  // a hurried turn that has not begun, and in its own round it defers to a better rank. If its log
-  // is the better one, it lets no more timeouts pass for its priority of 0.
+  // This server has answered a request for a vote or a pre-vote, which may have named a rank. In
+  // its own round, the server defers to a better rank. If its log is the better one, it lets no
+  // more timeouts pass for its priority of 0.
   void answered_candidate(Refusal refusal, std::optional<std::uint32_t> its_rank = {});
   // Returns    whether this server leaves its pre-vote round to a server that is ahead in line.
   [[nodiscard]] bool defers() const { return defers_; }

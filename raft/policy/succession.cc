@@ -18,6 +18,7 @@ constexpr Duration kFailureCounts = 30min;
 constexpr Duration kLongestPause = 1min;
 constexpr int kTrialDoublingsMax = 3;
 constexpr int kDiskDoublingsMax = 3;
+constexpr Duration kDiskStepDownCounts = 5min;
 // A lower Options::newest_release simulates an old binary.
 constexpr std::uint64_t kReleaseOfTrials = 3;
 
@@ -50,6 +51,15 @@ void Succession::elected(ServerId failed, TimePoint now) {
 
 void Succession::suspend_priority(TimePoint now) {
   priority_suspended_until_ = deadline_after(now, kLongestPause);
+}
+
+void Succession::stepped_down_for_disk(TimePoint now) {
+  disk_step_downs_ = std::min(recent_disk_step_downs(now) + 1, kDiskDoublingsMax);
+  disk_stepped_down_at_ = now;
+}
+
+int Succession::recent_disk_step_downs(TimePoint now) const {
+  return now < deadline_after(disk_stepped_down_at_, kDiskStepDownCounts) ? disk_step_downs_ : 0;
 }
 
 void Succession::count_failure(ServerId member, TimePoint now) {
@@ -259,8 +269,8 @@ TimePoint Succession::disk_deadline() const {
   const TimePoint stalled = server_.changes.waits_since();
   const Duration timeout = std::max(kSlowestAnswer, quorum_timeout());
   if (fills_memory) return pauses().deadline(stalled, timeout);
-  return pauses().deadline(std::max(stalled, leading_.stuck_since),
-                           timeout * (1 << std::min(disk_step_downs_, kDiskDoublingsMax)));
+  const TimePoint stuck = std::max(stalled, leading_.stuck_since);
+  return pauses().deadline(stuck, timeout * (1 << recent_disk_step_downs(stuck)));
 }
 
 }  // namespace coracle::raft

@@ -49,7 +49,7 @@ class Succession {
   // while.
   void suspend_priority(TimePoint now);
   // This leader has reached its disk_deadline().
-  void stepped_down_for_disk() { ++disk_step_downs_; }
+  void stepped_down_for_disk(TimePoint now);
   // Whether an operator wants this server to lead, whatever its priority.
   void set_chosen(bool is_chosen) { is_chosen_ = is_chosen; }
 
@@ -97,13 +97,15 @@ class Succession {
   [[nodiscard]] bool applies_worse_than(const Peer& peer, TimePoint now) const;
   [[nodiscard]] bool is_preferred(const Peer& peer) const;
   [[nodiscard]] Duration trial_timeout() const;
+  [[nodiscard]] int recent_disk_step_downs(TimePoint now) const;
   void count_failure(ServerId member, TimePoint now);
 
   const Server server_;
   Peers& peers_;
   Lag applying_ = Lag::unknown();  // as follower
   TimePoint priority_suspended_until_{};
-  int disk_step_downs_ = 0;  // since another server has led
+  int disk_step_downs_ = 0;  // in a row, without another leader in between
+  TimePoint disk_stepped_down_at_{};
   bool is_chosen_ = false;
   ServerId given_to_ = kNobody;  // until the next leader is known
 

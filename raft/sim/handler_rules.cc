@@ -5,7 +5,7 @@
 namespace coracle::raft::sim {
 namespace {
 
-// P1: a pre-vote changes nothing, except that granting a ranked one may end a hurried turn (P12).
+// P1: a pre-vote changes nothing, except that granting one may postpone a hurried turn (P12).
 // T2: nor does a request of a lower term.
 // V8: nor does a request for a vote that is refused because a leader is alive.
 void check_unchanged(const Handled& handled) {
@@ -20,10 +20,10 @@ void check_unchanged(const Handled& handled) {
   CORACLE_CHECK(after.epoch == before.epoch, "this request must not end a round (P1, T2, V8)");
   CORACLE_CHECK(after.normal_deadline == before.normal_deadline,
                 "this request must not move the election timer (V4, P1, B17)");
-  const bool ends_hurry = handled.request.ranked && handled.reply.granted &&
-                          after.election_deadline == after.normal_deadline;
-  CORACLE_CHECK(after.election_deadline == before.election_deadline || ends_hurry,
-                "only a ranked pre-vote that is granted may end a hurried turn (P1, P12)");
+  const bool postpones = handled.reply.granted && !handled.request.trial &&
+                         after.election_deadline > before.election_deadline;
+  CORACLE_CHECK(after.election_deadline == before.election_deadline || postpones,
+                "only a granted pre-vote may postpone a hurried turn (P1, P12)");
 }
 
 // V4, V5: a refusal does not move the election timer. A deposed leader had none, so it starts one.

@@ -23,7 +23,6 @@ Message describe_request(const Request& request) {
   }
   if constexpr (requires { request.trial; }) described.trial = request.trial.has_value();
   if constexpr (requires { request.is_trial; }) described.trial = request.is_trial.value_or(false);
-  if constexpr (requires { request.rank.has_value(); }) described.ranked = request.rank.has_value();
   if constexpr (requires { request.entries; }) {
     described.log = request.previous;
     described.entries = request.entries.size();

@@ -27,7 +27,6 @@ struct Message {
   LogPosition log{};      // the end of the sender's log; in AppendEntries, the previous entry
   bool transfer = false;  // a RequestVote at the leader's request
   bool trial = false;     // a TimeoutNow or a PreVote that only tests whether a transfer can work
-  bool ranked = false;    // a PreVote that names the rank of its sender (P12)
   bool ignored = false;   // a request that is not meant for this life of the addressee (N1)
   bool granted = false;   // a positive reply
   Refusal refusal = Refusal::none;

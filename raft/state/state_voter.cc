@@ -62,6 +62,7 @@ Reply<PreVoteReply> State::handle(const PreVote& request, TimePoint now) {
   const Refusal refusal = refusal_of(request, now);
   const bool granted = refusal == Refusal::none;
   timer().answered_candidate(refusal, request.rank);
+  if (granted) timer().postpone_hurried_turn(now);
   emit({.kind = granted ? EventKind::granted_pre_vote : EventKind::refused_pre_vote,
         .peer = request.header.from,
         .term = request.term,

@@ -47,21 +47,18 @@ TEST(ConnectionHint, TheNextInLineComesFirst) {
 }
 
 // P12, P1
-TEST(ConnectionHint, TheTurnIsGivenUpOnlyForARankedPreVoteThatIsGranted) {
+TEST(ConnectionHint, TheTurnWaitsForACandidateThatHasGotThePreVote) {
   Server server;
   const TimePoint now = follow_2(server, 2);
   const TimePoint ordinary = server.state.election_deadline();
   server.state.connection_ended(2);
   server.state.connection_refused(2, now);
-  EXPECT_TRUE(would_vote(server, now));
-  EXPECT_EQ(server.state.election_deadline(), now + 6ms) << "a later round may never win";
-  PreVote ranked = pre_vote_request(3, 0);
-  ranked.rank = 3;
-  EXPECT_FALSE(server.state.handle(ranked, now)->message.granted);
+  EXPECT_FALSE(server.state.handle(pre_vote_request(3, 0), now)->message.granted);
   EXPECT_EQ(server.state.election_deadline(), now + 6ms);
-  ranked.term = 2;
-  EXPECT_TRUE(server.state.handle(ranked, now)->message.granted);
-  EXPECT_EQ(server.state.election_deadline(), ordinary);
+  EXPECT_TRUE(would_vote(server, now));
+  EXPECT_EQ(server.state.election_deadline(), now + 50ms + 4ms) << "the ranks keep their order";
+  EXPECT_TRUE(would_vote(server, ordinary - 1ms));
+  EXPECT_EQ(server.state.election_deadline(), ordinary) << "never beyond the ordinary timeout";
 }
 
 TEST(ConnectionHint, IsForgottenWhenTheLeaderIsHeard) {
