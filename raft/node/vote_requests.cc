@@ -30,8 +30,8 @@ Task<Refusal> Node::Server::ask_until_answered(const Outgoing<Request>& request)
 }
 
 // Sends one copy, and passes the first reply to State. This task belongs to the node, and outlives
-// the round: a reply that comes too late to count still shows how long the next round must last.
-// (C10)
+// the round: a reply that comes too late to count still shows how long the next round must
+// last. (C10)
 template <class Request>
 Task<> Node::Server::ask_once(Outgoing<Request> request,
                               std::shared_ptr<PendingVoteRequest> pending) {
