@@ -89,12 +89,13 @@ void RaftCluster::check_addresses(const SimulatedServer& server) const {
   }
 }
 
-// Only a firewall that refuses connections on its behalf can make a living leader look dead. (H2,
-// H3)
-// A refusal may arrive when the firewall is gone again.
+// Only a firewall that refuses connections on its behalf can make a living leader look dead, and a
+// refusal may arrive when the firewall is gone again. (H2, H3) A leader whose transport has ended
+// counts as dead, even while its process waits for a disk.
 void RaftCluster::check_is_gone(const SimulatedServer& server, const Event& lost) const {
   const bool leads = is_up(lost.peer) && state(lost.peer).role() == Role::leader &&
-                     state(lost.peer).term() == lost.own_term;
+                     state(lost.peer).term() == lost.own_term &&
+                     !simulated(lost.peer).tap->has_ended();
   CORACLE_CHECK(!leads || server.lost_by_firewall || is_rejected(server.id, lost.peer),
                 "a server must not give up a leader whose process lives (H2)");
   CORACLE_CHECK(!leads || server.lost_connection_to == lost.peer,

@@ -7,6 +7,7 @@
 
 #include <coracle/raft/events.h>
 #include <coracle/runtime/canceled.h>
+#include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/event.h>
 #include <coracle/runtime/sleep.h>
 
@@ -88,6 +89,7 @@ Task<std::optional<AnyReply>> WireTap::take(AnyReply reply, TimePoint deadline) 
 Task<> WireTap::run(MessageHandler& handler) {
   co_await task_group([&](TaskGroup& group) -> Task<> {
     group.spawn("posted", &WireTap::hand_over_posted, this, std::ref(group));
+    const ScopeGuard at_end([this] { has_ended_ = true; });
     co_await TransportWrapper::run(handler);
   });
 }

@@ -57,6 +57,10 @@ class WireTap final : public TransportWrapper {
   //   Requires   the loop of its process as the current one.
   void post(AnyRequest request);
 
+  // Returns    whether run() has ended. The port is closed then, though the process may still wait
+  //            for its disk.
+  [[nodiscard]] bool has_ended() const { return has_ended_; }
+
   // As in transport.h.
   [[nodiscard]] Task<> run(MessageHandler& handler) override;
   [[nodiscard]] Task<std::optional<AnyReply>> call_any(RequestRef request,
@@ -86,6 +90,7 @@ class WireTap final : public TransportWrapper {
   std::map<RequestId, HeldReply*> held_;  // replies that will be repeated
   std::vector<AnyRequest> posted_;
   Condition something_posted_;
+  bool has_ended_ = false;
 };
 
 }  // namespace coracle::raft::sim
