@@ -43,6 +43,11 @@ def upward_includes(includes, order):
             if order.index(folder_of(header)) > order.index(folder_of(source))}
 
 
+def installed_headers():
+    return subprocess.run([ROOT / "tests/consumer/public_headers", ROOT], check=True,
+                          capture_output=True, text=True).stdout.split()
+
+
 class Structure(unittest.TestCase):
     def test_folders_include_only_lower_folders(self):
         for layer, order in ORDER.items():
@@ -61,8 +66,7 @@ class Structure(unittest.TestCase):
         self.assertEqual(upward_includes(includes, ["high", "low"]), set())
 
     def test_no_internal_header_is_installed_by_accident(self):
-        installed = subprocess.run([ROOT / "tests/consumer/public_headers", ROOT], check=True,
-                                   capture_output=True, text=True).stdout.split()
+        installed = installed_headers()
         lines = (ROOT / "tests/scripts/internal_headers.txt").read_text("utf-8").splitlines()
         self.assertEqual({path for path in installed if folder_of(path) and (ROOT / path).exists()},
                          {line for line in lines if line and not line.startswith("#")})
@@ -80,8 +84,7 @@ class Structure(unittest.TestCase):
         self.assertEqual(set(section) - released, set())
 
     def test_no_installed_header_defines_the_server_of_a_node(self):
-        installed = subprocess.run([ROOT / "tests/consumer/public_headers", ROOT], check=True,
-                                   capture_output=True, text=True).stdout.split()
+        installed = installed_headers()
         defining = {str(path.relative_to(ROOT)) for path in (ROOT / "raft").rglob("*.h")
                     if "class Node::Server" in path.read_text("utf-8")}
         self.assertEqual(len(defining), 1)
