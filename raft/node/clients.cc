@@ -31,15 +31,20 @@ bool is_overload(const CommandResult& done) {
 // Throws if an attempt has ended in a way that no further attempt would change. A refusal speaks
 // only of this attempt, so the outcome is unknown if an earlier attempt `may_be_applied`.
 void throw_if_final(const CommandResult& done, bool may_be_applied) {
-  const bool is_refused = done.outcome == Outcome::expired || done.outcome == Outcome::disk_full;
-  if (is_refused && may_be_applied) throw OutcomeUnknown("propose");
-  if (done.outcome == Outcome::expired) throw SessionExpired("propose");
-  if (done.outcome == Outcome::disk_full)
-    throw Error(ENOSPC, "propose", "(" + std::string(done.result.text()) + ")");
-  if (done.outcome == Outcome::too_large) {
-    throw Error(EMSGSIZE, "propose",
-                "(the command was applied, but the leader forwards at most " +
-                    std::to_string(kForwardedResultBytesMax) + " bytes of results at a time)");
+  switch (done.outcome) {
+    case Outcome::expired:
+      if (may_be_applied) throw OutcomeUnknown("propose");
+      throw SessionExpired("propose");
+    case Outcome::disk_full:
+      if (may_be_applied) throw OutcomeUnknown("propose");
+      throw Error(ENOSPC, "propose", "(" + std::string(done.result.text()) + ")");
+    case Outcome::too_large:
+      throw Error(EMSGSIZE, "propose",
+                  "(the command was applied, but the leader forwards at most " +
+                      std::to_string(kForwardedResultBytesMax) + " bytes of results at a time)");
+    case Outcome::applied:
+    case Outcome::not_appended:
+    case Outcome::unknown: break;
   }
 }
 

@@ -9,6 +9,7 @@
 #include <coracle/raft/must_not_run.h>
 #include <coracle/raft/peers/liveness.h>
 #include <coracle/raft/policy/election_timer.h>
+#include <coracle/raft/policy/succession.h>
 #include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/log.h>
@@ -223,7 +224,9 @@ Task<> Node::Server::write_changes() {
     co_await core_.storage.write(changes);
     const TimePoint ended = now();
     core_.statistics.write_seconds.observe(ended - began);
-    state_.timer().wrote_in(state_.liveness().pauses().running_since(began, ended));
+    const Duration took = state_.liveness().pauses().running_since(began, ended);
+    state_.timer().wrote_in(took);
+    state_.succession().wrote_in(took, ended);
     core_.watchdog.wrote();
     state_.durable_up_to(changes.back().number, ended);  // a leader may commit entries here
     core_.became_durable.notify_all();

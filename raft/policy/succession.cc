@@ -18,7 +18,7 @@ constexpr Duration kFailureCounts = 30min;
 constexpr Duration kLongestPause = 1min;
 constexpr int kTrialDoublingsMax = 3;
 constexpr int kDiskDoublingsMax = 3;
-constexpr Duration kDiskStepDownCounts = 5min;
+constexpr Duration kDiskStallCounts = 5min;
 // A lower Options::newest_release simulates an old binary.
 constexpr std::uint64_t kReleaseOfTrials = 3;
 
@@ -54,12 +54,18 @@ void Succession::suspend_priority(TimePoint now) {
 }
 
 void Succession::stepped_down_for_disk(TimePoint now) {
-  disk_step_downs_ = std::min(recent_disk_step_downs(now) + 1, kDiskDoublingsMax);
-  disk_stepped_down_at_ = now;
+  const int before = recent_disk_step_downs(server_.changes.waits_since());
+  disk_step_downs_ = std::min(before + 1, kDiskDoublingsMax);
+  disk_stalled_at_ = now;
 }
 
-int Succession::recent_disk_step_downs(TimePoint now) const {
-  return now < deadline_after(disk_stepped_down_at_, kDiskStepDownCounts) ? disk_step_downs_ : 0;
+void Succession::wrote_in(Duration took, TimePoint now) {
+  if (took >= kSlowestAnswer && recent_disk_step_downs(now - took) > 0) disk_stalled_at_ = now;
+}
+
+// Returns how many step-downs still count for a stall that began then.
+int Succession::recent_disk_step_downs(TimePoint stalled) const {
+  return stalled < deadline_after(disk_stalled_at_, kDiskStallCounts) ? disk_step_downs_ : 0;
 }
 
 void Succession::count_failure(ServerId member, TimePoint now) {

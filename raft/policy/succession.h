@@ -50,6 +50,8 @@ class Succession {
   void suspend_priority(TimePoint now);
   // This leader has reached its disk_deadline().
   void stepped_down_for_disk(TimePoint now);
+  // A write has ended. If it needed a doubled disk_deadline(), that deadline stays doubled.
+  void wrote_in(Duration took, TimePoint now);
   // Whether an operator wants this server to lead, whatever its priority.
   void set_chosen(bool is_chosen) { is_chosen_ = is_chosen; }
 
@@ -97,7 +99,7 @@ class Succession {
   [[nodiscard]] bool applies_worse_than(const Peer& peer, TimePoint now) const;
   [[nodiscard]] bool is_preferred(const Peer& peer) const;
   [[nodiscard]] Duration trial_timeout() const;
-  [[nodiscard]] int recent_disk_step_downs(TimePoint now) const;
+  [[nodiscard]] int recent_disk_step_downs(TimePoint stalled) const;
   void count_failure(ServerId member, TimePoint now);
 
   const Server server_;
@@ -105,7 +107,7 @@ class Succession {
   Lag applying_ = Lag::unknown();  // as follower
   TimePoint priority_suspended_until_{};
   int disk_step_downs_ = 0;  // in a row, without another leader in between
-  TimePoint disk_stepped_down_at_{};
+  TimePoint disk_stalled_at_{};
   bool is_chosen_ = false;
   ServerId given_to_ = kNobody;  // until the next leader is known
 
