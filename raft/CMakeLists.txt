@@ -296,7 +296,7 @@ endif()
 # comes after those that it imports.
 set(page_files elements.js words.js model.js reasons.js release.js recording.js statistics.js paper.js
   election_model.js series.js frames.js flights.js pace.js ring.js server_panel.js latency.js logs.js
-  client.js timeline.js view.js controls.js lesson.js player.js past.js live.js main.js)
+  client.js timeline.js view.js controls.js lesson.js measured.js player.js past.js live.js main.js)
 set(page_document ${CMAKE_CURRENT_BINARY_DIR}/service/page/document.cc)
 list(TRANSFORM page_files PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/service/page/ OUTPUT_VARIABLE page_paths)
 list(JOIN page_files "," page_files)
@@ -325,6 +325,7 @@ coracle_library(program
     service/server/queries.cc
     service/server/rpc_methods.cc
     service/server/service_server.cc
+    service/view/server_history.cc
     service/view/server_observer.cc
   COLD_SOURCES
     service/commands/add_command.cc
@@ -332,8 +333,10 @@ coracle_library(program
     service/commands/call_command.cc
     service/commands/certificates_command.cc
     service/commands/commands.cc
+    service/commands/elections_command.cc
     service/commands/entry_json.cc
     service/commands/log_command.cc
+    service/commands/measure_command.cc
     service/commands/members_command.cc
     service/commands/members_flag.cc
     service/commands/membership_flags.cc
@@ -341,6 +344,7 @@ coracle_library(program
     service/commands/replace_command.cc
     service/commands/replay_command.cc
     service/commands/restore_command.cc
+    service/commands/result_files.cc
     service/commands/serve_command.cc
     service/commands/servers_flags.cc
     service/commands/status_command.cc
@@ -359,6 +363,15 @@ coracle_library(program
     service/demo/demo_trials.cc
     service/demo/local_cluster.cc
     service/demo/pipe_lines.cc
+    service/elections/account.cc
+    service/elections/account_page.cc
+    service/elections/account_text.cc
+    service/elections/cause.cc
+    service/elections/leader_changes.cc
+    service/elections/measurement.cc
+    service/elections/measurement_report.cc
+    service/elections/testimony.cc
+    service/elections/timeout_advice.cc
     service/page/json.cc
     service/page/leader_gaps.cc
     service/page/lessons.cc
@@ -400,6 +413,7 @@ coracle_library(service
     service/recorder/recorder.cc
     service/recorder/recording.cc
     service/recorder/tree_changes.cc
+    service/sim/account_check.cc
     service/sim/baseline.cc
     service/sim/baseline_files.cc
     service/sim/crash_report.cc

@@ -41,7 +41,8 @@ enum class EventKind : std::uint8_t {
   began_transfer,       // a leader accepts no commands until this server can take over -> peer;
                         // cause
   ended_transfer,       // it did not take over: the leader continues -> peer
-  accepted_transfer,    // stands for election at the leader's request -> peer: the leader
+  accepted_transfer,    // stands for election at the leader's request -> peer: the leader;
+                        // told_cause
   refused_transfer,     // -> peer: the sender; term: its term; and refusal
   ignored_message,      // -> peer: the sender; fault: why
   awaits_members,       // of a new cluster -> servers: the missing ones
@@ -84,17 +85,6 @@ enum class StepDown : std::uint8_t {
   refused,        // a member has proof that this server must not take part (D8)
 };
 inline constexpr std::size_t kStepDowns = static_cast<std::size_t>(StepDown::refused) + 1;
-
-// Why a leader hands over.
-enum class TransferCause : std::uint8_t {
-  requested,   // by an operator
-  removal,     // it is to be removed from the cluster
-  stopping,    // it was told to stop
-  slow_disk,   // its disk is behind those of a majority (L6)
-  slow_apply,  // its state machine is behind that of the successor (L9)
-  priority,    // the successor has a higher one (L10)
-  full_disk,   // its disk is full, and those of a majority are not (L6)
-};
 
 // Why a message is ignored: its header is wrong (N1), or no correct leader sends it.
 enum class MessageFault : std::uint8_t {
@@ -144,6 +134,7 @@ struct Event {
   Release release{};
   std::string advice{};
   TransferCause cause = TransferCause::requested;
+  std::optional<TransferCause> told_cause{};  // a leader before 0.5 names only `requested`
 };
 
 using EventSink = std::function<void(const Event&)>;

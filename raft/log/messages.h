@@ -393,6 +393,17 @@ struct ReadIndexReply {
   friend bool operator==(const ReadIndexReply&, const ReadIndexReply&) = default;
 };
 
+// Why a leader hands over. The numbers are part of the wire format.
+enum class TransferCause : std::uint8_t {
+  requested,   // by an operator
+  removal,     // it is to be removed from the cluster
+  stopping,    // it was told to stop
+  slow_disk,   // its disk is behind those of a majority (L6)
+  slow_apply,  // its state machine is behind that of the successor (L9)
+  priority,    // the successor has a higher one (L10)
+  full_disk,   // its disk is full, and those of a majority are not (L6)
+};
+
 // Before an automatic transfer, the successor finds out whether it could win an election. (L11)
 struct TransferTrial {
   bool counts_leader = false;  // among the voters that it reaches
@@ -412,9 +423,11 @@ struct TimeoutNow {
   std::optional<bool> is_automatic{};    // no operator has asked for it (L10)
   std::optional<Duration> round_trip{};  // between the two, which no pre-vote will measure (C10)
   std::optional<TransferTrial> trial{};  // it does not stand, but accepts if it passes this
+  std::optional<TransferCause> cause{};  // to be remembered, since the leader may soon be gone
 
   static auto fields(auto& self) {
-    return std::tie(self.header, self.term, self.is_automatic, self.round_trip, self.trial);
+    return std::tie(self.header, self.term, self.is_automatic, self.round_trip, self.trial,
+                    self.cause);
   }
   friend bool operator==(const TimeoutNow&, const TimeoutNow&) = default;
 };

@@ -287,7 +287,10 @@ std::string format(const Event& event) {
       if (event.cause > TransferCause::stopping) pairs.add("reason", to_string(event.cause));
       return pairs.take();
     case EventKind::ended_transfer: return pairs.add("to", event.peer).take();
-    case EventKind::accepted_transfer: return pairs.add("leader", event.peer).take();
+    case EventKind::accepted_transfer:
+      pairs.add("leader", event.peer);
+      if (event.told_cause) pairs.add("reason", to_string(*event.told_cause));
+      return pairs.take();
     case EventKind::installed_snapshot:
       return pairs.add("leader", event.peer).add("last_index", event.position.index).take();
     case EventKind::took_snapshot:

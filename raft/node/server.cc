@@ -225,7 +225,7 @@ Task<> Node::Server::write_changes() {
     const TimePoint ended = now();
     core_.statistics.write_seconds.observe(ended - began);
     const Duration took = state_.liveness().pauses().running_since(began, ended);
-    state_.timer().wrote_in(took);
+    state_.timer().wrote_in(took, ended);
     state_.succession().wrote_in(took, ended);
     core_.watchdog.wrote();
     state_.durable_up_to(changes.back().number, ended);  // a leader may commit entries here

@@ -23,9 +23,8 @@ TimePoint Pauses::report_running(TimePoint now) {
     latest_.push_front({.begin = overdue_, .end = now});
     if (latest_.size() > kPausesKept) latest_.pop_back();
   }
-  const Duration margin = heartbeat_ / 4;
-  overdue_ = deadline_after(now, heartbeat_ + 2 * margin);
-  return overdue_ - margin;
+  overdue_ = deadline_after(now, unnoticed_max());
+  return overdue_ - heartbeat_ / 4;
 }
 
 Duration Pauses::running_since(TimePoint since, TimePoint now) const {
@@ -56,6 +55,15 @@ Duration Pauses::age_of_input(TimePoint now) const {
     longest = std::max(longest, pause.end - pause.begin);
   }
   return longest;
+}
+
+std::vector<Pauses::Pause> Pauses::after(TimePoint then, TimePoint now) const {
+  std::vector<Pause> found;
+  if (now > overdue_) found.push_back({.begin = overdue_, .end = now});
+  for (const Pause& pause : latest_) {
+    if (pause.end > then) found.push_back(pause);
+  }
+  return found;
 }
 
 Duration Pauses::current(TimePoint now) const { return now - std::min(now, overdue_); }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <deque>
+#include <vector>
 
 #include <coracle/runtime/time.h>
 
@@ -14,6 +15,11 @@ namespace coracle::raft {
 // report.
 class Pauses {
  public:
+  struct Pause {
+    TimePoint begin;
+    TimePoint end;
+  };
+
   explicit Pauses(Duration heartbeat) : heartbeat_(heartbeat) {}
 
   // Returns    when the next report is due.
@@ -36,12 +42,12 @@ class Pauses {
   // Returns    for how long a message that is read now may have waited in its socket.
   [[nodiscard]] Duration age_of_input(TimePoint now) const;
 
- private:
-  struct Pause {
-    TimePoint begin;
-    TimePoint end;
-  };
+  // Returns    the pauses that have ended after `then`, the newest first.
+  [[nodiscard]] std::vector<Pause> after(TimePoint then, TimePoint now) const;
+  // Returns    by how much a pause may have begun earlier than it seems.
+  [[nodiscard]] Duration unnoticed_max() const { return heartbeat_ + 2 * (heartbeat_ / 4); }
 
+ private:
   [[nodiscard]] Duration current(TimePoint now) const;
   [[nodiscard]] Duration paused_since(TimePoint since) const;
 

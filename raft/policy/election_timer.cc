@@ -116,7 +116,8 @@ void ElectionTimer::measure_silence(TimePoint now) {
   if (silence && options_.adaptive_timeouts) patience_.heard_after(*silence, now);
 }
 
-void ElectionTimer::wrote_in(Duration took) {
+void ElectionTimer::wrote_in(Duration took, TimePoint now) {
+  writes_.add(now, took);
   patience_.wrote_in(took);
   extend();
 }

@@ -21,6 +21,7 @@
 #include <coracle/raft/log/configuration.h>
 #include <coracle/raft/log/messages.h>
 #include <coracle/raft/options.h>
+#include <coracle/raft/peers/latest_times.h>
 #include <coracle/raft/peers/liveness.h>
 #include <coracle/raft/policy/patience.h>
 #include <coracle/runtime/random.h>
@@ -90,11 +91,12 @@ class ElectionTimer {
   // ---- Measurements, which lengthen timeouts (C10) ----
   // The same leader is heard again; to be called before Liveness is told.
   void measure_silence(TimePoint now);
-  void wrote_in(Duration took);
+  void wrote_in(Duration took, TimePoint now);
   void answered_in(Duration took, const RequestHeader& request, MessageKind kind, TimePoint now);
   // A leader that hands over names the round trip, which no pre-vote will measure.
   void told_round_trip(ServerId leader, Duration took, TimePoint now);
   [[nodiscard]] const Patience& patience() const { return patience_; }
+  [[nodiscard]] const LatestTimes& writes() const { return writes_; }
   // Returns    how much longer than drawn the current timeout is.
   [[nodiscard]] Duration extension() const { return extension_; }
 
@@ -108,6 +110,7 @@ class ElectionTimer {
   Random& random_;
   const TimeoutSource timeouts_;
   Patience patience_{options_.timing};
+  LatestTimes writes_;
 
   // The current wait.
   Wait wait_ = Wait::for_anybody;

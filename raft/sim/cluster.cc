@@ -230,7 +230,10 @@ void RaftCluster::crash_process(ServerId server) { host(server).crash(); }
 
 void RaftCluster::crash_machine(ServerId server) { host(server).crash_machine(); }
 
-void RaftCluster::stop(ServerId server) { host(server).signal(SIGTERM); }
+void RaftCluster::stop(ServerId server) {
+  simulated(server).was_told_to_stop = true;
+  host(server).signal(SIGTERM);
+}
 
 void RaftCluster::restart(ServerId server) { host(server).restart(); }
 

@@ -163,6 +163,7 @@ void RaftCluster::trace_message(ServerId self, std::string_view what, const Mess
 void RaftCluster::sends(ServerId self, const Message& message) {
   trace_message(self, "sends", message);
   if (observer_ != nullptr) observer_->sends(message);
+  if (service_ != nullptr) service_->exchanges(self, message);
   if (invariants_ != nullptr) invariants_->sends(simulated(self).view(), message);
 }
 
@@ -174,6 +175,7 @@ void RaftCluster::receives(ServerId self, const Message& message) {
     simulated(self).lost_connection_to = kNobody;
   }
   if (observer_ != nullptr) observer_->receives(message);
+  if (service_ != nullptr) service_->exchanges(self, message);
   if (invariants_ != nullptr) invariants_->receives(simulated(self).view(), message);
 }
 

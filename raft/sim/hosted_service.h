@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include <coracle/raft/sim/message.h>
 #include <coracle/raft/sim/workload.h>
 
 namespace coracle::raft::sim {
@@ -37,6 +38,8 @@ class HostedService : public Workload {
   // Returns    a random command, in place of a script's write to the store; nothing if it has none.
   [[nodiscard]] virtual Task<std::optional<SharedBytes>> random_command(bool in_session) = 0;
 
+  // A server sends a message to another one, or receives one.
+  virtual void exchanges(ServerId server, const Message& message) = 0;
   // Is called after each pass of any process, with its server if it is one.
   //   Throws     to end the run, because the service has made a mistake.
   virtual void after_pass(const SimulatedServer* server) = 0;

@@ -78,6 +78,7 @@ Task<> SimulatedServer::serve() {
   shortest_drawn_ = own.timing.timeout_min;
   longest_drawn_ = own.timing.timeout_max;
   machine_index = 0;
+  was_told_to_stop = false;
   Addresses started_with;
   for (const auto& [member, where] : members) started_with[member] = where.to_string();
   const bool has_moved = cluster.port_ != kPort;

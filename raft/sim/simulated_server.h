@@ -73,6 +73,7 @@ class SimulatedServer {
   bool has_database = false;  // from its next start on
   bool started = false;
   bool applies_wrongly = false;
+  bool was_told_to_stop = false;          // in this life
   Duration apply_delay{};                 // of each call
   LogIndex machine_index = 0;             // its state machine may include entries up to here
   const Node* node = nullptr;             // while there is one

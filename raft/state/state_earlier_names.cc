@@ -12,7 +12,7 @@ const Patience& State::patience() const { return timer().patience(); }
 
 Duration State::timeout_extension() const { return timer().extension(); }
 
-void State::wrote_in(Duration took) { timer().wrote_in(took); }
+void State::wrote_in(Duration took) { timer().wrote_in(took, TimePoint()); }
 
 void State::answered_in(Duration took, const RequestHeader& request, MessageKind kind,
                         TimePoint now) {

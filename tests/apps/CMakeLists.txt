@@ -2,6 +2,7 @@ coracle_test(apps_tests
   SOURCES
     demo_console_test.cc
     duration_text_test.cc
+    elections_test.cc
     flags_test.cc
     leader_gaps_test.cc
     live_view_test.cc
@@ -11,6 +12,7 @@ coracle_test(apps_tests
     random_script_test.cc
     recorder_test.cc
     replies_test.cc
+    server_history_test.cc
   USES commands load json
   PROPERTIES ENVIRONMENT "APPS=$<TARGET_FILE_DIR:coracle>")
 add_dependencies(apps_tests coracle)
@@ -92,6 +94,11 @@ add_test(NAME apps:stalled_disk COMMAND /usr/bin/python3 -B
   ${CMAKE_CURRENT_SOURCE_DIR}/stalled_disk_test.py $<TARGET_FILE:coracle>)
 set_tests_properties(apps:stalled_disk PROPERTIES TIMEOUT 900 SKIP_RETURN_CODE 77)
 coracle_test_part(long:examples PROGRAMS coracle TESTS apps:stalled_disk)
+
+add_test(NAME apps:elections COMMAND /usr/bin/python3 -B
+  ${CMAKE_CURRENT_SOURCE_DIR}/elections_test.py $<TARGET_FILE:coracle>)
+set_tests_properties(apps:elections PROPERTIES TIMEOUT 900 SKIP_RETURN_CODE 77)
+coracle_test_part(long:commands PROGRAMS coracle TESTS apps:elections)
 
 add_test(NAME apps:broken_liburing COMMAND /usr/bin/python3 -B
   ${CMAKE_CURRENT_SOURCE_DIR}/broken_liburing_test.py $<TARGET_FILE:coracle>)

@@ -88,7 +88,7 @@ int main(int argc, char** argv) {
   if (kBug == "own") {
     std::signal(SIGABRT, [](int) { _exit(6); });
     shop.add_commands([](Flags& program) {
-      for (const char* name : {"verify", "replay"})
+      for (const char* name : {"verify", "replay", "elections", "measure"})
         program.add_command(name, "Its own").on_chosen([] { return 7; });
     });
   }

@@ -307,8 +307,8 @@ class Replays(WithServers):
     def test_give_way_to_commands_of_the_service(self):
         self.program = SHOP
         with with_bug("own"):
-            self.command("replay", status=7)
-            self.command("verify", status=7)
+            for name in ("replay", "verify", "elections", "measure"):
+                self.command(name, status=7)
 
 
 class Differences(WithServers):

@@ -87,6 +87,8 @@ TEST(Interrupted, CommandsEndByTheirSignal) {
            {"replace", "3", "--servers", at},
            {"transfer", "--servers", at},
            {"verify", "--servers", at},
+           {"elections", "--servers", at, "--timeout", "1m"},
+           {"measure", "--servers", at},
            {"get", "x", "--servers", at},
            {"set", "x", "1", "--servers", at},  // it has not sent the write
            {"delete", "x", "--servers", at},

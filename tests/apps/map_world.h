@@ -19,7 +19,10 @@ namespace coracle::app {
 
 class MapWorld {
  public:
-  explicit MapWorld(std::uint64_t seed = 1, std::size_t count = 3) : world(seed) {
+  using Setup = std::function<void(raft::ServerSetup&)>;
+
+  explicit MapWorld(std::uint64_t seed = 1, std::size_t count = 3, const Setup& change = {})
+      : world(seed) {
     for (std::size_t i = 0; i < count; ++i) {
       sim::Host& host = world.add_host("s" + std::to_string(i + 1));
       host.options().log_sink = [this, &host](std::string_view line) {
@@ -32,6 +35,7 @@ class MapWorld {
     for (std::size_t i = 0; i < count; ++i) {
       raft::ServerSetup setup{
           .id = i + 1, .members = members_, .data = "/data", .insecure = true, .breakable = true};
+      if (change) change(setup);
       servers[i]->start(run_map_server, setup);
     }
   }

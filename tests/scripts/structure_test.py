@@ -15,7 +15,8 @@ ORDER = {
            "uv sim",
     "raft": "log peers machine transport disk identity policy state node client map "
             "sim/linearizability sim sim/script service service/page service/view "
-            "service/commands service/server service/recorder service/sim service/demo",
+            "service/elections service/commands service/server service/recorder service/sim "
+            "service/demo",
 }
 FACTORIES = {("net/core/back_end.cc", "net/uv/uv_net.h")}
 

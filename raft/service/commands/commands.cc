@@ -41,6 +41,8 @@ int parse_and_run(const raft::Program& whole, int argc, char** argv,
   add_log(program, service);
   add_replay(program, service);
   add_verify(program);
+  add_elections(program);
+  add_measure(program);
   program.explain(
       "Exit codes: 0 done; 1 failed; 74 could not write all output; 100 to 127: wrong arguments.\n"
       "`COMMAND --help` lists any others. An interrupted command ends by its signal, which a "

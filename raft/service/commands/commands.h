@@ -36,6 +36,8 @@ void add_log(Flags& program, const Definition& service);
 // These came after 0.3, and give way to a command of the service with the same name.
 void add_replay(Flags& program, const Definition& service);
 void add_verify(Flags& program);
+void add_elections(Flags& program);
+void add_measure(Flags& program);
 
 // Program::serve(); with a CallGuard if it `owns_process`.
 [[nodiscard]] Task<> serve_configured(const Definition& service, raft::ServerSetup setup,

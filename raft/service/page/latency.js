@@ -5,10 +5,46 @@ import { paperFigures, shareWithin } from './paper.js';
 import { phasesOf } from './reasons.js';
 import { GROUPS, rangeOf, timesOf } from './series.js';
 import { summarize } from './statistics.js';
-import { milliseconds, reasonOf } from './words.js';
+import { milliseconds, reasonOf, setting } from './words.js';
 
-const MARGIN = { side: 10, top: 26, bottom: 26 };
+export const MARGIN = { side: 10, top: 26, bottom: 26 };
 const DOT = 7;  // the distance between dots
+
+// A logarithmic axis of whole decades that include both times. `x` returns the place of a time.
+export function timeAxis(shortest, longest, width, base) {
+  const [first, last] = [Math.floor(Math.log10(shortest) + 1e-9), Math.ceil(Math.log10(longest) - 1e-9)];
+  const x = (ms) => MARGIN.side + (width - 2 * MARGIN.side) * Math.max(Math.log10(ms) - first, 0) / (last - first);
+  const parts = [];
+  for (let power = first; power <= last; power++) {
+    const at = x(10 ** power);
+    const anchor = power === first ? 'start' : power === last ? 'end' : 'middle';
+    const text = power < 3 ? `${setting(10 ** power)} ms` : `${10 ** (power - 3)} s`;
+    parts.push(svg('line', { x1: at, x2: at, y1: MARGIN.top - 8, y2: base, class: 'grid' }),
+      svg('text', { x: at, y: base + 18, 'text-anchor': anchor }, text));
+  }
+  return { x, parts };
+}
+
+// One dot for each time, stacked where they would overlap. A path of many short lines with round
+// ends is much faster than many circles.
+export function stackedDots(groups, x, top, base, last) {
+  const stacks = new Map();
+  const dots = groups.flatMap((group) => group.times.map((ms) => {
+    const column = Math.round(x(ms) / DOT);
+    const row = stacks.get(column) ?? 0;
+    stacks.set(column, row + 1);
+    return { group: group.id, column, row, ms };
+  }));
+  const tallest = Math.max(1, ...stacks.values());
+  const distance = Math.min(DOT, (base - top) / tallest);
+  const draw = ({ column, row }) => `M${column * DOT} ${(base - 4 - row * distance).toFixed(1)}h0`;
+  const newest = last && dots.findLast((dot) => dot.ms === last.elapsed);
+  const parts = newest ? [svg('path', { class: 'dots newest', d: draw(newest) })] : [];
+  return parts.concat(groups.flatMap((group) => {
+    const d = dots.filter((dot) => dot.group === group.id).map(draw).join('');
+    return d ? [svg('path', { class: `dots ${group.id}`, d }), svg('path', { class: `holes ${group.id}`, d })] : [];
+  }));
+}
 
 export class Latency {
   constructor(box) {
@@ -72,27 +108,12 @@ export class Latency {
   drawDistribution(groups, paper, model, last) {
     const { width, height } = this.size ?? {};
     if (!width) return;
-    const longest = Math.max(1000, ...groups.flatMap((group) => group.times));
-    const decades = Math.ceil(Math.log10(longest) - 1e-9);
-    const x = (ms) => MARGIN.side + (width - 2 * MARGIN.side) * Math.log10(Math.max(ms, 1)) / decades;
     const base = height - MARGIN.bottom;
-    const parts = this.axis(x, base, decades);
+    const { x, parts } = timeAxis(1, Math.max(1000, ...groups.flatMap((group) => group.times)), width, base);
     if (paper) parts.push(...this.paper(paper, x, base));
     if (Number.isFinite(model)) parts.push(...this.model(model, x, base));
-    parts.push(...this.dots(groups, x, base, last));
+    parts.push(...stackedDots(groups, x, MARGIN.top, base, last));
     this.drawing.replaceChildren(...parts);
-  }
-
-  axis(x, base, decades) {
-    const parts = [];
-    for (let power = 0; power <= decades; power++) {
-      const at = x(10 ** power);
-      const anchor = power === 0 ? 'start' : power === decades ? 'end' : 'middle';
-      const text = power < 3 ? `${10 ** power} ms` : `${10 ** (power - 3)} s`;
-      parts.push(svg('line', { x1: at, x2: at, y1: MARGIN.top - 8, y2: base, class: 'grid' }),
-        svg('text', { x: at, y: base + 18, 'text-anchor': anchor }, text));
-    }
-    return parts;
   }
 
   // The paper's distribution as a curve. We know nine points of it, so it is smoothed.
@@ -115,26 +136,5 @@ export class Latency {
 
   model(mean, x, base) {
     return [svg('path', { class: 'model', d: `M${x(mean)} ${base}V${MARGIN.top}` })];
-  }
-
-  // One dot for each time, stacked where they would overlap. A path of many short lines with round
-  // ends is much faster than many circles.
-  dots(groups, x, base, last) {
-    const stacks = new Map();
-    const dots = groups.flatMap((group) => group.times.map((ms) => {
-      const column = Math.round(x(ms) / DOT);
-      const row = stacks.get(column) ?? 0;
-      stacks.set(column, row + 1);
-      return { group: group.id, column, row, ms };
-    }));
-    const tallest = Math.max(1, ...stacks.values());
-    const distance = Math.min(DOT, (base - MARGIN.top) / tallest);
-    const draw = ({ column, row }) => `M${column * DOT} ${(base - 4 - row * distance).toFixed(1)}h0`;
-    const newest = last && dots.findLast((dot) => dot.ms === last.elapsed);
-    const parts = newest ? [svg('path', { class: 'dots newest', d: draw(newest) })] : [];
-    return parts.concat(groups.flatMap((group) => {
-      const d = dots.filter((dot) => dot.group === group.id).map(draw).join('');
-      return d ? [svg('path', { class: `dots ${group.id}`, d }), svg('path', { class: `holes ${group.id}`, d })] : [];
-    }));
   }
 }

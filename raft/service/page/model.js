@@ -153,8 +153,9 @@ export class Cluster {
     const servers = this.members().length;
     this.gaps = added({ ...record, servers }, this.gaps);
     forgetOldest(this.gaps);
+    const news = this.about.remembered ? 'The cluster has a leader' : `All follow ${nameOf(this, record.leader)}`;
     this.addNote({ t: record.t, about: 'election', server: record.leader,
-      text: `All follow ${nameOf(this, record.leader)}: the failover has taken ${milliseconds(record.elapsed)} ms.` });
+      text: `${news}: the failover has taken ${milliseconds(record.elapsed)} ms.` });
   }
 
   // An answer is news before the next picture of its server is.

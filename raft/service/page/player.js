@@ -2,6 +2,7 @@
 import { byId, html, set, setText, show, svg } from './elements.js';
 import { Frames } from './frames.js';
 import { Lesson } from './lesson.js';
+import { showMeasured } from './measured.js';
 import { Pace } from './pace.js';
 import { Recording, parseRecords } from './recording.js';
 import { View } from './view.js';
@@ -15,7 +16,13 @@ export function replay(text) {
   const view = new View({ jump: (time) => player.seek(time), changed: () => frames.request(true) });
   const player = new Player(view, frames);
   const records = parseRecords(text);
-  const { next } = records.find((record) => record.is === 'start') ?? {};
+  const { next, remembered, measured } = records.find((record) => record.is === 'start') ?? {};
+  document.body.classList.toggle('remembered', Boolean(remembered));
+  if (remembered) {
+    setText(byId('lesson-title'), 'The leader changes');
+    setText(byId('phases').firstChild, 'That is until the election. Until the first commit:');
+  }
+  if (measured) showMeasured(byId('measured'), measured);
   if (next) {
     set(byId('next'), 'href', `./${encodeURIComponent(next.path)}`);
     setText(byId('next'), `Go on with ${next.title}`);

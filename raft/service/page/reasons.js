@@ -82,7 +82,7 @@ export function phasesOf({ gaps, commits }) {
   const { t, elapsed, noticed, asked, stood, won, term } = gaps;
   let committed;
   for (const commit of newestFirst(commits)) {
-    if (commit.term === term) committed = Math.max(0, commit.t - (t - elapsed) - won);
+    if (commit.term === term) committed = commit.after ?? Math.max(0, commit.t - (t - elapsed) - won);
     if (commit.term <= term) break;
   }
   return [['noticing', noticed], ...(asked > noticed ? [['failed rounds', asked - noticed]] : []),

@@ -13,6 +13,7 @@ export function roleOf(cluster, server) {
 }
 
 function voteOf(cluster, server, separator) {
+  if (server.state === 'unknown') return '';
   const vote = cluster.servers.get(server.vote);
   if (!vote || !separator) return `term ${server.term}`;
   return `term ${server.term}${separator}voted ${shortName(vote)}`;

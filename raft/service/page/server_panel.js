@@ -58,7 +58,7 @@ export class ServerPanel {
 
   draw(cluster, id) {
     const server = cluster.servers.get(id);
-    show(this.box, server !== undefined && server.state !== 'removed');
+    show(this.box, server !== undefined && server.state !== 'removed' && !cluster.about.remembered);
     if (this.box.hidden) return;
     this.id = id;
     this.leads = server.role === 'leader';

@@ -92,7 +92,7 @@ export class View {
 
   // Returns what people have to act on.
   drawTrouble(cluster) {
-    const { text = '', lasts } = whyNoLeader(cluster) ?? {};
+    const { text = '', lasts } = (!cluster.about.remembered && whyNoLeader(cluster)) || {};
     setText(byId('reason'), text);
     set(byId('reason'), 'class', lasts && 'lasts');
     setText(byId('broken'), cluster.links.size > 0 ? brokenLinks(cluster) : '');

@@ -137,8 +137,7 @@ Task<> serve_all(const Definition& service, const raft::ServerSetup& setup,
     raft::ServerSetup bound = setup;
     if (setup.api) bound.api = api.emplace(net::TcpListener::listen(*setup.api)).local_address();
     server.start(group, std::move(bound));
-    group.spawn("first_commits", &ServerObserver::watch_first_commits, &observer,
-                std::ref(server.node()));
+    group.spawn("observer", &ServerObserver::run, &observer, std::ref(server.node()));
     add_http_errors(server.api());  // after those of the service, which so come first
     let_pages_read(setup, server.api());
     if (setup.encryption != nullptr)
@@ -255,7 +254,7 @@ Task<> run_server(const Definition& service, raft::ServerSetup setup, ServerHook
   if (setup.breakable) window.emplace(service, stalling_storage, stalling_machine);
   observer.serve(rpc.server(), node, transport, window ? &*window : nullptr);
   rpc.server().handle_reserved({.name = "tasks", .has_bare_name = true}, tasks_as_text);
-  if (hooks.assembled) hooks.assembled(*server);
+  if (hooks.assembled) hooks.assembled(*server, observer);
   Event stopping;
   Task<> serving =
       serve_all(service, setup, *server, observer, hooks, wire.connections_max, stopping);

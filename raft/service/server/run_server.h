@@ -12,6 +12,8 @@ namespace coracle::service_detail {
 // How long the requests of the API may go on when a server stops.
 inline constexpr Duration kApiDrain = std::chrono::seconds(3);
 
+class ServerObserver;
+
 // Where the simulator looks into a server. In production, the functions are empty.
 struct ServerHooks {
   // Return     what the node gets instead, which borrows the argument.
@@ -20,9 +22,10 @@ struct ServerHooks {
 
   raft::EventSink events;
   raft::TimeoutSource timeouts;
-  std::function<void(raft::ServiceServer&)> assembled;  // before Program::on_start()
-  std::function<Task<>(raft::Node&)> run_node;          // awaits Node::run()
-  bool owns_process = false;                            // as in `serve`: it has a CallGuard
+  // Is called before Program::on_start().
+  std::function<void(raft::ServiceServer&, const ServerObserver&)> assembled;
+  std::function<Task<>(raft::Node&)> run_node;  // awaits Node::run()
+  bool owns_process = false;                    // as in `serve`: it has a CallGuard
 };
 
 // Returns    the options after Program::configure().

@@ -11,6 +11,7 @@
 #include <coracle/raft/service/sim/report.h>
 #include <coracle/raft/sim/random_script_text.h>
 #include <coracle/raft/sim/simulated_server.h>
+#include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/duration_text.h>
 
 namespace coracle::service_detail {
@@ -104,6 +105,7 @@ Task<> SimulatedService::run_server(raft::sim::SimulatedServer& server, raft::Op
                                 .insecure = true};
   raft::sim::WireTap* wire = nullptr;
   bool is_to_blame = false;
+  const ScopeGuard at_end([&] { accounts_.watch(server, nullptr); });
   ServerHooks hooks;
   hooks.wrap_transport = [&](raft::Transport& transport) {
     auto tap = server.wire_tap_on(transport);
@@ -114,9 +116,13 @@ Task<> SimulatedService::run_server(raft::sim::SimulatedServer& server, raft::Op
     return std::make_unique<raft::sim::SimulatedMachine>(
         server, std::make_unique<RecordedMachine>(own, history_, machines_, server.id));
   };
-  hooks.events = server.events();
+  hooks.events = [&, tell = server.events()](const raft::Event& event) {
+    accounts_.happened(server.id, event);
+    tell(event);
+  };
   hooks.timeouts = server.timeout_source();
-  hooks.assembled = [&](raft::ServiceServer& whole) {
+  hooks.assembled = [&](raft::ServiceServer& whole, const ServerObserver& observer) {
+    accounts_.watch(server, &observer);
     whole.api().on_response(ServiceClients::seal);
     is_to_blame = true;
   };
@@ -162,6 +168,7 @@ void SimulatedService::watch_log(coracle::sim::Host& host, bool is_server) {
 void SimulatedService::after_pass(const raft::sim::SimulatedServer* server) {
   if (history_.has_mistake()) throw Mistake("the service has made a mistake");
   if (server != nullptr && server->node != nullptr) history_.look_at(server->node->state().log());
+  if (server != nullptr) accounts_.after_pass(server->id);
   CrashReport::made_progress();
 }
 
@@ -226,6 +233,7 @@ void SimulatedService::settle(const std::vector<raft::ServerId>& servers) {
           fmt::format("server {} has not applied entry {}", cluster_->name(id), last));
   }
   for (const SimulationPlan::FinalCheck& check : plan_.checks) check_at_end(check);
+  if (!accounts_.failure().empty()) throw std::runtime_error(accounts_.failure());
 }
 
 void SimulatedService::check_at_end(const SimulationPlan::FinalCheck& check) {

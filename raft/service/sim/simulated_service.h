@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include <coracle/raft/service/sim/account_check.h>
 #include <coracle/raft/service/sim/service_clients.h>
 #include <coracle/runtime/sim/host.h>
 
@@ -31,6 +32,9 @@ class SimulatedService final : public raft::sim::HostedService {
   }
   Task<std::optional<raft::SharedBytes>> random_command(bool in_session) override {
     return clients_.random_command(in_session);
+  }
+  void exchanges(raft::ServerId server, const raft::sim::Message& message) override {
+    accounts_.exchanges(server, message);
   }
   void after_pass(const raft::sim::SimulatedServer* server) override;
   void settle(const std::vector<raft::ServerId>& servers) override;
@@ -63,6 +67,7 @@ class SimulatedService final : public raft::sim::HostedService {
   mutable ServiceHistory history_{service_};
   SimulationPlan plan_;
   RunningMachines machines_;
+  AccountCheck accounts_;
   ServiceClients clients_{service_, plan_, history_, machines_, on_command};
   raft::sim::RaftCluster* cluster_ = nullptr;
 };

@@ -20,7 +20,7 @@ namespace {
 
 using raft::ServerId;
 
-// How often a server is asked although nothing happens: with and without a browser.
+// How often a server is asked although nothing happens: with and without an audience.
 constexpr Duration kShownEvery = std::chrono::milliseconds(100);
 constexpr Duration kHiddenEvery = std::chrono::milliseconds(500);
 // How long a server may take to answer before the page says that it is down.
@@ -39,6 +39,15 @@ std::vector<ServerId> voters_of(const std::vector<raft::MemberInfo>& members) {
 }
 
 }  // namespace
+
+Json picture_after(const ObservedEvent& event, ServerId server, raft::Term term) {
+  Json fields{{"id", server}, {"role", event.role}, {"term", event.term}};
+  if (event.term > term) {  // its vote and its leader are those of an earlier term
+    const bool stands = event.role == "candidate" || event.role == "leader";
+    fields.update({{"vote", stands ? server : raft::kNobody}, {"leader", raft::kNobody}});
+  }
+  return fields;
+}
 
 struct LiveView::Server {
   ServerId id = raft::kNobody;
@@ -114,7 +123,7 @@ Task<> LiveView::watch_once(Server& server) {
   options.encryption = options_.encryption;
   net::RpcClient client = co_await net::RpcClient::connect(server.address, options);
   while (server.is_watched) {
-    const Duration wait = feed_.has_browsers() ? kShownEvery : kHiddenEvery;
+    const Duration wait = feed_.has_browsers() || options_.on_answer ? kShownEvery : kHiddenEvery;
     const Observation seen = co_await with_timeout(wait + kAnswerMax, ask(client, server, wait));
     take(server, seen);
   }
@@ -141,6 +150,7 @@ void LiveView::take(Server& server, const Observation& seen) {
   // Of all answers, the fastest says best how the clocks differ.
   const std::int64_t clock = microseconds_now() - seen.now;
   server.clock = is_back ? clock : std::min(server.clock + kDriftMax, clock);
+  if (options_.on_answer) options_.on_answer(server.id, seen, server.clock);
   if (server.life != seen.life) {
     server.life = seen.life;
     server.seen = 0;
@@ -195,13 +205,8 @@ void LiveView::take(Server& server, const ObservedEvent& event) {
                {{"about", event.about}, {"server", server.id}, {"text", event.text}});
   }
   if (at < 0) return;  // from before: that is history, and not measured
-  Json fields{{"id", server.id}, {"role", event.role}, {"term", event.term}};
-  if (event.term > server.picture.term) {  // its vote and its leader are those of an earlier term
-    const bool stands = event.role == "candidate" || event.role == "leader";
-    fields.update({{"vote", stands ? server.id : raft::kNobody}, {"leader", raft::kNobody}});
-  }
-  feed_.tell(Worth::passing, "server", at, fields);
-  if (event.kind == "first_commit") feed_.tell(Worth::fact, event.kind, at, {{"term", event.term}});
+  feed_.tell(Worth::passing, "server", at, picture_after(event, server.id, server.picture.term));
+  if (event.kind == kFirstCommit) feed_.tell(Worth::fact, event.kind, at, {{"term", event.term}});
   open_gap_.happened(server.id, event.kind, event.term, at);
   add_gap();
 }

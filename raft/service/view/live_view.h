@@ -42,7 +42,14 @@ struct LiveViewOptions {
   std::vector<PageLink> links{};
   // Of the connections to the servers; must outlive the view. nullptr: none.
   const net::Encryption* encryption = nullptr;
+  // Gets each answer of a server, and how many microseconds the clock of this process is ahead.
+  std::function<void(raft::ServerId server, const Observation& seen, std::int64_t clock)>
+      on_answer{};
 };
+
+// Returns    the fields of the record `server` after an event of a server that was in `term`.
+[[nodiscard]] Json picture_after(const ObservedEvent& event, raft::ServerId server,
+                                 raft::Term term);
 
 // Returns    the page itself.
 [[nodiscard]] net::HttpResponse page_response();

@@ -1,11 +1,13 @@
-// What a server tells the page that shows its cluster: the RPC method `observe`. `break_link`,
-// `silence` and `speak` let the demo break the server's links, and `stall` its disk and its
-// state machine. `observe_data` is `observe` with its commands and its state, also only for the
-// demo.
+// What a server tells the web UI, `elections` and `measure`: the RPC method `observe`.
+// `break_link`, `silence` and `speak` break the server's links, and `stall` its disk and its state
+// machine. `observe_data` is `observe` with its commands and its state. These five need
+// `--breakable`.
 #pragma once
 
 #include <cstdint>
 #include <deque>
+#include <map>
+#include <optional>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -15,6 +17,8 @@
 #include <coracle/raft/client_service.h>
 #include <coracle/raft/explain.h>
 #include <coracle/raft/node.h>
+#include <coracle/raft/peers/latest_times.h>
+#include <coracle/raft/service/view/server_history.h>
 #include <coracle/raft/service/view/server_status.h>
 #include <coracle/raft/service/view/stalls.h>
 #include <coracle/raft/transport/breakable_transport.h>
@@ -22,22 +26,6 @@
 #include <coracle/runtime/task.h>
 
 namespace coracle::service_detail {
-
-// An event (raft/events.h) in a sentence.
-struct ObservedEvent {
-  std::uint64_t number = 0;  // 1, 2, ... in this life of the server, together with the votes
-  std::int64_t at = 0;       // as microseconds_now() of the server
-  std::string kind{};
-  std::string about{};  // raft::Subject
-  std::string text{};   // may be empty
-  std::string role{};   // of the server, after the event; and its term
-  raft::Term term = 0;
-
-  static constexpr std::size_t kRequiredFields = 7;  // new fields go last (codec.h)
-  static auto fields(auto& self) {
-    return std::tie(self.number, self.at, self.kind, self.about, self.text, self.role, self.term);
-  }
-};
 
 // A message of an election and its reply. There are too many others: they are only counted.
 struct ObservedVote {
@@ -54,13 +42,20 @@ struct ObservedVote {
   }
 };
 
+// When each operation of the last second has ended, as microseconds_now(), and how long it took. Of
+// very many, only the latest.
+using ObservedTimes = std::vector<std::pair<std::int64_t, Duration>>;
+
 struct ObservedLink {
   raft::ServerId peer = raft::kNobody;
   std::vector<std::uint64_t> messages{};  // so far: to the peer, and its replies; by MessageKind
   std::uint64_t entries = 0;              // of the log, sent so far
+  ObservedTimes round_trips{};            // of heartbeats
 
   static constexpr std::size_t kRequiredFields = 3;  // new fields go last (codec.h)
-  static auto fields(auto& self) { return std::tie(self.peer, self.messages, self.entries); }
+  static auto fields(auto& self) {
+    return std::tie(self.peer, self.messages, self.entries, self.round_trips);
+  }
 };
 
 struct Observation {
@@ -82,13 +77,19 @@ struct Observation {
   std::optional<raft::LogIndex> durable{};
   std::vector<std::string> commands{};  // these two only from `observe_data`
   std::string holds{};
+  // Servers before 0.5 send none of these.
+  std::optional<std::int64_t> date{};  // by its wall clock at `now`: microseconds since 1970
+  ObservedTimes writes{};              // each with its sync
+  std::uint32_t priority = 1;
+  bool ends_silence = false;  // it is breakable, and `silence` takes a duration
 
   static constexpr std::size_t kRequiredFields = 11;  // new fields go last (codec.h)
   static auto fields(auto& self) {
     return std::tie(self.life, self.now, self.status, self.timing, self.timeout,
                     self.until_election, self.log, self.members, self.links, self.events,
                     self.votes, self.accepts, self.adaptive_timeouts, self.stalls, self.durable,
-                    self.commands, self.holds);
+                    self.commands, self.holds, self.date, self.writes, self.priority,
+                    self.ends_silence);
   }
 };
 
@@ -117,15 +118,34 @@ class ServerObserver {
   void serve(net::RpcServer& server, const raft::Node& node, raft::BreakableTransport& transport,
              DataWindow* window);
 
-  // Reports when the node, as a new leader, has committed and applied its first entry.
+  // Reports when the node, as a new leader, has committed and applied its first entry; and ends a
+  // silence when its time is up.
   //   Returns    when the node has ended.
-  [[nodiscard]] Task<> watch_first_commits(raft::Node& node);
+  [[nodiscard]] Task<> run(raft::Node& node);
+
+  // Returns    what `observe` would answer now, with the events after this number.
+  //   Requires   serve().
+  [[nodiscard]] Observation observation(std::uint64_t after) const;
 
  private:
+  struct Follower {
+    raft::LatestTimes round_trips;
+    std::optional<Duration> quickest;
+    TimePoint timed{};  // when the last round trip has ended
+    TimePoint asked{};  // when the newest request that it has answered was sent
+  };
+
   void take(const raft::Event& event);
   void take(const raft::BreakableTransport::Exchange& exchange);
+  void remember(ObservedEvent event);
+  [[nodiscard]] TimePoint last_contact(TimePoint now) const;
+  void notice_pause(TimePoint now);
+  void notice_write(TimePoint now);
+  void notice(std::string_view kind, TimePoint since, TimePoint until, TimePoint now);
   [[nodiscard]] Task<Observation> observe(std::uint64_t life, std::uint64_t after, Duration wait);
-  [[nodiscard]] Task<std::int64_t> silence();
+  [[nodiscard]] Task<std::int64_t> silence(std::optional<Duration> span);
+  void speak();
+  [[nodiscard]] Task<> end_silences();
 
   const std::uint64_t life_;
   const raft::Node* node_ = nullptr;
@@ -134,9 +154,22 @@ class ServerObserver {
   Duration timeout_{};  // the last ones that were drawn
   Duration timeout_before_{};
   std::uint64_t told_ = 0;
-  std::deque<ObservedEvent> events_;  // the latest ones
-  std::deque<ObservedVote> votes_;    // the same
+  ServerHistory history_;
+  std::deque<ObservedVote> votes_;  // the latest ones
   Condition happened_;
+  std::string role_;  // after the last event; and its term
+  raft::Term term_ = 0;
+  bool knows_leader_ = false;
+  std::map<raft::ServerId, Follower> followers_;  // while it leads
+  TimePoint elected_{};
+  TimePoint looked_{};         // for pauses and slow writes
+  TimePoint noticed_pause_{};  // the beginning of the last one that the history has
+  TimePoint noticed_stall_{};  // the same for a write that had not ended
+
+  bool is_breakable_ = false;
+  std::uint64_t spoken_ = 0;  // calls of speak()
+  TimePoint speaks_at_ = kNever;
+  Condition fell_silent_;
   Stalls stalls_;
 };
 

@@ -31,17 +31,11 @@ Task<std::string> ask_for_tasks(net::HostPort server, const net::Encryption* enc
   co_return co_await client.call_reserved<std::string>("tasks");
 }
 
-// Before 0.3, only `coracle serve` had this method, under its bare name. Before 0.5, the cluster id
-// was not in its result.
+// Before 0.3, only `coracle serve` had this method, under its bare name.
 Task<ServerStatus> ask_for_status(net::HostPort server, const net::Encryption* encryption) {
   net::RpcClient client = co_await connect_to(server, encryption);
   ServerStatus status = co_await client.call_reserved<ServerStatus>("status");
-  if (status.cluster != 0) co_return status;
-  try {
-    const raft::ClusterInfo cluster = co_await client.call<raft::ClusterInfo>("coracle.cluster");
-    status.cluster = cluster.id;
-  } catch (const net::RpcError&) {  // NOLINT(bugprone-empty-catch): it is too old to say
-  }
+  co_await complete_cluster_id(client, status);
   co_return status;
 }
 
@@ -190,6 +184,15 @@ std::string tasks_as_text() {
   std::ostringstream text;
   dump_tasks(text);
   return text.str();
+}
+
+Task<> complete_cluster_id(net::RpcClient& server, ServerStatus& status) {
+  if (status.cluster != 0) co_return;
+  try {
+    const raft::ClusterInfo cluster = co_await server.call<raft::ClusterInfo>("coracle.cluster");
+    status.cluster = cluster.id;
+  } catch (const net::RpcError&) {  // NOLINT(bugprone-empty-catch): it is too old to say
+  }
 }
 
 Task<> ask_if_ready(net::HostPort server, Duration timeout, const net::Encryption* encryption) {

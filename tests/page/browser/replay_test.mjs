@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 
-import { coracle } from './demo.mjs';
+import { Demo, coracle } from './demo.mjs';
 import { see, seeLeader, visit } from './visit.mjs';
 
 const folder = mkdtempSync(join(tmpdir(), 'coracle-page-'));
@@ -101,4 +101,26 @@ test('a failed run says why', async () => {
     await see(page, action('play'), 'Play');
     assert.equal(await timeOf(page), 1);
   });
+});
+
+test('the pages of `measure` and `elections` show what a real cluster did', async () => {
+  const demo = await Demo.start();
+  try {
+    const servers = ['--servers', demo.addresses.join()];
+    const measured = record('measured', 'measure', '--duration', '500ms', '--silences', '1', ...servers);
+    await visit(`${measured}#t=0`, async (page) => {
+      await see(page, '#measured tbody', 'pause: leader silent');
+      await see(page, '#measured svg', 'linearizable read');
+    });
+    await visit(record('elections', 'elections', ...servers), async (page) => {
+      await page.selectOption('#player select', { index: 5 });
+      await see(page, action('play'), 'Play');  // the end
+      await see(page, '#explanation', /asked server \d to take over: an operator/);
+      await see(page, '#timeline', /votes for server \d/);
+      await seeLeader(page);
+      assert.equal(await page.locator('#logs').isVisible(), false);
+    });
+  } finally {
+    await demo.stop();
+  }
 });

@@ -76,6 +76,7 @@ Message any_message() {
   if constexpr (requires { message.leadership_transfer; }) {
     message.leadership_transfer = any_number() % 2 == 0;
   }
+  if constexpr (requires { message.cause; }) message.cause = TransferCause::priority;
   if constexpr (requires { message.is_full; }) message.is_full = any_number() % 2 == 0;
   if constexpr (requires { message.read_round; }) message.read_round = any_number();
   if constexpr (requires { message.index; }) message.index = any_number();

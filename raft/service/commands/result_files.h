@@ -1,0 +1,26 @@
+// --json and --html, for commands whose result is a text.
+#pragma once
+
+#include <string>
+
+#include <coracle/runtime/flags.h>
+#include <coracle/runtime/task.h>
+
+namespace coracle::service_detail {
+
+class ResultFiles {
+ public:
+  //   Borrows    this object until `command` has been parsed.
+  void add_to(Flags& command, const std::string& html_help);
+
+  //   Throws     Error if a file could not be written at the end.
+  [[nodiscard]] Task<> demand_folders() const;
+  // Prints the text, unless the JSON takes its place, and writes the files that were asked for.
+  [[nodiscard]] Task<> write(std::string text, std::string json, std::string html) const;
+
+ private:
+  std::string json_;
+  std::string html_;
+};
+
+}  // namespace coracle::service_detail

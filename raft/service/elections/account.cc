@@ -1,0 +1,160 @@
+#include <coracle/raft/service/elections/account.h>
+
+#include <algorithm>
+#include <limits>
+#include <map>
+
+namespace coracle::service_detail {
+namespace {
+
+using raft::EventKind;
+
+// Returns    all terms that are known to have had a leader.
+std::map<raft::Term, raft::ServerId> leaders_in(const Testimonies& testimonies) {
+  std::map<raft::Term, raft::ServerId> leaders;
+  const auto add = [&leaders](raft::Term term, raft::ServerId server) {
+    if (term != 0) leaders[term] = std::max(leaders[term], server);
+  };
+  for (const Testimony& life : testimonies.lives) {
+    if (life.told.status.leader != raft::kNobody)
+      add(life.told.status.term, life.told.status.leader);
+    for (const ObservedEvent& event : life.told.events) {
+      if (!event.finds_leader()) continue;
+      add(event.term, event.is(EventKind::became_leader) ? life.server() : event.peer);
+      add(event.log_term.value_or(0), raft::kNobody);
+    }
+  }
+  return leaders;
+}
+
+// A stretch begins when the server last heard the leader before; for that leader itself, with the
+// transfer that has ended its term. It ends when the server knows the next leader.
+Stretch stretch_between(const Testimony& life, raft::Term before, raft::Term after) {
+  const std::vector<ObservedEvent>& events = life.told.events;
+  Stretch stretch{.life = &life};
+  auto begin = std::ranges::lower_bound(events, before, {}, &ObservedEvent::term);
+  auto end = std::ranges::upper_bound(events, after, {}, &ObservedEvent::term);
+  const auto next = std::find_if(begin, end, [after](const ObservedEvent& event) {
+    return event.term == after && event.finds_leader();
+  });
+  if (next != end) end = next + 1;
+
+  const auto known =
+      std::find_if(std::make_reverse_iterator(end), std::make_reverse_iterator(begin),
+                   [before](const ObservedEvent& event) {
+                     return event.term == before && event.finds_leader();
+                   });
+  if (known.base() != begin) {
+    const auto departure =
+        std::find_if(known.base(), events.end(), std::mem_fn(&ObservedEvent::gives_up_leader));
+    if (departure == events.end()) return stretch;
+    stretch.departure = &*departure;
+    std::int64_t since = departure->since.value_or(departure->at);
+    for (const ObservedEvent& event : std::span(known.base(), departure)) {
+      if (event.is(EventKind::began_transfer)) since = event.at;
+      if (event.is(EventKind::ended_transfer)) since = departure->since.value_or(departure->at);
+    }
+    begin = std::ranges::lower_bound(known.base(), std::min(departure, end), since, {},
+                                     &ObservedEvent::at);
+  }
+  const bool has_started_later =
+      begin != end && begin->is(EventKind::started) && begin->term == after;
+  if (!has_started_later) stretch.events = {begin, end};
+  return stretch;
+}
+
+// Returns    false if no server has an event from which the time follows.
+bool find_time(Account& account) {
+  std::optional<std::pair<int, std::int64_t>> best;  // by how close it is, and then the earliest
+  for (const Stretch& stretch : account.stretches) {
+    const ObservedEvent* event = stretch.departure;
+    int distance = 0;
+    if (account.after.term != 0) {
+      const bool has_met = !stretch.events.empty() && stretch.events.back().finds_leader();
+      event = has_met ? &stretch.events.back() : nullptr;
+      const ObservedEvent* const vote = stretch.last(EventKind::granted_vote);
+      distance = vote != nullptr && vote->term == account.after.term ? 1 : 2;
+      if (has_met && event->is(EventKind::became_leader)) distance = 0;
+    }
+    if (event != nullptr && (!best || std::pair(distance, event->at) < *best))
+      best = {distance, event->at};
+  }
+  if (!best) return false;
+  account.at = best->second;
+  account.is_dated = best->first < 2;
+  return true;
+}
+
+// Only the winner's clock has seen it all. So it stands for the whole cluster here.
+void time_the_winner(Account& account) {
+  const raft::ServerId id = account.after.server;
+  const Stretch* const winner = account.stretch_of(id);
+  if (winner == nullptr || winner->departure == nullptr) return;
+  const ObservedEvent& departure = *winner->departure;
+  const bool was_told =
+      departure.is(EventKind::lost_leader) || departure.is(EventKind::accepted_transfer);
+  const std::int64_t began = was_told ? departure.at : departure.since.value_or(departure.at);
+  const auto page_time = [](std::int64_t time) { return static_cast<double>(time) / 1000; };
+
+  LeaderGaps gaps;
+  gaps.add(id);
+  gaps.leads(id, account.before.term, 0);
+  gaps.misses_leader(id, cause_in_page(account.finding.cause), page_time(began));
+  for (const ObservedEvent& event : winner->events)
+    gaps.happened(id, event.kind, event.term, page_time(event.at));
+  account.gap = gaps.take();
+  if (!account.gap) return;
+  account.gap->lost = account.before.server;
+  for (const ObservedEvent& event : winner->life->told.events) {
+    if (event.kind == kFirstCommit && event.term == account.after.term)
+      account.first_commit = page_time(event.at - account.at);
+  }
+}
+
+bool has_leader_now(const Testimonies& testimonies) {
+  return std::ranges::any_of(testimonies.lives, [&](const Testimony& life) {
+    return testimonies.is_current(life) && life.told.status.leader != raft::kNobody;
+  });
+}
+
+}  // namespace
+
+const ObservedEvent* Stretch::last(EventKind kind) const {
+  const auto found = std::find_if(events.rbegin(), events.rend(),
+                                  [kind](const ObservedEvent& event) { return event.is(kind); });
+  return found == events.rend() ? nullptr : &*found;
+}
+
+const Stretch* Account::stretch_of(raft::ServerId server) const {
+  const Stretch* found = nullptr;
+  for (const Stretch& stretch : stretches) {
+    if (stretch.server() == server && (found == nullptr || found->departure == nullptr))
+      found = &stretch;
+  }
+  return found;
+}
+
+std::vector<Account> accounts_of(const Testimonies& testimonies) {
+  std::vector<LedTerm> terms(1);
+  for (const auto& [term, server] : leaders_in(testimonies)) terms.push_back({server, term});
+  if (!has_leader_now(testimonies)) terms.emplace_back();
+
+  std::vector<Account> accounts;
+  for (std::size_t i = 1; i < terms.size(); ++i) {
+    Account account{.before = terms[i - 1], .after = terms[i]};
+    const raft::Term until =
+        terms[i].term == 0 ? std::numeric_limits<raft::Term>::max() : terms[i].term;
+    for (const Testimony& life : testimonies.lives) {
+      const Stretch stretch = stretch_between(life, account.before.term, until);
+      if (!stretch.events.empty() || stretch.departure != nullptr)
+        account.stretches.push_back(stretch);
+    }
+    if (!find_time(account)) continue;
+    account.finding = find_cause(account);
+    time_the_winner(account);
+    accounts.push_back(std::move(account));
+  }
+  return accounts;
+}
+
+}  // namespace coracle::service_detail

@@ -1,0 +1,87 @@
+// Puts together what the servers have told: one account of each leader change. Terms decide the
+// order and the cause. Each span of time comes from the clock of a single server.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include <coracle/raft/service/elections/testimony.h>
+#include <coracle/raft/service/page/leader_gaps.h>
+
+namespace coracle::service_detail {
+
+// Why the leader before no longer leads. docs/operate/elections.md explains each.
+enum class Cause : std::uint8_t {
+  unknown,
+  first,  // there was none
+  ended,
+  silent,  // paused or cut off, but it has not told which
+  paused,
+  lost_majority,
+  later_term,
+  stepped_down,  // for a reason that has no name here
+  slow_disk,
+  full_disk,
+  slow_apply,
+  priority,
+  requested,
+  removal,
+  shutdown,
+  transfer,  // a leader before 0.5 has not told why
+};
+[[nodiscard]] std::string_view to_string(Cause cause);
+// Returns    its name in the web UI's record `gap`.
+[[nodiscard]] std::string_view cause_in_page(Cause cause);
+[[nodiscard]] Cause cause_of(raft::TransferCause cause);
+
+// A term, and its leader; kNobody if no server has named it.
+struct LedTerm {
+  raft::ServerId server = raft::kNobody;
+  raft::Term term = 0;
+};
+
+// The events of one life of a server between two leaders.
+struct Stretch {
+  const Testimony* life = nullptr;
+  std::span<const ObservedEvent> events{};
+  // With which it gave up the leader before; nullptr if it does not remember that leader.
+  const ObservedEvent* departure = nullptr;
+
+  [[nodiscard]] raft::ServerId server() const { return life->server(); }
+  // Returns    its latest event of this kind; nullptr if it has none.
+  [[nodiscard]] const ObservedEvent* last(raft::EventKind kind) const;
+};
+
+// A cause, and the event that proves it.
+struct Finding {
+  Cause cause = Cause::unknown;
+  raft::ServerId witness = raft::kNobody;
+  const ObservedEvent* proof = nullptr;
+};
+
+struct Account {
+  LedTerm before{};      // term 0: no server remembers one
+  LedTerm after{};       // term 0: there is no leader yet
+  std::int64_t at = 0;   // when `after` was elected, or else when `before` was given up
+  bool is_dated = true;  // if not, `at` is only when a server has first heard the new leader
+  std::vector<Stretch> stretches{};
+  Finding finding{};
+  // By the clock of the new leader: until it was elected, and from then until its first commit.
+  std::optional<LeaderGap> gap{};
+  std::optional<double> first_commit{};  // milliseconds
+
+  // Returns    the stretch of a server, preferably one with a departure; nullptr if it has none.
+  [[nodiscard]] const Stretch* stretch_of(raft::ServerId server) const;
+};
+
+// Returns    the oldest first. The last one has no `after` if no server knows a leader now.
+//   Borrows    `testimonies` for the life of the result.
+[[nodiscard]] std::vector<Account> accounts_of(const Testimonies& testimonies);
+
+// Returns    why `before` no longer leads, by the stretches of the account (cause.cc).
+[[nodiscard]] Finding find_cause(const Account& account);
+
+}  // namespace coracle::service_detail

@@ -1,0 +1,188 @@
+#include <coracle/raft/service/elections/account_page.h>
+
+#include <spdlog/fmt/fmt.h>
+
+#include <algorithm>
+#include <map>
+
+#include <coracle/raft/service/elections/account_text.h>
+#include <coracle/raft/service/page/page.h>
+#include <coracle/raft/service/view/live_view.h>
+
+namespace coracle::service_detail {
+namespace {
+
+using raft::EventKind;
+using raft::ServerId;
+
+// Between two accounts, and at most between two events of one.
+constexpr PageTime kIdle = 1000;
+constexpr std::uint64_t kLinesOfAccount = 3;  // in the script
+
+// Steady clocks drift apart, and an election takes less time than they do in a night. But a vote
+// is cast after the winner has asked for it, and before the winner counts it.
+//   Returns    what to add to the times of a stretch.
+std::int64_t drift_of(const Stretch& voter, const Stretch* winner) {
+  const ObservedEvent* const vote = voter.last(EventKind::granted_vote);
+  if (winner == nullptr || vote == nullptr) return 0;
+  const ObservedEvent* const asked = winner->last(EventKind::became_candidate);
+  if (asked == nullptr || asked->term != vote->term) return 0;
+  for (const ObservedEvent& counted : winner->events) {
+    if (counted.is(EventKind::received_vote) && counted.term == vote->term &&
+        counted.peer == voter.server())
+      return asked->at + (counted.at - asked->at) / 2 - vote->at;
+  }
+  return std::max<std::int64_t>(asked->at - vote->at, 0);
+}
+
+// Returns    the kind of the message that an event proves to have arrived; empty if there is none.
+std::string_view message_before(const ObservedEvent& event) {
+  using enum EventKind;
+  if (event.is(granted_pre_vote) || event.is(refused_pre_vote)) return "pre_vote";
+  if (event.is(received_pre_vote) || event.is(pre_vote_denied)) return "pre_vote_reply";
+  if (event.is(granted_vote) || event.is(refused_vote)) return "request_vote";
+  if (event.is(received_vote) || event.is(vote_denied)) return "request_vote_reply";
+  if (event.is(accepted_transfer)) return "timeout_now";
+  return event.is(heard_leader) ? "append_entries" : "";
+}
+
+class Replay {
+ public:
+  explicit Replay(const Testimonies& testimonies) : testimonies_(testimonies) {}
+
+  std::string play(std::span<const Account> accounts, const std::string& title, const Json& more) {
+    std::string script;
+    for (const Account& account : accounts) {
+      script += fmt::format("# {}\n{}\n{}\n", why(account), testimonies_.date_of(account.at),
+                            change_of(account));
+    }
+    Json start{{"title", title}, {"remembered", true}, {"script", script}};
+    start.update(more);
+    records_.add("start", 0, start);
+    const Observation& latest = testimonies_.best_informed().told;
+    records_.add(0, latest.timing, latest.adaptive_timeouts);
+    if (accounts.empty()) picture_all({latest.status.leader, latest.status.term}, nullptr);
+    std::uint64_t line = 0;
+    for (const Account& account : accounts) {
+      picture_all(account.before, &account);
+      records_.add("line", time_, {{"number", line + 2}});
+      records_.add("line", time_, {{"number", line += kLinesOfAccount}});
+      replay(account);
+      time_ += kIdle;
+    }
+    records_.add("end", time_, {{"passed", true}});
+    return replay_page(title, text_);
+  }
+
+ private:
+  struct Step {
+    std::int64_t at = 0;
+    ServerId server = raft::kNobody;
+    const ObservedEvent* event = nullptr;
+  };
+
+  // Shows all members as they were before an account; as `unknown` if they do not tell.
+  void picture_all(const LedTerm& led, const Account* account) {
+    for (const auto& [id, address] : testimonies_.addresses) {
+      const Stretch* const stretch = account == nullptr ? nullptr : account->stretch_of(id);
+      const bool is_known = account == nullptr
+                                ? testimonies_.latest_of(id) != nullptr
+                                : stretch != nullptr && stretch->departure != nullptr;
+      const bool leads = id == led.server;
+      terms_[id] = led.term;
+      records_.add("server", time_,
+                   {{"id", id},
+                    {"state", is_known || leads ? "up" : "unknown"},
+                    {"role", leads ? "leader" : "follower"},
+                    {"term", led.term},
+                    {"vote", raft::kNobody},
+                    {"leader", led.server}});
+    }
+  }
+
+  void replay(const Account& account) {
+    std::vector<Step> steps;
+    for (const Stretch& stretch : account.stretches) {
+      const std::int64_t drift = drift_of(stretch, account.stretch_of(account.after.server));
+      for (const ObservedEvent& event : stretch.events)
+        steps.push_back({event.at + drift, stretch.server(), &event});
+    }
+    std::ranges::stable_sort(steps, {}, &Step::at);
+    time_ += kIdle / 4;
+    show_cause(account);
+    std::int64_t before = steps.empty() ? 0 : steps.front().at;
+    if (account.gap)
+      before = std::min(before, static_cast<std::int64_t>(1000 * account.gap->began));
+    for (const Step& step : steps) {
+      time_ +=
+          std::min(static_cast<double>(step.at - std::exchange(before, step.at)) / 1000, kIdle);
+      show(step.server, *step.event);
+      if (step.event->is(EventKind::became_leader)) show_times(account);
+    }
+  }
+
+  void show_cause(const Account& account) {
+    const Cause cause = account.finding.cause;
+    const ServerId leader = account.before.server;
+    const char* const state = cause == Cause::ended    ? "down"
+                              : cause == Cause::paused ? "paused"
+                                                       : "unknown";
+    const Stretch* const own = account.stretch_of(leader);
+    if (terms_.contains(leader) &&
+        (cause == Cause::paused || own == nullptr || own->departure == nullptr))
+      records_.add("server", time_, {{"id", leader}, {"state", state}});
+    records_.add("note", time_, {{"about", "fault"}, {"text", why(account)}});
+  }
+
+  void show(ServerId server, const ObservedEvent& event) {
+    const std::string_view message = message_before(event);
+    if (!message.empty() && terms_.contains(event.peer)) {
+      records_.add("message", time_,
+                   {{"kind", message},
+                    {"from", event.peer},
+                    {"to", server},
+                    {"sent", acted_[event.peer]},
+                    {"granted", event.refusal == raft::Refusal::none}});
+    }
+    if (!event.is(EventKind::received_pre_vote) && !event.is(EventKind::received_vote))
+      acted_[server] = time_;
+    if (!event.text.empty()) {
+      const std::string times = event.times > 2 ? fmt::format(" ({} times)", event.times) : "";
+      records_.add("note", time_,
+                   {{"about", event.about}, {"server", server}, {"text", event.text + times}});
+    }
+    Json picture = picture_after(event, server, std::exchange(terms_[server], event.term));
+    picture.update({{"state", "up"}});
+    if (event.is(EventKind::granted_vote)) picture.update({{"vote", event.peer}});
+    if (event.gives_up_leader()) picture.update({{"leader", raft::kNobody}});
+    if (event.finds_leader())
+      picture.update({{"leader", event.is(EventKind::became_leader) ? server : event.peer}});
+    records_.add("server", time_, picture);
+  }
+
+  void show_times(const Account& account) {
+    if (!account.gap) return;
+    LeaderGap gap = *account.gap;
+    gap.began = time_ - gap.elapsed;
+    records_.add(gap, account.stretch_of(gap.leader)->life->told.timing);
+    if (account.first_commit) {
+      records_.add(kFirstCommit, time_, {{"term", gap.term}, {"after", *account.first_commit}});
+    }
+  }
+
+  const Testimonies& testimonies_;
+  std::string text_;
+  Records records_{[this](std::string_view record) { text_.append(record).push_back('\n'); }};
+  PageTime time_ = 0;
+  std::map<ServerId, raft::Term> terms_;  // as they are shown
+  std::map<ServerId, PageTime> acted_;    // when each server has last sent something
+};
+
+}  // namespace
+
+std::string page_of(std::span<const Account> accounts, const Testimonies& testimonies,
+                    const std::string& title, const Json& more) {
+  return Replay(testimonies).play(accounts, title, more);
+}
+
+}  // namespace coracle::service_detail

@@ -1,0 +1,16 @@
+// Replays accounts in the web UI, like a lesson (docs/internals/web-ui.md).
+#pragma once
+
+#include <span>
+#include <string>
+
+#include <coracle/raft/service/elections/account.h>
+#include <coracle/raft/service/page/json.h>
+
+namespace coracle::service_detail {
+
+// Returns    one HTML document. `more` are further fields of its record `start`.
+[[nodiscard]] std::string page_of(std::span<const Account> accounts, const Testimonies& testimonies,
+                                  const std::string& title, const Json& more = {});
+
+}  // namespace coracle::service_detail

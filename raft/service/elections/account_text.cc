@@ -1,0 +1,371 @@
+#include <coracle/raft/service/elections/account_text.h>
+
+#include <spdlog/fmt/fmt.h>
+#include <spdlog/fmt/ranges.h>
+
+#include <algorithm>
+#include <cmath>
+#include <map>
+#include <utility>
+
+#include <coracle/raft/explain.h>
+#include <coracle/runtime/quote.h>
+
+namespace coracle::service_detail {
+namespace {
+
+using raft::EventKind;
+using raft::ServerId;
+using Sentences = std::vector<std::string>;
+
+// How far from an election, in microseconds, an event counts as "at that time".
+constexpr std::int64_t kSameTime = 10'000'000;
+
+std::string server_called(ServerId id) {
+  return id == raft::kNobody ? "an unknown server" : "server " + std::to_string(id);
+}
+
+std::string sentence_of(std::string text) {
+  if (text.starts_with("an ")) text.front() = 'A';
+  return raft::as_sentence(std::move(text));
+}
+
+std::string so_many(std::uint64_t count, std::string_view one, std::string_view many) {
+  return fmt::format("{} {}", count, count == 1 ? one : many);
+}
+
+std::string span_of(std::int64_t since, std::int64_t until) {
+  return print_milliseconds(static_cast<double>(until - since) / 1000) + " ms";
+}
+
+// A server before 0.5 does not say for how long.
+std::string for_how_long(const ObservedEvent& departure) {
+  return departure.since ? "for " + span_of(*departure.since, departure.at) : "for its timeout";
+}
+
+std::string own_words(const ObservedEvent& event) {
+  std::string text;
+  append_printable(text, event.text, 300);
+  return text;
+}
+
+// Returns    the old leader's stretch, if it remembers the end of its term.
+const Stretch* leaders_own(const Account& account) {
+  const Stretch* const stretch = account.stretch_of(account.before.server);
+  return stretch != nullptr && stretch->departure != nullptr ? stretch : nullptr;
+}
+
+// ---- The lines of an account ----
+
+Sentences candidates_of(const Account& account) {
+  Sentences lines;
+  for (const Stretch& stretch : account.stretches) {
+    const auto count = [&stretch](EventKind kind) {
+      std::uint64_t events = 0;
+      std::uint64_t folded = 0;
+      for (const ObservedEvent& event : stretch.events) {
+        if (!event.is(kind)) continue;
+        ++events;
+        folded = std::max(folded, event.times);
+      }
+      return std::max(events, folded);
+    };
+    Sentences rounds;
+    if (const std::uint64_t asked = count(EventKind::began_pre_vote))
+      rounds.push_back(so_many(asked, "round of pre-votes", "rounds of pre-votes"));
+    if (const std::uint64_t stood = count(EventKind::became_candidate))
+      rounds.push_back(so_many(stood, "election", "elections"));
+    if (!rounds.empty())
+      lines.push_back(fmt::format("Server {}: {}.", stretch.server(), fmt::join(rounds, ", ")));
+  }
+  return lines;
+}
+
+// The voter and the candidate both remember a refusal, unless one of them has restarted. A leader
+// that wakes up also refuses requests that have long been decided.
+Sentences refusals_of(const Account& account) {
+  std::map<std::string, std::uint64_t> times;
+  for (const Stretch& stretch : account.stretches) {
+    for (const ObservedEvent& event : stretch.events) {
+      const bool is_own =
+          event.is(EventKind::refused_pre_vote) || event.is(EventKind::refused_vote);
+      const bool is_pre_vote =
+          event.is(EventKind::refused_pre_vote) || event.is(EventKind::pre_vote_denied);
+      if (!is_own && !is_pre_vote && !event.is(EventKind::vote_denied)) continue;
+      if (is_own && account.after.term != 0 && event.at > account.at) continue;
+      if (stretch.life->is_before_0_5()) {
+        if (is_own) ++times[own_words(event)];
+        continue;
+      }
+      const auto [voter, candidate] = is_own ? std::pair(stretch.server(), event.peer)
+                                             : std::pair(event.peer, stretch.server());
+      std::uint64_t& count =
+          times[fmt::format("Server {} refused server {} its {}: {}.", voter, candidate,
+                            is_pre_vote ? "pre-vote" : "vote", to_string(event.refusal))];
+      count = std::max(count, event.times);
+    }
+  }
+  Sentences lines;
+  for (const auto& [text, count] : times)
+    lines.push_back(count == 1 ? text : fmt::format("{} ({} times)", text, count));
+  return lines;
+}
+
+std::vector<std::pair<std::string_view, double>> phases_of(const Account& account) {
+  if (!account.gap) return {};
+  const LeaderGap& gap = *account.gap;
+  std::vector<std::pair<std::string_view, double>> phases{
+      {"noticing", gap.noticed},
+      {"failed_rounds", gap.asked - gap.noticed},
+      {"pre_vote", gap.stood - gap.asked},
+      {"vote", gap.won - gap.stood}};
+  if (account.first_commit) phases.emplace_back("first_commit", *account.first_commit);
+  return phases;
+}
+
+Sentences time_of(const Account& account) {
+  if (!account.gap) return {};
+  Sentences parts;
+  for (const auto& [name, milliseconds] : phases_of(account)) {
+    std::string words(name == "pre_vote" ? "pre-vote" : name);
+    std::ranges::replace(words, '_', ' ');
+    if (milliseconds >= 0.05) parts.push_back(words + " " + print_milliseconds(milliseconds));
+  }
+  const double sum = account.gap->won + account.first_commit.value_or(0);
+  return {fmt::format("{} ms: {}.", print_milliseconds(sum), fmt::join(parts, ", "))};
+}
+
+Sentences noticed_in(const Account& account, const Testimonies& testimonies) {
+  const auto began =
+      account.at - static_cast<std::int64_t>(account.gap ? 1000 * account.gap->won : 0);
+  const std::int64_t ended = account.after.term == 0 ? microseconds_now() : account.at;
+  Sentences lines;
+  for (const Stretch& stretch : account.stretches) {
+    const bool has_led = stretch.server() == account.before.server;
+    for (const ObservedEvent& event : stretch.events) {
+      const bool is_near =
+          event.at > began - kSameTime && event.since.value_or(event.at) < ended + kSameTime;
+      if (&event == account.finding.proof || !(is_near || has_led)) continue;
+      if (event.is(EventKind::started) && account.finding.cause != Cause::first) {
+        lines.push_back(fmt::format("Server {} started at {}.", stretch.server(),
+                                    testimonies.date_of(event.at)));
+      }
+      const bool tells_in_words =
+          has_led && stretch.life->is_before_0_5() &&
+          (&event == stretch.departure || event.is(EventKind::began_transfer));
+      if (event.kind == kWasPaused || event.kind == kSlowWrite || tells_in_words)
+        lines.push_back(own_words(event));
+    }
+  }
+  return lines;
+}
+
+// Returns    why a server does not tell what it did when its term began or ended.
+std::string why_it_cannot_tell(ServerId id, raft::Term term, const Testimonies& testimonies) {
+  const Testimony* const life = testimonies.latest_of(id);
+  const std::string server = sentence_of(server_called(id));
+  if (id == raft::kNobody) return fmt::format("No server remembers who led term {}.", term);
+  if (life == nullptr || !testimonies.is_current(*life))
+    return server + (testimonies.addresses.contains(id) ? " does not answer." : " is no member.");
+  if (life->is_before_0_5()) return server + " runs a version before 0.5, which tells less.";
+  const std::vector<ObservedEvent>& events = life->told.events;
+  if (life->told.status.term == term && life->told.status.role == "leader")
+    return server + " has not told yet.";
+  const bool has_restarted = !events.empty() && events.front().is(EventKind::started);
+  return server + (has_restarted ? " has restarted, and forgotten." : " no longer remembers.");
+}
+
+Sentences unknown_in(const Account& account, const Testimonies& testimonies) {
+  const Cause cause = account.finding.cause;
+  Sentences lines;
+  const Stretch* const leader = leaders_own(account);
+  const bool is_open = cause == Cause::silent || cause == Cause::ended ||
+                       cause == Cause::transfer || cause == Cause::unknown;
+  if (cause == Cause::silent && leader != nullptr && !leader->life->is_before_0_5()) {
+    lines.emplace_back(
+        "The old leader noticed no fault: messages were late, or followers stalled.");
+  } else if (is_open && account.before.term != 0) {
+    std::string line = why_it_cannot_tell(account.before.server, account.before.term, testimonies);
+    if (cause == Cause::silent)
+      line += " From outside, a hung leader and a cut link look the same.";
+    if (cause == Cause::ended && !line.ends_with("forgotten."))
+      line += " From outside, a firewall that refuses connections looks the same.";
+    lines.push_back(std::move(line));
+  }
+  const Stretch* const winner = account.stretch_of(account.after.server);
+  const bool has_told = winner != nullptr && winner->last(EventKind::became_leader) != nullptr &&
+                        !winner->life->is_before_0_5();
+  if (account.after.term != 0 && !has_told) {
+    const std::string line =
+        why_it_cannot_tell(account.after.server, account.after.term, testimonies);
+    if (lines.empty() || !lines.back().starts_with(line)) lines.push_back(line);
+  }
+  return lines;
+}
+
+std::vector<std::pair<std::string_view, Sentences>> lines_of(const Account& account,
+                                                             const Testimonies& testimonies) {
+  return {{"stood", candidates_of(account)},
+          {"refused", refusals_of(account)},
+          {"noticed", noticed_in(account, testimonies)},
+          {"unknown", unknown_in(account, testimonies)}};
+}
+
+std::string why_without_transfer(const Account& account) {
+  const auto [cause, witness, proof] = account.finding;
+  const std::string leader = server_called(account.before.server);
+  switch (cause) {
+    case Cause::first: return "The cluster was new.";
+    case Cause::ended:
+      return fmt::format("The process of {} ended: server {} found it gone.", leader, witness);
+    case Cause::silent:
+      return fmt::format("{} fell silent: server {} heard nothing from it {}.", leader, witness,
+                         for_how_long(*proof));
+    case Cause::paused:
+      return fmt::format(
+          "The process of {} did not run for at least {}: it was stopped, it got no CPU time or "
+          "memory, or a task blocked its loop.",
+          leader, span_of(proof->since.value_or(proof->until), proof->until));
+    case Cause::lost_majority:
+      if (proof->is(EventKind::lost_leader))
+        return fmt::format("{} ran, but the connections of server {} were refused.", leader,
+                           witness);
+      return fmt::format(
+          "{} ran, but reached no majority {}: it was cut off, or the others were down.", leader,
+          for_how_long(*proof));
+    case Cause::later_term:
+      return fmt::format("{} still had its followers, but server {} learned of term {} from {}.",
+                         leader, witness, proof->term, server_called(proof->peer));
+    case Cause::slow_disk:
+    case Cause::stepped_down: return own_words(*proof);
+    default: return "No server that answers remembers why.";
+  }
+}
+
+std::string_view reason_for_transfer(Cause cause) {
+  switch (cause) {
+    case Cause::slow_disk: return "its disk was behind those of the others";
+    case Cause::full_disk: return "its disk was full";
+    case Cause::slow_apply: return "its apply() was behind that of its successor";
+    case Cause::priority: return "its successor has a higher priority";
+    case Cause::requested: return "an operator, or the service itself, asked for it";
+    case Cause::removal: return "it was to be removed from the cluster";
+    case Cause::shutdown: return "it was told to stop";
+    default: return "it has not told why";
+  }
+}
+
+}  // namespace
+
+std::string print_milliseconds(double milliseconds) {
+  return fmt::format("{:.{}f}", milliseconds, milliseconds < 10 ? 2 : milliseconds < 100 ? 1 : 0);
+}
+
+std::string change_of(const Account& account) {
+  const auto name = [](const LedTerm& led, std::string_view none) {
+    if (led.term == 0) return std::string(none);
+    return fmt::format("{} (term {})", server_called(led.server), led.term);
+  };
+  const bool is_first = account.finding.cause == Cause::first;
+  return name(account.before, is_first ? "no leader" : "an unknown server") + " -> " +
+         name(account.after, "no leader yet");
+}
+
+std::string why(const Account& account) {
+  const auto [cause, witness, proof] = account.finding;
+  const bool is_transfer = proof != nullptr && (proof->is(EventKind::accepted_transfer) ||
+                                                proof->is(EventKind::began_transfer));
+  if (!is_transfer) return sentence_of(why_without_transfer(account));
+  return sentence_of(fmt::format("{} asked server {} to take over: {}.",
+                                 server_called(account.before.server), witness,
+                                 reason_for_transfer(cause)));
+}
+
+std::string describe(const Account& account, const Testimonies& testimonies) {
+  std::string text = fmt::format("{}{}  {}  cause={}\n", account.is_dated ? "" : "before ",
+                                 testimonies.date_of(account.at), change_of(account),
+                                 to_string(account.finding.cause));
+  auto lines = lines_of(account, testimonies);
+  lines.emplace(lines.begin(), "why", Sentences{why(account)});
+  lines.emplace(lines.end() - 2, "time", time_of(account));
+  for (const auto& [label, sentences] : lines) {
+    for (const std::string& sentence : sentences)
+      text += fmt::format("  {:8} {}\n", &sentence == &sentences.front() ? label : "", sentence);
+  }
+  return text;
+}
+
+Json to_json(const Account& account, const Testimonies& testimonies) {
+  const auto known = [](std::uint64_t number) {
+    return number == 0 ? Json(nullptr) : Json(number);
+  };
+  std::vector<Json::Field> phases;
+  for (const auto& [name, milliseconds] : phases_of(account))
+    phases.push_back({name, std::round(1000 * milliseconds) / 1000});
+  std::vector<Json::Field> fields{{"date", testimonies.date_of(account.at)},
+                                  {"date_is_exact", account.is_dated},
+                                  {"old_leader", known(account.before.server)},
+                                  {"old_term", known(account.before.term)},
+                                  {"new_leader", known(account.after.server)},
+                                  {"new_term", known(account.after.term)},
+                                  {"cause", to_string(account.finding.cause)},
+                                  {"why", why(account)},
+                                  {"milliseconds", phases}};
+  for (const auto& [name, sentences] : lines_of(account, testimonies))
+    fields.push_back({name, sentences});
+  return fields;
+}
+
+std::vector<std::string> caveats_of(const Testimonies& testimonies) {
+  Sentences lines;
+  for (const auto& [server, address, failure] : testimonies.absent) {
+    std::string line = server == raft::kNobody ? address : fmt::format("Server {}", server);
+    line += " does not answer: ";
+    append_printable(line, failure, 500);
+    lines.push_back(std::move(line));
+  }
+  for (const auto& [id, address] : testimonies.addresses) {
+    const Testimony* const life = testimonies.latest_of(id);
+    if (life == nullptr) continue;
+    if (life->is_before_0_5()) {
+      lines.push_back(fmt::format(
+          "Server {} runs a version before 0.5. It remembers only its last 400 events, and tells "
+          "no causes of transfers, pauses, syncs or round trips.",
+          id));
+    } else if (const Duration ahead = *life->date_ahead; abs(ahead) > std::chrono::seconds(1)) {
+      lines.push_back(
+          fmt::format("The clock of server {} is {:.1f} s {} this machine's. The dates here are "
+                      "this machine's; "
+                      "those in its log are its own.",
+                      id, std::chrono::duration<double>(abs(ahead)).count(),
+                      ahead > Duration::zero() ? "ahead of" : "behind"));
+    }
+  }
+  return lines;
+}
+
+std::vector<std::string> failed_attempts_of(const Testimonies& testimonies) {
+  Sentences lines;
+  for (const Testimony& life : testimonies.lives) {
+    raft::Term led = 0;
+    const ObservedEvent* departure = nullptr;
+    const ObservedEvent* last = nullptr;
+    std::uint64_t count = 0;
+    for (const ObservedEvent& event : life.told.events) {
+      if (departure == nullptr && event.gives_up_leader()) departure = &event;
+      if (!event.finds_leader()) continue;
+      if (std::exchange(led, event.term) == event.term && departure != nullptr) {
+        ++count;
+        last = departure;
+      }
+      departure = nullptr;
+    }
+    if (last == nullptr) continue;
+    lines.push_back(fmt::format("Server {} missed its leader, and found it again: {}, last at {}.",
+                                life.server(), so_many(count, "time", "times"),
+                                testimonies.date_of(last->at)));
+  }
+  return lines;
+}
+
+}  // namespace coracle::service_detail

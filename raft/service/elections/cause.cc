@@ -1,0 +1,255 @@
+// Why a leader no longer leads. Only what led to the election counts: a server that was cut off or
+// paused meanwhile may have seen the same leader fail later, in another way.
+#include <algorithm>
+#include <chrono>
+
+#include <coracle/raft/peers/pauses.h>
+#include <coracle/raft/service/elections/account.h>
+
+namespace coracle::service_detail {
+namespace {
+
+using raft::EventKind;
+using raft::StepDown;
+using std::chrono::microseconds;
+
+bool departs_by(const Stretch& stretch, EventKind kind) {
+  return stretch.departure != nullptr && stretch.departure->is(kind);
+}
+
+// Returns    for how long it had no contact with the leader, or as that leader with a majority.
+Duration without_contact(const Stretch& stretch) {
+  const ObservedEvent& departure = *stretch.departure;
+  return microseconds(departure.at - departure.since.value_or(departure.at));
+}
+
+bool has_missed_leader(const Stretch& stretch) {
+  return departs_by(stretch, EventKind::began_pre_vote) ||
+         departs_by(stretch, EventKind::became_candidate) ||
+         (departs_by(stretch, EventKind::adopted_term) &&
+          without_contact(stretch) >= stretch.life->told.timing.timeout_min);
+}
+
+// Returns    the event by which it has learned of a term after that of the old leader.
+const ObservedEvent* first_adoption(const Stretch& stretch) {
+  const auto found = std::ranges::find_if(
+      stretch.events, [](const ObservedEvent& event) { return event.is(EventKind::adopted_term); });
+  return found == stretch.events.end() ? nullptr : &*found;
+}
+
+class Inquiry {
+ public:
+  explicit Inquiry(const Account& account) : account_(account) {
+    for (const Stretch& stretch : account.stretches) {
+      if (departs_by(stretch, EventKind::stepped_down)) leader_ = &stretch;
+    }
+  }
+
+  [[nodiscard]] Finding find() const {
+    for (const auto look :
+         {&Inquiry::transfer, &Inquiry::own_step_down, &Inquiry::end_of_process, &Inquiry::deposed,
+          &Inquiry::as_followers_saw_it, &Inquiry::beginning}) {
+      const Finding found = (this->*look)();
+      if (found.cause != Cause::unknown) return found;
+    }
+    return {};
+  }
+
+ private:
+  // The new leader and its voters; while there is none, all servers.
+  [[nodiscard]] bool has_elected(const Stretch& stretch) const {
+    if (account_.after.term == 0 || stretch.server() == account_.after.server) return true;
+    const ObservedEvent* const vote = stretch.last(EventKind::granted_vote);
+    return vote != nullptr && vote->term == account_.after.term &&
+           (vote->peer == account_.after.server || stretch.life->is_before_0_5());
+  }
+
+  [[nodiscard]] bool has_raised_term(raft::ServerId candidate) const {
+    return candidate == account_.after.server ||
+           std::ranges::any_of(account_.stretches, [&](const Stretch& stretch) {
+             const ObservedEvent* const adopted = first_adoption(stretch);
+             return adopted != nullptr && adopted->peer == candidate &&
+                    adopted->term == account_.before.term + 1;
+           });
+  }
+
+  // The successor knows the cause, and so does the old leader. Either may have forgotten it.
+  [[nodiscard]] Finding transfer() const {
+    const ObservedEvent* const begun =
+        leader_ == nullptr ? nullptr : leader_->last(EventKind::began_transfer);
+    for (const Stretch& successor : account_.stretches) {
+      if (!departs_by(successor, EventKind::accepted_transfer)) continue;
+      if (!has_raised_term(successor.server())) continue;
+      std::optional<raft::TransferCause> cause = successor.departure->cause;
+      if (!cause && begun != nullptr && begun->peer == successor.server()) cause = begun->cause;
+      return {cause ? cause_of(*cause) : Cause::transfer, successor.server(), successor.departure};
+    }
+    if (begun == nullptr || !begun->cause || !has_raised_term(begun->peer)) return {};
+    const Stretch* const successor = account_.stretch_of(begun->peer);
+    const bool has_forgotten = successor == nullptr || successor->departure == nullptr;
+    const bool was_in_contact = without_contact(*leader_) < leader_->life->told.timing.timeout_min;
+    if (!has_forgotten || !was_in_contact) return {};
+    return {cause_of(*begun->cause), begun->peer, begun};
+  }
+
+  // Returns    the old leader's pause, if it explains why followers have missed that leader: it was
+  //            long enough, began before they could time out, and the leader did not recover.
+  [[nodiscard]] const ObservedEvent* decisive_pause() const {
+    const ObservedEvent& departure = *leader_->departure;
+    const raft::Timing& timing = leader_->life->told.timing;
+    for (const ObservedEvent& pause : leader_->events) {
+      if (pause.number > departure.number) break;
+      if (pause.kind != kWasPaused || !pause.since || !departure.since) continue;
+      const Duration last_run =
+          microseconds(*pause.since) - raft::Pauses(timing.heartbeat).unnoticed_max();
+      const bool is_deposed_at_once = departure.reason == StepDown::higher_term &&
+                                      microseconds(departure.at - pause.until) < timing.timeout_max;
+      if (microseconds(pause.until) - last_run >= timing.timeout_min &&
+          last_run - microseconds(*departure.since) < timing.timeout_min &&
+          (*departure.since <= pause.until || is_deposed_at_once))
+        return &pause;
+    }
+    return nullptr;
+  }
+
+  [[nodiscard]] Finding by_leader(Cause cause) const {
+    return {cause, leader_->server(), leader_->departure};
+  }
+
+  [[nodiscard]] Finding own_step_down() const {
+    if (leader_ == nullptr) return {};
+    const StepDown reason = leader_->departure->reason;
+    if (reason == StepDown::none || reason == StepDown::higher_term) return {};
+    if (reason == StepDown::stalled_disk) return by_leader(Cause::slow_disk);
+    if (reason != StepDown::no_quorum) return by_leader(Cause::stepped_down);
+    const ObservedEvent* const pause = decisive_pause();
+    if (pause != nullptr) return {Cause::paused, leader_->server(), pause};
+    return by_leader(Cause::lost_majority);
+  }
+
+  // A firewall that refuses connections makes a leader look dead, until that leader tells.
+  [[nodiscard]] Finding end_of_process() const {
+    for (const Stretch& follower : account_.stretches) {
+      if (!departs_by(follower, EventKind::lost_leader) || !has_elected(follower)) continue;
+      const Cause cause = leader_ == nullptr ? Cause::ended : Cause::lost_majority;
+      return {cause, follower.server(), follower.departure};
+    }
+    return {};
+  }
+
+  // The old leader has learned of a later term.
+  [[nodiscard]] Finding deposed() const {
+    if (leader_ == nullptr || leader_->life->is_before_0_5()) return {};
+    if (const ObservedEvent* const pause = decisive_pause())
+      return {Cause::paused, leader_->server(), pause};
+    if (without_contact(*leader_) < leader_->life->told.timing.timeout_min) {
+      const ObservedEvent* const adopted = first_adoption(*leader_);
+      const bool is_by_winner = adopted == nullptr || adopted->peer == account_.after.server;
+      return is_by_winner ? Finding() : Finding{Cause::later_term, leader_->server(), adopted};
+    }
+    Duration running = without_contact(*leader_);
+    for (const ObservedEvent& pause : leader_->events) {
+      if (pause.kind == kWasPaused && pause.number < leader_->departure->number)
+        running -= microseconds(pause.until - pause.since.value_or(pause.until));
+    }
+    const bool was_cut_off = running >= leader_->life->told.timing.timeout_min &&
+                             std::ranges::any_of(account_.stretches, [this](const Stretch& voter) {
+                               return has_elected(voter) && has_missed_leader(voter);
+                             });
+    return was_cut_off ? by_leader(Cause::lost_majority) : Finding();
+  }
+
+  // If the winner has forgotten, a pre-vote for it shows that it was not asked to take over.
+  [[nodiscard]] Finding as_followers_saw_it() const {
+    const Stretch* const winner = account_.stretch_of(account_.after.server);
+    if (winner != nullptr && winner != leader_ && winner->departure != nullptr) {
+      if (has_missed_leader(*winner)) return {Cause::silent, winner->server(), winner->departure};
+      if (!departs_by(*winner, EventKind::adopted_term) || winner->life->is_before_0_5()) return {};
+      return {Cause::later_term, winner->server(), winner->departure};
+    }
+    for (const Stretch& voter : account_.stretches) {
+      const bool is_witness =
+          account_.after.term == 0 ||
+          (has_elected(voter) && voter.last(EventKind::granted_pre_vote) != nullptr);
+      if (is_witness && has_missed_leader(voter))
+        return {Cause::silent, voter.server(), voter.departure};
+    }
+    return {};
+  }
+
+  [[nodiscard]] Finding beginning() const {
+    for (const Stretch& stretch : account_.stretches) {
+      const ObservedEvent* const won = stretch.last(EventKind::became_leader);
+      const bool has_empty_log = won != nullptr && (won->log_term == 0U || won->term == 1);
+      if (has_empty_log && account_.before.term == 0) return {Cause::first, stretch.server(), won};
+    }
+    return {account_.after.term == 1 ? Cause::first : Cause::unknown};
+  }
+
+  const Account& account_;
+  const Stretch* leader_ = nullptr;  // of the old leader, if that remembers the end of its term
+};
+
+}  // namespace
+
+Finding find_cause(const Account& account) { return Inquiry(account).find(); }
+
+Cause cause_of(raft::TransferCause cause) {
+  switch (cause) {
+    case raft::TransferCause::requested: return Cause::requested;
+    case raft::TransferCause::removal: return Cause::removal;
+    case raft::TransferCause::stopping: return Cause::shutdown;
+    case raft::TransferCause::slow_disk: return Cause::slow_disk;
+    case raft::TransferCause::slow_apply: return Cause::slow_apply;
+    case raft::TransferCause::priority: return Cause::priority;
+    case raft::TransferCause::full_disk: return Cause::full_disk;
+  }
+  return Cause::transfer;  // of a later release
+}
+
+std::string_view cause_in_page(Cause cause) {
+  using enum Cause;
+  switch (cause) {
+    case ended: return "kill";
+    case silent: return "silence";
+    case paused: return "pause";
+    case lost_majority: return "cut";
+    case shutdown: return "stop";
+    case slow_disk:
+    case full_disk:
+    case slow_apply:
+    case priority:
+    case requested:
+    case removal:
+    case transfer: return "transfer";
+    case unknown:
+    case first:
+    case later_term:
+    case stepped_down: break;
+  }
+  return "other";
+}
+
+std::string_view to_string(Cause cause) {
+  switch (cause) {
+    case Cause::unknown: break;
+    case Cause::first: return "first";
+    case Cause::ended: return "ended";
+    case Cause::silent: return "silent";
+    case Cause::paused: return "paused";
+    case Cause::lost_majority: return "lost_majority";
+    case Cause::later_term: return "later_term";
+    case Cause::stepped_down: return "stepped_down";
+    case Cause::slow_disk: return "slow_disk";
+    case Cause::full_disk: return "full_disk";
+    case Cause::slow_apply: return "slow_apply";
+    case Cause::priority: return "priority";
+    case Cause::requested: return "operator";
+    case Cause::removal: return "removal";
+    case Cause::shutdown: return "shutdown";
+    case Cause::transfer: return "transfer";
+  }
+  return "unknown";
+}
+
+}  // namespace coracle::service_detail

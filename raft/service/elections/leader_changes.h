@@ -1,0 +1,54 @@
+// Causes the leader changes of a measurement, and undoes them.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <coracle/raft/service/elections/measurement.h>
+
+namespace coracle::service_detail {
+
+class LeaderChanges {
+ public:
+  // The prober keeps the testimonies and the probes of `measurement` up to date, and sends its next
+  // probes to another server after `avoid`.
+  //   Borrows    `plan` and `measurement` for its own life.
+  LeaderChanges(const MeasurePlan& plan, Measurement& measurement,
+                const std::vector<net::HostPort>& servers,
+                std::function<void(raft::ServerId)> avoid)
+      : plan_(plan),
+        measurement_(measurement),
+        client_(servers, plan.client),
+        avoid_(std::move(avoid)) {}
+
+  //   Throws     Error if the cluster is too small for the plan, or a voter could not be silenced.
+  void demand_possible() const;
+
+  // Causes one change after the other, each only once all voters are healthy.
+  //   Throws     Error if they are not within the plan's timeout, or if no other leader comes.
+  //   Canceled   ends a silence, and throws.
+  [[nodiscard]] Task<> cause_all();
+
+  // Has the server lead again that led before the first change, and notes what that means.
+  [[nodiscard]] Task<> transfer_back();
+
+ private:
+  [[nodiscard]] const Observation* leader() const;
+  [[nodiscard]] std::vector<raft::ServerId> voters() const;
+  [[nodiscard]] std::string illness(std::int64_t since, raft::LogIndex committed) const;
+  [[nodiscard]] Task<raft::ServerId> await_health();
+  [[nodiscard]] Task<> silence(raft::ServerId leader);
+  [[nodiscard]] Task<> await_successor(raft::Term term);
+  [[nodiscard]] Task<> speak(raft::ServerId leader, net::RpcClient& server, Duration span);
+  void note_priorities();
+
+  const MeasurePlan& plan_;
+  Measurement& measurement_;
+  raft::Client client_;
+  const std::function<void(raft::ServerId)> avoid_;
+  raft::ServerId first_leader_ = raft::kNobody;  // until the first change
+};
+
+}  // namespace coracle::service_detail

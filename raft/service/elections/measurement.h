@@ -1,0 +1,59 @@
+// Probes a running cluster, with commits that change nothing and with reads, one of each at a time.
+// Meanwhile it collects what the servers tell.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <coracle/raft/client.h>
+#include <coracle/raft/service/elections/distribution.h>
+#include <coracle/raft/service/elections/testimony.h>
+
+namespace coracle::service_detail {
+
+struct MeasurePlan {
+  std::vector<net::HostPort> servers{};
+  raft::ClientOptions client{};  // `timeout` limits each wait for a leader, or for healthy voters
+  Duration duration = std::chrono::seconds(30);
+  Duration interval = std::chrono::milliseconds(10);
+  // The leader changes to cause after `duration`, while the probes go on.
+  std::uint64_t transfers = 0;
+  std::uint64_t silences = 0;
+  std::function<void(const std::string& line)> on_progress = [](const std::string&) {};
+};
+
+// A commit, from the first attempt to the answer, as microseconds_now().
+struct Probe {
+  std::int64_t began = 0;
+  std::int64_t ended = 0;
+  bool is_answered = true;  // if not, the measurement has ended first
+
+  [[nodiscard]] Duration took() const { return std::chrono::microseconds(ended - began); }
+};
+
+struct Measurement {
+  Testimonies testimonies;
+  std::vector<Probe> probes;  // all of them, in order
+  // These leave out the time of the leader changes in the plan.
+  Distribution commits;
+  Distribution reads;
+  std::map<std::pair<raft::ServerId, raft::ServerId>, Distribution> round_trips;  // from a leader
+  std::map<raft::ServerId, Distribution> syncs;
+  std::vector<std::string> notes;  // what the leader changes have left behind
+
+  // Returns    from which time on a commit counts as a pause, even without an election.
+  [[nodiscard]] Duration pause_min() const;
+};
+
+// Carries out the plan. `result` has what was measured until then, however this ends.
+//   Throws     Error if no server answers, no leader commits the first probe, a probe is refused,
+//              or a leader change cannot be caused safely (leader_changes.h).
+//   Canceled   undoes its faults, and throws.
+//   Borrows    both until it returns.
+[[nodiscard]] Task<> measure(const MeasurePlan& plan, Measurement& result);
+
+}  // namespace coracle::service_detail

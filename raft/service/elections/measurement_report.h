@@ -1,0 +1,56 @@
+// A measurement as a table, as JSON, and as a page.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <coracle/raft/service/elections/account.h>
+#include <coracle/raft/service/elections/measurement.h>
+#include <coracle/raft/service/elections/timeout_advice.h>
+
+namespace coracle::service_detail {
+
+class MeasurementReport {
+ public:
+  // The longest commit around a leader change, or any commit from Measurement::pause_min() on.
+  struct Pause {
+    Probe probe{};
+    std::vector<Account> elections{};
+  };
+
+  //   Borrows    both for its own life.
+  //   Requires   at least one probe.
+  MeasurementReport(const MeasurePlan& plan, const Measurement& measurement);
+
+  [[nodiscard]] const std::vector<Pause>& pauses() const { return pauses_; }
+  // Returns    the longest time for which any commit has waited.
+  [[nodiscard]] Duration longest_wait() const;
+
+  [[nodiscard]] std::string text() const;
+  [[nodiscard]] std::string json() const;
+  [[nodiscard]] std::string page() const;
+
+ private:
+  struct Row {
+    std::string name;
+    Distribution times;
+  };
+
+  void find_pauses();
+  void make_rows();
+  [[nodiscard]] std::optional<Speeds> speeds() const;
+  [[nodiscard]] std::string heading() const;
+  [[nodiscard]] std::vector<std::string> advice() const;
+  [[nodiscard]] std::vector<std::string> notes() const;
+  [[nodiscard]] const raft::Timing& timing() const {
+    return measurement_.testimonies.best_informed().told.timing;
+  }
+
+  const MeasurePlan& plan_;
+  const Measurement& measurement_;
+  std::vector<Pause> pauses_;
+  std::vector<Row> rows_;
+};
+
+}  // namespace coracle::service_detail

@@ -1,0 +1,172 @@
+#include <coracle/raft/service/elections/testimony.h>
+
+#include <algorithm>
+#include <charconv>
+#include <exception>
+#include <functional>
+#include <utility>
+
+#include <coracle/net/rpc_client.h>
+#include <coracle/runtime/error.h>
+#include <coracle/runtime/task_group.h>
+#include <coracle/runtime/timeout.h>
+#include <coracle/runtime/wall_time.h>
+
+namespace coracle::service_detail {
+namespace {
+
+using std::chrono::microseconds;
+
+struct Questioned {
+  net::HostPort address;
+  raft::ServerId expected = raft::kNobody;
+  std::optional<Observation> seen{};
+  std::int64_t clock = 0;
+  std::exception_ptr failure{};
+};
+
+// A server before 0.5 names the leader only in its sentence: "Server 2 hears server 1, and ...".
+raft::ServerId leader_named_in(const ObservedEvent& event) {
+  constexpr std::string_view kHears = " hears server ";
+  const std::string& text = event.text;
+  raft::ServerId leader = raft::kNobody;
+  if (const std::size_t at = text.find(kHears); at != text.npos)
+    std::from_chars(text.data() + at + kHears.size(), text.data() + text.size(), leader);
+  return leader;
+}
+
+Task<> observe_once(Questioned& server, const net::Encryption* encryption) {
+  net::RpcClientOptions options;
+  options.encryption = encryption;
+  net::RpcClient client = co_await net::RpcClient::connect(server.address, options);
+  const std::uint64_t from_start = 0;
+  Observation seen =
+      co_await client.call<Observation>("observe", from_start, from_start, Duration());
+  server.clock = microseconds_now() - seen.now;
+  co_await complete_cluster_id(client, seen.status);
+  server.seen = std::move(seen);
+}
+
+Task<> question_all(std::vector<Questioned>& servers, Duration timeout,
+                    const net::Encryption* encryption) {
+  const auto question = [&](Questioned& server) -> Task<> {
+    try {
+      co_await with_timeout(timeout, observe_once(server, encryption));
+    } catch (const Error&) {
+      server.failure = std::current_exception();
+    }
+  };
+  co_await task_group([&](TaskGroup& group) -> Task<> {
+    for (Questioned& server : servers) group.spawn("question", question, std::ref(server));
+    co_return;
+  });
+}
+
+void add_answers(Testimonies& all, const std::vector<Questioned>& servers) {
+  for (const Questioned& server : servers) {
+    std::string why = server.seen ? "" : describe_exception(server.failure);
+    if (server.seen && server.expected != raft::kNobody) {
+      const ServerStatus& status = server.seen->status;
+      if (status.id != server.expected || status.cluster != all.best_informed().told.status.cluster)
+        why = "another server answers there";
+    }
+    if (why.empty()) {
+      all.take(*server.seen, server.clock);
+      all.addresses.try_emplace(server.seen->status.id, server.address);
+    } else {
+      all.absent.push_back({server.expected, server.address.to_string(), std::move(why)});
+    }
+  }
+}
+
+// Adds the addresses of all members.
+//   Returns    those that have not been asked yet.
+std::vector<Questioned> other_members(Testimonies& all) {
+  std::vector<Questioned> others;
+  for (const raft::MemberInfo& member : all.best_informed().told.members) {
+    const std::optional<net::HostPort> address = net::HostPort::parse(member.address);
+    if (!address || !all.addresses.try_emplace(member.id, *address).second) continue;
+    const auto asked =
+        std::ranges::find(all.absent, address->to_string(), &Testimonies::Absent::address);
+    if (asked == all.absent.end()) {
+      others.push_back({.address = *address, .expected = member.id});
+    } else {
+      asked->server = member.id;
+    }
+  }
+  return others;
+}
+
+}  // namespace
+
+void Testimonies::take(const Observation& seen, std::int64_t clock) {
+  const auto is_same = [&seen](const Testimony& life) {
+    return life.server() == seen.status.id && life.told.life == seen.life;
+  };
+  const auto known = std::ranges::find_if(lives, is_same);
+  Testimony& life = known == lives.end() ? lives.emplace_back() : *known;
+  std::vector<ObservedEvent> events = std::move(life.told.events);
+  for (ObservedEvent event : seen.events) {
+    if (!events.empty() && event.number <= events.back().number) continue;
+    if (!seen.date) event.peer = leader_named_in(event);
+    event.at += clock;
+    event.until += clock;
+    if (event.since) *event.since += clock;
+    events.push_back(std::move(event));
+  }
+  life.told = seen;
+  life.told.events = std::move(events);
+  life.told.now += clock;
+  if (seen.date) life.date_ahead = microseconds(*seen.date - (date_of_zero + life.told.now));
+}
+
+const Testimony* Testimonies::latest_of(raft::ServerId server) const {
+  const auto found = std::find_if(lives.rbegin(), lives.rend(), [server](const Testimony& life) {
+    return life.server() == server;
+  });
+  return found == lives.rend() ? nullptr : &*found;
+}
+
+const Testimony& Testimonies::best_informed() const {
+  return *std::ranges::max_element(
+      lives, {}, [](const Testimony& life) { return life.told.status.commit_index; });
+}
+
+std::string Testimonies::date_of(std::int64_t time) const {
+  const std::string date = print_wall_time(WallTime(microseconds(date_of_zero + time)));
+  return date.substr(0, date.size() - std::string_view("999Z").size()) + "Z";
+}
+
+Task<Testimonies> ask_for_testimonies(std::vector<net::HostPort> servers, Duration timeout,
+                                      const net::Encryption* encryption) {
+  std::vector<Questioned> given;
+  given.reserve(servers.size());
+  for (const net::HostPort& address : servers) given.push_back({.address = address});
+  co_await question_all(given, timeout, encryption);
+  ServerStatuses statuses;
+  for (const Questioned& server : given)
+    statuses.push_back(server.seen ? std::optional(server.seen->status) : std::nullopt);
+  check_one_cluster(servers, statuses);
+
+  Testimonies all;
+  all.date_of_zero = wall_time_now().time_since_epoch() / microseconds(1) - microseconds_now();
+  add_answers(all, given);
+  if (all.lives.empty()) {
+    const auto is_refusal = [](const Questioned& server) {
+      try {
+        std::rethrow_exception(server.failure);
+      } catch (const net::RpcError&) {
+        return true;
+      } catch (const Error&) {
+        return false;
+      }
+    };
+    std::rethrow_exception(std::ranges::max(given, {}, is_refusal).failure);  // it says the most
+  }
+  std::vector<Questioned> others = other_members(all);
+  co_await question_all(others, timeout, encryption);
+  add_answers(all, others);
+  co_return all;
+}
+
+}  // namespace coracle::service_detail

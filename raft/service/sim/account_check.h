@@ -1,0 +1,58 @@
+// Compares the accounts that `elections` would print with what happened in a simulated cluster: no
+// account may name a false leader or a false cause.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+
+#include <coracle/raft/service/elections/account.h>
+#include <coracle/raft/sim/simulated_server.h>
+
+namespace coracle::service_detail {
+
+class AccountCheck {
+ public:
+  // A life of a server has begun or, with nullptr, has ended. The rest is called in that life.
+  //   Borrows    both until the next call for this server.
+  void watch(const raft::sim::SimulatedServer& server, const ServerObserver* observer);
+  void exchanges(raft::ServerId server, const raft::sim::Message& message);
+  void happened(raft::ServerId server, const raft::Event& event);
+  // Checks the accounts if a leader has changed, as the servers that can answer now would give
+  // them.
+  void after_pass(raft::ServerId server);
+
+  // Returns    the first false account so far, and why; empty if there is none.
+  [[nodiscard]] const std::string& failure() const { return failure_; }
+
+ private:
+  struct Life {
+    const raft::sim::SimulatedServer* server = nullptr;
+    const ServerObserver* observer = nullptr;
+    TimePoint passed{};                    // by its own clock
+    Duration running{};                    // the time between its passes, except for pauses
+    TimePoint resumed = TimePoint::min();  // the end of its last pause, by the clock of the world
+    std::map<raft::ServerId, TimePoint> heard{};    // each leader, by its own clock
+    std::map<raft::RequestId, Duration> asked{};    // as leader, by `running`
+    std::map<raft::ServerId, Duration> answered{};  // the newest of those, by each follower
+    raft::Term leads = 0;                           // the last term that it has led
+  };
+  // How the term of a leader has ended, until another one was elected.
+  struct Truth {
+    raft::ServerId leader = raft::kNobody;
+    std::set<Cause> causes{};
+  };
+
+  static void advance(Life& life);
+  void note_world(raft::Term term);
+  void note_deed(const Life& life, const raft::Event& event);
+  [[nodiscard]] bool is_cut_off(const Life& leader) const;
+  void check_all();
+
+  std::map<raft::ServerId, Life> lives_;
+  std::map<raft::Term, Truth> truths_;
+  bool is_due_ = false;
+  std::string failure_;
+};
+
+}  // namespace coracle::service_detail
