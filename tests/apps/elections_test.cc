@@ -262,6 +262,30 @@ TEST_F(Elections, ALongOutageKeepsItsCause) {
   EXPECT_TRUE(says(" started at "));
 }
 
+TEST_F(Elections, AnOutageBeginsWhenTheLastFollowerLosesTheLeader) {
+  isolate(world.follower());
+  wait(5min);
+  const std::string minute = print_wall_time(world.clients.wall_time()).substr(0, 17);
+  old->pause();
+  wait(1s);
+  EXPECT_EQ(cause(), "silent");
+  EXPECT_EQ(told.date_of(accounts.back().at).substr(0, 17), minute);
+}
+
+TEST_F(Elections, TheOldLeaderIsAWitnessIfAllOthersHaveForgotten) {
+  isolate(*old);
+  wait(200ms);
+  world.network.heal();
+  wait(10s);
+  for (sim::Host* server : world.servers) {
+    if (server != old) server->crash();
+  }
+  wait(1s);
+  ask();
+  EXPECT_EQ(accounts.at(1).finding.cause, Cause::lost_majority) << text;
+  EXPECT_FALSE(says("has restarted"));
+}
+
 TEST_F(Elections, AClusterThatHasRestartedSaysThatItHasForgotten) {
   for (sim::Host* server : world.servers) server->crash();
   for (sim::Host* server : world.servers) server->restart();
@@ -273,10 +297,23 @@ TEST_F(Elections, AClusterThatHasRestartedSaysThatItHasForgotten) {
 TEST_F(Elections, AFailedAttemptIsNoLeaderChange) {
   isolate(world.follower());
   wait(3s);
+  ask();
+  EXPECT_TRUE(says(" has known no leader since "));
   world.network.heal();
   wait(10s);
   EXPECT_EQ(cause(), "first");
   EXPECT_TRUE(says("missed its leader, and found it again: 1 time"));
+}
+
+TEST_F(Elections, NameWhatHasDelayedTheFirstCommit) {
+  old->crash();
+  ASSERT_TRUE(world.world.run_until([&] { return &world.leader() != old; }, 1s));
+  world.leader().disk().hold();
+  wait(100ms);
+  world.leader().disk().release();
+  wait(1s);
+  EXPECT_GE(ask().first_commit.value(), 100);
+  EXPECT_TRUE(says(" has waited for its disk for 10"));
 }
 
 TEST_F(Elections, DatesAreThoseOfWhoeverAsks) {
@@ -346,14 +383,14 @@ TEST_F(Elections, MeasureIsPacedAndChangesNothing) {
   world.network.link(*old, world.follower(), slow);
   plan.servers = {world.addresses.at(old_id - 1)};
   EXPECT_EQ(measure_calmly(), "");
-  EXPECT_NEAR(static_cast<double>(measured.commits.count()), 200, 2);
-  EXPECT_NEAR(static_cast<double>(measured.reads.count()), 200, 2);
+  EXPECT_NEAR(static_cast<double>(measured.commits.count()), 225, 2);
+  EXPECT_NEAR(static_cast<double>(measured.reads.count()), 225, 2);
   EXPECT_NEAR(measured.round_trips.at({old_id, far}).quantile(0.5), 40, 1);
-  EXPECT_NEAR(static_cast<double>(measured.syncs.at(old_id).count()), 200, 20);
+  EXPECT_NEAR(static_cast<double>(measured.syncs.at(old_id).count()), 225, 20);
   EXPECT_TRUE(says("Writes did not pause."));
   EXPECT_TRUE(says("apply() and database are not included"));
   EXPECT_EQ(json["setting_fits"], false);
-  EXPECT_EQ(json["shortest_setting"]["flags"], "--election-timeout 500ms-1s --heartbeat 100ms");
+  EXPECT_EQ(json["recommended_setting"]["flags"], "--election-timeout 500ms-1s --heartbeat 100ms");
   EXPECT_NE(page.find("\"name\":\"linearizable read\""), page.npos);
   EXPECT_EQ(&world.leader(), old);
   EXPECT_GE(ask().stretches.front().life->told.status.commit_index, 200U);
@@ -385,8 +422,28 @@ TEST_F(Elections, MeasureReportsEachPauseWithItsElection) {
   EXPECT_LT(pauses[1].probe.took(), 10ms);
   EXPECT_EQ(json["setting_fits"], true) << "the heartbeats to a paused server count once";
   EXPECT_FALSE(json.dump().find("waited for its disk") != std::string::npos) << json;
-  EXPECT_TRUE(pauses[2].elections.empty());
+  EXPECT_TRUE(says("no election: sync on 1 took "));
+  EXPECT_TRUE(says("Leaders that did not run have caused 1 of the pauses."));
+  EXPECT_TRUE(says("--quick-failover does not fit"));
   EXPECT_NEAR(in_milliseconds(pauses[2].probe.took()), 95, 10);
+}
+
+TEST_F(Elections, MeasureGivesNoAdviceFromAFewProbes) {
+  plan.duration = 0s;
+  plan.interval = 100ms;
+  EXPECT_EQ(measure_calmly(), "");
+  EXPECT_TRUE(json["setting_fits"].is_null()) << text;
+}
+
+TEST_F(Elections, MeasureAdvisesAgainstQuickFailoverAfterAStallOfAllServers) {
+  measure_while([&]() -> Task<> {
+    co_await sleep_for(500ms);
+    for (sim::Host* server : world.servers) server->pause();
+    co_await sleep_for(100ms);
+    for (sim::Host* server : world.servers) server->resume();
+    co_await sleep_for(10min);
+  });
+  EXPECT_TRUE(says("--quick-failover does not fit"));
 }
 
 TEST_F(Elections, MeasureReportsAPauseThatHasNotEnded) {
@@ -424,6 +481,52 @@ TEST_F(Elections, MeasureCausesNothingWhileAVoterIsIll) {
   ill.pause();
   EXPECT_NE(measure_calmly().find(" does not answer"), std::string::npos);
   EXPECT_EQ(&world.leader(), old);
+}
+
+TEST_F(Elections, MeasureDoesNotTransferBackToAServerThatHasFallenIll) {
+  plan.transfers = 2;
+  const std::string failure = measure_while([&]() -> Task<> {
+    while (&world.leader() == old) co_await sleep_for(1ms);
+    co_await call(old_id, "stall", false, true);
+    co_await write_for(10min);
+  });
+  EXPECT_NE(failure.find(" is behind"), std::string::npos);
+  EXPECT_NE(&world.leader(), old);
+  EXPECT_TRUE(says("Leadership was not transferred back"));
+}
+
+TEST_F(Elections, MeasureTakesFullDisksForAPause) {
+  plan.duration = 20s;
+  plan.interval = 100ms;
+  const std::string failure = measure_while([&]() -> Task<> {
+    co_await sleep_for(1s);
+    for (sim::Host* server : world.servers) server->disk().set_capacity(1);
+    MapClient client(world.addresses);
+    const std::string large(900'000, 'x');
+    try {
+      for (int i = 0; i < 100; ++i) co_await client.put("x", large);
+    } catch (const net::RpcError& refusal) {
+      EXPECT_EQ(refusal.fault().code, raft::kDiskFull);
+    }
+    co_await sleep_for(5s);
+    for (sim::Host* server : world.servers) server->disk().set_capacity(std::nullopt);
+    co_await sleep_for(10min);
+  });
+  EXPECT_EQ(failure, "");
+  EXPECT_GT(measured.longest_wait, 4s) << text;
+}
+
+TEST_F(Elections, ALongMeasurementKeepsOnlyTheProbesThatItNeeds) {
+  plan.duration = 2min;
+  measure_while([&]() -> Task<> {
+    co_await sleep_for(5s);
+    old->signal(SIGTERM);
+    co_await sleep_for(10min);
+  });
+  EXPECT_GT(measured.commits.count(), 11'000U);
+  EXPECT_LT(measured.probes.size(), 2100U);
+  ASSERT_EQ(pauses.size(), 1U);
+  EXPECT_EQ(json["pauses"][0]["elections"][0]["cause"], "shutdown");
 }
 
 TEST_F(ElectionsWithOptions, MeasureSilencesOnlyIfAllVotersAreBreakable) {
@@ -476,7 +579,7 @@ TEST_F(Elections, ASilenceEndsByItselfIfMeasureIsKilled) {
 
 TEST(TimeoutAdvice, FollowsTheManual) {
   const auto advice = [](Duration round_trip, Duration sync, Duration slowest = {}) {
-    return flags_for(shortest_that_fits({round_trip, sync, slowest}));
+    return flags_for(recommended_for({round_trip, sync, slowest}));
   };
   EXPECT_EQ(advice(1ms, 8ms), "--quick-failover");
   EXPECT_EQ(advice(1ms, 1ms, 30ms), "--election-timeout 150ms-300ms --heartbeat 50ms");

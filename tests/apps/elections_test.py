@@ -280,11 +280,11 @@ class RealServers(unittest.TestCase):
                                "--max-pause", "100ms", "--html", page)
         printed, said = limited.communicate(timeout=PATIENCE)
         self.assertEqual(limited.returncode, 2, said)
-        self.assertIn("pause: leader silent", [row["name"] for row in json.loads(printed)["times"]])
+        self.assertIn("pause: lost majority", [row["name"] for row in json.loads(printed)["times"]])
         self.assertIn('"measured":', page.read_text("utf-8"))
 
         interrupted = self.measure(machines, "--duration", "200ms", "--silences", 100)
-        while "falls silent" not in interrupted.stderr.readline():
+        while "silencing" not in interrupted.stderr.readline():
             self.assertIsNone(interrupted.poll())
         interrupted.send_signal(signal.SIGINT)
         printed, _ = interrupted.communicate(timeout=PATIENCE)

@@ -26,9 +26,9 @@ Task<> report_on(const MeasureFlags& flags, const Measurement& measurement, int&
   if (measurement.probes.empty()) co_return;
   const MeasurementReport report(flags.plan, measurement);
   co_await flags.files.write(report.text(), report.json(), report.page());
-  if (!flags.pause_max || report.longest_wait() <= *flags.pause_max) co_return;
+  if (!flags.pause_max || measurement.longest_wait <= *flags.pause_max) co_return;
   fmt::print(stderr, "{}: a commit waited {} ms, longer than --max-pause {}\n", program_name(),
-             print_milliseconds(in_milliseconds(report.longest_wait())),
+             print_milliseconds(in_milliseconds(measurement.longest_wait)),
              print_duration(*flags.pause_max));
   status = kOverLimit;
 }
@@ -65,12 +65,12 @@ void add_measure(Flags& program) {
   command
       .add("--transfers", flags->plan.transfers,
            "Afterwards causes so many leader changes by transfers, and probes meanwhile")
-      .between(0, 100'000);
+      .between(0, 1000);
   command
       .add(
           "--silences", flags->plan.silences,
           "The same by silencing the leader; only on test clusters, whose servers have --breakable")
-      .between(0, 100'000);
+      .between(0, 1000);
   command.add("--max-pause", flags->pause_max, "Exits with 2 if a commit has waited longer");
   flags->files.add_to(command, "Writes a page with the distributions and the elections");
   command.explain(

@@ -13,6 +13,8 @@ void ResultFiles::add_to(Flags& command, const std::string& html_help) {
 }
 
 Task<> ResultFiles::demand_folders() const {
+  if (html_ == "-" || (html_ == json_ && !html_.empty()))
+    throw FlagError("--html", "needs a file of its own");
   co_await demand_folder_of(json_);
   co_await demand_folder_of(html_);
 }

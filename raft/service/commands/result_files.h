@@ -13,7 +13,7 @@ class ResultFiles {
   //   Borrows    this object until `command` has been parsed.
   void add_to(Flags& command, const std::string& html_help);
 
-  //   Throws     Error if a file could not be written at the end.
+  //   Throws     FlagError or Error if a file could not be written at the end.
   [[nodiscard]] Task<> demand_folders() const;
   // Prints the text, unless the JSON takes its place, and writes the files that were asked for.
   [[nodiscard]] Task<> write(std::string text, std::string json, std::string html) const;

@@ -64,25 +64,32 @@ Stretch stretch_between(const Testimony& life, raft::Term before, raft::Term aft
 }
 
 // Returns    false if no server has an event from which the time follows.
-bool find_time(Account& account) {
+bool date_election(Account& account) {
   std::optional<std::pair<int, std::int64_t>> best;  // by how close it is, and then the earliest
   for (const Stretch& stretch : account.stretches) {
-    const ObservedEvent* event = stretch.departure;
-    int distance = 0;
-    if (account.after.term != 0) {
-      const bool has_met = !stretch.events.empty() && stretch.events.back().finds_leader();
-      event = has_met ? &stretch.events.back() : nullptr;
-      const ObservedEvent* const vote = stretch.last(EventKind::granted_vote);
-      distance = vote != nullptr && vote->term == account.after.term ? 1 : 2;
-      if (has_met && event->is(EventKind::became_leader)) distance = 0;
-    }
-    if (event != nullptr && (!best || std::pair(distance, event->at) < *best))
-      best = {distance, event->at};
+    if (stretch.events.empty() || !stretch.events.back().finds_leader()) continue;
+    const ObservedEvent& found = stretch.events.back();
+    const ObservedEvent* const vote = stretch.last(EventKind::granted_vote);
+    const bool has_voted = vote != nullptr && vote->term == account.after.term;
+    const std::pair own(found.is(EventKind::became_leader) ? 0 : has_voted ? 1 : 2, found.at);
+    best = std::min(best.value_or(own), own);
   }
   if (!best) return false;
   account.at = best->second;
   account.is_dated = best->first < 2;
   return true;
+}
+
+// A server that was cut off may have given up the leader hours before the others.
+//   Returns    false if no server remembers that leader.
+bool date_outage(Account& account) {
+  std::optional<std::int64_t> latest;
+  for (const Stretch& stretch : account.stretches) {
+    if (stretch.departure == nullptr) continue;
+    latest = std::max(latest.value_or(stretch.departure->at), stretch.departure->at);
+  }
+  account.at = account.finding.proof != nullptr ? account.finding.proof->at : latest.value_or(0);
+  return latest.has_value();
 }
 
 // Only the winner's clock has seen it all. So it stands for the whole cluster here.
@@ -99,16 +106,18 @@ void time_the_winner(Account& account) {
   LeaderGaps gaps;
   gaps.add(id);
   gaps.leads(id, account.before.term, 0);
-  gaps.misses_leader(id, cause_in_page(account.finding.cause), page_time(began));
+  gaps.misses_leader(id, cause_in_page(account.finding), page_time(began));
   for (const ObservedEvent& event : winner->events)
     gaps.happened(id, event.kind, event.term, page_time(event.at));
   account.gap = gaps.take();
   if (!account.gap) return;
   account.gap->lost = account.before.server;
-  for (const ObservedEvent& event : winner->life->told.events) {
-    if (event.kind == kFirstCommit && event.term == account.after.term)
-      account.first_commit = page_time(event.at - account.at);
-  }
+  const auto term = std::ranges::equal_range(winner->life->told.events, account.after.term, {},
+                                             &ObservedEvent::term);
+  const auto first = std::ranges::find(term, kFirstCommit, &ObservedEvent::kind);
+  if (first == term.end()) return;
+  account.first_commit = page_time(first->at - account.at);
+  account.until_first_commit = {&winner->events.back() + 1, &*first};
 }
 
 bool has_leader_now(const Testimonies& testimonies) {
@@ -149,8 +158,8 @@ std::vector<Account> accounts_of(const Testimonies& testimonies) {
       if (!stretch.events.empty() || stretch.departure != nullptr)
         account.stretches.push_back(stretch);
     }
-    if (!find_time(account)) continue;
     account.finding = find_cause(account);
+    if (!(account.after.term == 0 ? date_outage(account) : date_election(account))) continue;
     time_the_winner(account);
     accounts.push_back(std::move(account));
   }

@@ -33,8 +33,6 @@ enum class Cause : std::uint8_t {
   transfer,  // a leader before 0.5 has not told why
 };
 [[nodiscard]] std::string_view to_string(Cause cause);
-// Returns    its name in the web UI's record `gap`.
-[[nodiscard]] std::string_view cause_in_page(Cause cause);
 [[nodiscard]] Cause cause_of(raft::TransferCause cause);
 
 // A term, and its leader; kNobody if no server has named it.
@@ -62,6 +60,9 @@ struct Finding {
   const ObservedEvent* proof = nullptr;
 };
 
+// Returns    the name of its cause in the web UI's record `gap`.
+[[nodiscard]] std::string_view cause_in_page(const Finding& finding);
+
 struct Account {
   LedTerm before{};      // term 0: no server remembers one
   LedTerm after{};       // term 0: there is no leader yet
@@ -72,6 +73,7 @@ struct Account {
   // By the clock of the new leader: until it was elected, and from then until its first commit.
   std::optional<LeaderGap> gap{};
   std::optional<double> first_commit{};  // milliseconds
+  std::span<const ObservedEvent> until_first_commit{};
 
   // Returns    the stretch of a server, preferably one with a departure; nullptr if it has none.
   [[nodiscard]] const Stretch* stretch_of(raft::ServerId server) const;

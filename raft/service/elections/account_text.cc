@@ -102,7 +102,7 @@ Sentences refusals_of(const Account& account) {
       std::uint64_t& count =
           times[fmt::format("Server {} refused server {} its {}: {}.", voter, candidate,
                             is_pre_vote ? "pre-vote" : "vote", to_string(event.refusal))];
-      count = std::max(count, event.times);
+      count = std::max(count, is_own ? 1 : event.times);  // a voter also counts earlier attempts
     }
   }
   Sentences lines;
@@ -132,7 +132,10 @@ Sentences time_of(const Account& account) {
     if (milliseconds >= 0.05) parts.push_back(words + " " + print_milliseconds(milliseconds));
   }
   const double sum = account.gap->won + account.first_commit.value_or(0);
-  return {fmt::format("{} ms: {}.", print_milliseconds(sum), fmt::join(parts, ", "))};
+  const ObservedEvent& departure = *account.stretch_of(account.after.server)->departure;
+  const bool lacks_timeout = !departure.since && departure.is(EventKind::began_pre_vote);
+  return {fmt::format("{} ms{}: {}.", print_milliseconds(sum),
+                      lacks_timeout ? " after its election timeout" : "", fmt::join(parts, ", "))};
 }
 
 Sentences noticed_in(const Account& account, const Testimonies& testimonies) {
@@ -157,6 +160,9 @@ Sentences noticed_in(const Account& account, const Testimonies& testimonies) {
         lines.push_back(own_words(event));
     }
   }
+  for (const ObservedEvent& event : account.until_first_commit) {
+    if (event.kind == kWasPaused || event.kind == kSlowWrite) lines.push_back(own_words(event));
+  }
   return lines;
 }
 
@@ -171,7 +177,8 @@ std::string why_it_cannot_tell(ServerId id, raft::Term term, const Testimonies& 
   const std::vector<ObservedEvent>& events = life->told.events;
   if (life->told.status.term == term && life->told.status.role == "leader")
     return server + " has not told yet.";
-  const bool has_restarted = !events.empty() && events.front().is(EventKind::started);
+  const bool has_restarted =
+      !events.empty() && events.front().is(EventKind::started) && events.front().term >= term;
   return server + (has_restarted ? " has restarted, and forgotten." : " no longer remembers.");
 }
 
@@ -181,9 +188,11 @@ Sentences unknown_in(const Account& account, const Testimonies& testimonies) {
   const Stretch* const leader = leaders_own(account);
   const bool is_open = cause == Cause::silent || cause == Cause::ended ||
                        cause == Cause::transfer || cause == Cause::unknown;
-  if (cause == Cause::silent && leader != nullptr && !leader->life->is_before_0_5()) {
-    lines.emplace_back(
-        "The old leader noticed no fault: messages were late, or followers stalled.");
+  if (is_open && leader != nullptr && !leader->life->is_before_0_5()) {
+    lines.push_back(fmt::format(
+        "Server {} noticed no fault that explains this: it had reached a majority {} before it "
+        "stepped down.",
+        leader->server(), span_of(leader->departure->since.value_or(0), leader->departure->at)));
   } else if (is_open && account.before.term != 0) {
     std::string line = why_it_cannot_tell(account.before.server, account.before.term, testimonies);
     if (cause == Cause::silent)
@@ -211,6 +220,25 @@ std::vector<std::pair<std::string_view, Sentences>> lines_of(const Account& acco
           {"unknown", unknown_in(account, testimonies)}};
 }
 
+// Returns    what is wrong with the server now; empty if nothing is, or only for a moment.
+std::string trouble_of(const Testimony& life, const Testimonies& testimonies) {
+  const Observation& told = life.told;
+  if (!testimonies.is_current(life))
+    return "has not answered since " + testimonies.date_of(told.now);
+  if (!told.status.awaited_members.empty())
+    return "belongs to a new cluster, which waits for the members " +
+           raft::print_ids(told.status.awaited_members);
+  if (told.status.leader != raft::kNobody || told.events.empty()) return {};
+  const auto known = std::find_if(told.events.rbegin(), told.events.rend(),
+                                  std::mem_fn(&ObservedEvent::finds_leader));
+  const auto since = known == told.events.rend()
+                         ? told.events.begin()
+                         : std::find_if(known.base(), told.events.end(),
+                                        std::mem_fn(&ObservedEvent::gives_up_leader));
+  if (since == told.events.end() || told.now - since->at < 1'000'000) return {};
+  return "has known no leader since " + testimonies.date_of(since->at);
+}
+
 std::string why_without_transfer(const Account& account) {
   const auto [cause, witness, proof] = account.finding;
   const std::string leader = server_called(account.before.server);
@@ -234,8 +262,8 @@ std::string why_without_transfer(const Account& account) {
           "{} ran, but reached no majority {}: it was cut off, or the others were down.", leader,
           for_how_long(*proof));
     case Cause::later_term:
-      return fmt::format("{} still had its followers, but server {} learned of term {} from {}.",
-                         leader, witness, proof->term, server_called(proof->peer));
+      return fmt::format("{} still reached a majority, but learned of term {} from {}.", leader,
+                         proof->term, server_called(proof->peer));
     case Cause::slow_disk:
     case Cause::stepped_down: return own_words(*proof);
     default: return "No server that answers remembers why.";
@@ -327,6 +355,8 @@ std::vector<std::string> caveats_of(const Testimonies& testimonies) {
   for (const auto& [id, address] : testimonies.addresses) {
     const Testimony* const life = testimonies.latest_of(id);
     if (life == nullptr) continue;
+    if (const std::string trouble = trouble_of(*life, testimonies); !trouble.empty())
+      lines.push_back(fmt::format("Server {} {}.", id, trouble));
     if (life->is_before_0_5()) {
       lines.push_back(fmt::format(
           "Server {} runs a version before 0.5. It remembers only its last 400 events, and tells "
@@ -361,9 +391,10 @@ std::vector<std::string> failed_attempts_of(const Testimonies& testimonies) {
       departure = nullptr;
     }
     if (last == nullptr) continue;
-    lines.push_back(fmt::format("Server {} missed its leader, and found it again: {}, last at {}.",
-                                life.server(), so_many(count, "time", "times"),
-                                testimonies.date_of(last->at)));
+    lines.push_back(
+        fmt::format("Server {} missed its leader, and found it again: {}{}, last at {}.",
+                    life.server(), count < ServerHistory::kAttemptsKept ? "" : "at least ",
+                    so_many(count, "time", "times"), testimonies.date_of(last->at)));
   }
   return lines;
 }

@@ -21,8 +21,9 @@ namespace coracle::service_detail {
 [[nodiscard]] std::string describe(const Account& account, const Testimonies& testimonies);
 [[nodiscard]] Json to_json(const Account& account, const Testimonies& testimonies);
 
-// Returns    a sentence for each server that does not answer, or tells less than others, or whose
-//            date is wrong.
+// Returns    a sentence for each server that does not answer, knows no leader, tells less than
+// others,
+//            or has a wrong date.
 [[nodiscard]] std::vector<std::string> caveats_of(const Testimonies& testimonies);
 // Returns    a sentence for each server that has given up its leader, and then found it again.
 [[nodiscard]] std::vector<std::string> failed_attempts_of(const Testimonies& testimonies);

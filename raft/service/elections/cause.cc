@@ -152,10 +152,14 @@ class Inquiry {
       if (pause.kind == kWasPaused && pause.number < leader_->departure->number)
         running -= microseconds(pause.until - pause.since.value_or(pause.until));
     }
-    const bool was_cut_off = running >= leader_->life->told.timing.timeout_min &&
-                             std::ranges::any_of(account_.stretches, [this](const Stretch& voter) {
-                               return has_elected(voter) && has_missed_leader(voter);
-                             });
+    bool is_confirmed = false;
+    bool is_contradicted = false;
+    for (const Stretch& voter : account_.stretches) {
+      if (&voter == leader_ || voter.departure == nullptr || !has_elected(voter)) continue;
+      (has_missed_leader(voter) ? is_confirmed : is_contradicted) = true;
+    }
+    const bool was_cut_off =
+        running >= leader_->life->told.timing.timeout_min && (is_confirmed || !is_contradicted);
     return was_cut_off ? by_leader(Cause::lost_majority) : Finding();
   }
 
@@ -163,18 +167,19 @@ class Inquiry {
   [[nodiscard]] Finding as_followers_saw_it() const {
     const Stretch* const winner = account_.stretch_of(account_.after.server);
     if (winner != nullptr && winner != leader_ && winner->departure != nullptr) {
-      if (has_missed_leader(*winner)) return {Cause::silent, winner->server(), winner->departure};
-      if (!departs_by(*winner, EventKind::adopted_term) || winner->life->is_before_0_5()) return {};
-      return {Cause::later_term, winner->server(), winner->departure};
+      if (!has_missed_leader(*winner)) return {};
+      return {Cause::silent, winner->server(), winner->departure};
     }
+    Finding found;  // by the voter that has heard the leader last
     for (const Stretch& voter : account_.stretches) {
       const bool is_witness =
           account_.after.term == 0 ||
           (has_elected(voter) && voter.last(EventKind::granted_pre_vote) != nullptr);
-      if (is_witness && has_missed_leader(voter))
-        return {Cause::silent, voter.server(), voter.departure};
+      if (is_witness && has_missed_leader(voter) &&
+          (found.proof == nullptr || voter.departure->at > found.proof->at))
+        found = {Cause::silent, voter.server(), voter.departure};
     }
-    return {};
+    return found;
   }
 
   [[nodiscard]] Finding beginning() const {
@@ -207,9 +212,10 @@ Cause cause_of(raft::TransferCause cause) {
   return Cause::transfer;  // of a later release
 }
 
-std::string_view cause_in_page(Cause cause) {
+std::string_view cause_in_page(const Finding& finding) {
   using enum Cause;
-  switch (cause) {
+  if (finding.cause == slow_disk && finding.proof->is(EventKind::stepped_down)) return "other";
+  switch (finding.cause) {
     case ended: return "kill";
     case silent: return "silence";
     case paused: return "pause";

@@ -111,9 +111,9 @@ Task<> LeaderChanges::cause_all() {
     const ServerId leads = co_await await_health();
     demand_possible();
     const bool transfers = done < plan_.transfers;
-    plan_.on_progress(fmt::format("Leader change {} of {}: server {} {}.", done + 1, all, leads,
-                                  transfers ? "hands over" : "falls silent"));
-    if (done == 0) first_leader_ = leads;
+    plan_.on_progress(fmt::format("Leader change {} of {}: {} server {}.", done + 1, all,
+                                  transfers ? "transferring from" : "silencing", leads));
+    if (done == 0) first_ = {leads, leader()->status.term};
     if (transfers) {
       const raft::Term term = leader()->status.term;
       co_await client_.transfer_leadership();
@@ -127,13 +127,13 @@ Task<> LeaderChanges::cause_all() {
 // Waits until a later term has a leader, and a probe has been committed since.
 Task<> LeaderChanges::await_successor(raft::Term term) {
   const TimePoint end = deadline_after(now(), plan_.client.timeout + plan_.interval);
-  std::optional<std::size_t> probes;
-  while (!probes || measurement_.probes.size() == *probes) {
+  std::optional<std::int64_t> elected;
+  const std::vector<Probe>& probes = measurement_.probes;
+  while (!elected || probes.empty() || probes.back().ended <= *elected) {
     if (now() >= end) throw Error(ETIMEDOUT, kCause, "(no other leader has committed a probe)");
     co_await sleep_for(kLookEvery);
     const Observation* const leads = leader();
-    if (!probes && leads != nullptr && leads->status.term > term)
-      probes = measurement_.probes.size();
+    if (!elected && leads != nullptr && leads->status.term > term) elected = microseconds_now();
   }
 }
 
@@ -148,6 +148,7 @@ Task<> LeaderChanges::silence(ServerId leader_id) {
   options.connect_timeout = options.call_timeout = plan_.client.timeout;
   const net::HostPort address = measurement_.testimonies.addresses.at(leader_id);
   net::RpcClient server = co_await net::RpcClient::connect(address, options);
+  co_await server.call<void>("speak");  // whoever may not end a silence must not begin one
   const auto be_silent = [&]() -> Task<> {
     co_await server.call<std::int64_t>("silence", span);
     co_await await_successor(term);
@@ -165,22 +166,24 @@ Task<> LeaderChanges::speak(ServerId leader_id, net::RpcClient& server, Duration
 }
 
 Task<> LeaderChanges::transfer_back() {
-  if (first_leader_ == raft::kNobody) co_return;
+  if (first_.server == raft::kNobody) co_return;
   try {
-    co_await client_.members();  // a leader that was silent must learn of its successor first
-    const ServerId leads = co_await client_.transfer_leadership(first_leader_);
-    if (leads != first_leader_)
+    co_await await_health();
+    if (leader()->status.term == first_.term) co_return;
+    const ServerId leads = co_await client_.transfer_leadership(first_.server);
+    if (leads != first_.server)
       throw Error(EAGAIN, "transfer leadership", fmt::format("(server {} leads)", leads));
     note_priorities();
   } catch (const Error& error) {
     measurement_.notes.push_back(
-        fmt::format("Server {} does not lead again: {}", first_leader_, error.what()));
+        fmt::format("Leadership was not transferred back; `transfer {}` does that: {}",
+                    first_.server, error.what()));
   }
 }
 
 void LeaderChanges::note_priorities() {
   const Testimonies& all = measurement_.testimonies;
-  const std::uint32_t own = all.latest_of(first_leader_)->told.priority;
+  const std::uint32_t own = all.latest_of(first_.server)->told.priority;
   std::vector<std::string> preferred;
   bool are_known = true;
   bool differ = false;
@@ -193,7 +196,7 @@ void LeaderChanges::note_priorities() {
   }
   std::string note = fmt::format(
       "Server {} leads again. That transfer overrides priorities until the next leader change",
-      first_leader_);
+      first_.server);
   if (!are_known) {
     note += ".";
   } else if (preferred.empty()) {

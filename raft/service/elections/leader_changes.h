@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include <coracle/raft/service/elections/account.h>
 #include <coracle/raft/service/elections/measurement.h>
 
 namespace coracle::service_detail {
@@ -31,7 +32,8 @@ class LeaderChanges {
   //   Canceled   ends a silence, and throws.
   [[nodiscard]] Task<> cause_all();
 
-  // Has the server lead again that led before the first change, and notes what that means.
+  // Has the server lead again that led before the first change, if all voters are healthy, and
+  // notes what that means.
   [[nodiscard]] Task<> transfer_back();
 
  private:
@@ -48,7 +50,7 @@ class LeaderChanges {
   Measurement& measurement_;
   raft::Client client_;
   const std::function<void(raft::ServerId)> avoid_;
-  raft::ServerId first_leader_ = raft::kNobody;  // until the first change
+  LedTerm first_;  // before the first change
 };
 
 }  // namespace coracle::service_detail

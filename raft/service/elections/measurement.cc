@@ -3,11 +3,13 @@
 #include <spdlog/fmt/fmt.h>
 
 #include <algorithm>
+#include <set>
 
 #include <coracle/raft/client/dispatcher.h>
 #include <coracle/raft/service/elections/account_text.h>
 #include <coracle/raft/service/elections/leader_changes.h>
 #include <coracle/raft/service/view/live_view.h>
+#include <coracle/runtime/combinators.h>
 #include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/shielded.h>
 #include <coracle/runtime/sleep.h>
@@ -20,6 +22,7 @@ using raft::ServerId;
 
 constexpr Duration kProgressEvery = 5s;
 constexpr Duration kSilentAfter = 1s;
+constexpr Duration kProbesKeptFor = 10s;
 constexpr Duration kLastAnswers = 250ms;  // for the servers to tell what has just happened
 
 // Closes session 0, which never exists. That is known only once the entry is committed and applied.
@@ -36,6 +39,8 @@ class EmptyCommit final : public raft::client_detail::Call {
         co_return;
       } catch (const net::RpcError& refusal) {
         if (refusal.fault().code == raft::kSessionExpired) co_return;
+        if (refusal.fault().code == raft::kDiskFull)  // writes pause, until another server leads
+          throw net::RpcError(net::kFailed, refusal.fault().text);
         if (refusal.fault().code != raft::kOutcomeUnknown || is_retry) throw;
       }
       const raft::LeaderInfo info = co_await raft::ask_who_leads(server, std::nullopt);
@@ -76,25 +81,36 @@ class Prober {
       : plan_(plan),
         result_(result),
         cluster_(result.testimonies.best_informed().told.status.cluster),
-        servers_(all_addresses(plan, result.testimonies)) {
-    for (const auto& [id, address] : result.testimonies.addresses) view_.follow(id, address);
-  }
+        servers_(all_addresses(plan, result.testimonies)) {}
 
   Task<> run() {
     changes_.demand_possible();
     // The first of each also connects.
     co_await probe_with<EmptyCommit>(writer_, deadline_after(now(), plan_.client.timeout));
     co_await probe_with<ReadBarrier>(reader_, deadline_after(now(), plan_.client.timeout));
-    co_await with_cleanup(probe(), changes_.transfer_back(), 2 * plan_.client.timeout);
+    const ScopeGuard at_end(
+        [this] { result_.testimonies.is_current_since = microseconds_now() - kSilentAfter / 1us; });
+    co_await with_cleanup(probe(), transfer_back(), Duration::max());
   }
 
  private:
+  Task<> watch() {
+    LiveView view({.follows_members = true,
+                   .encryption = plan_.client.encryption,
+                   .on_answer = std::bind_front(&Prober::take, this)});
+    for (const auto& [id, address] : result_.testimonies.addresses) view.follow(id, address);
+    co_await view.run();
+  }
+
+  Task<> transfer_back() {
+    is_calm_ = false;
+    co_await when_any(changes_.transfer_back(), watch());
+  }
+
   Task<> probe() {
     began_ = microseconds_now();
-    const ScopeGuard at_end(
-        [this] { result_.testimonies.is_current_since = microseconds_now() - kSilentAfter / 1us; });
     co_await task_group([this](TaskGroup& group) -> Task<> {
-      group.spawn("view", &LiveView::run, &view_);
+      group.spawn("watch", &Prober::watch, this);
       group.spawn("commits", &Prober::commit_all, this);
       group.spawn("reads", &Prober::read_all, this);
       const TimePoint end = deadline_after(now(), plan_.duration);
@@ -102,7 +118,7 @@ class Prober {
         co_await sleep_until(std::min(end, now() + kProgressEvery));
         show_progress();
       }
-      is_calm_ = false;
+      is_calm_ = plan_.transfers + plan_.silences == 0;
       co_await changes_.cause_all();
       co_await sleep_for(kLastAnswers);
       group.cancel();
@@ -117,6 +133,7 @@ class Prober {
         const ScopeGuard at_end([&] {
           probe.ended = microseconds_now();
           result_.probes.push_back(probe);
+          result_.longest_wait = std::max(result_.longest_wait, probe.took());
         });
         co_await probe_with<EmptyCommit>(writer_, kNever);
         probe.is_answered = true;
@@ -125,8 +142,31 @@ class Prober {
       if (is_calm_) result_.commits.add(took);
       if (is_calm_ && took >= result_.pause_min())
         plan_.on_progress("A commit took " + print_milliseconds(in_milliseconds(took)) + " ms.");
+      forget_quick_probes();
       co_await sleep_until(next);
     }
+  }
+
+  // Only old ones, since the servers must have told of any election near them.
+  void forget_quick_probes() {
+    std::vector<Probe>& probes = result_.probes;
+    const std::int64_t age = kProbesKeptFor / 1us;
+    const std::int64_t old = probes.back().ended - age;
+    if (probes.size() <= probes_kept_ || probes[probes_kept_].ended > old - age) return;
+    const Duration slow = result_.testimonies.best_informed().told.timing.heartbeat;
+    const std::int64_t near = 2 * plan_.interval / 1us + 100'000;
+    const auto is_needless = [&](const Probe& probe) {
+      const auto election = elections_.lower_bound(probe.began - near);
+      return probe.took() < slow &&
+             (election == elections_.end() || *election > probe.ended + near);
+    };
+    const auto first = probes.begin() + static_cast<std::ptrdiff_t>(probes_kept_);
+    const auto recent = std::ranges::upper_bound(first, probes.end(), old, {}, &Probe::ended);
+    const auto kept = probes.erase(std::remove_if(first, recent, is_needless), recent);
+    probes_kept_ = static_cast<std::size_t>(kept - probes.begin());
+    auto& delays = result_.delays;
+    const std::int64_t calm_since = std::min(std::prev(kept)->ended + age, kept->began);
+    delays.erase(delays.lower_bound(calm_since), delays.lower_bound(kept->began));
   }
 
   // With a client of its own: a read that waits for a leader must not hide a pause in writes.
@@ -144,20 +184,27 @@ class Prober {
     const bool is_foreign = seen.status.cluster != 0 && seen.status.cluster != cluster_;
     if (seen.life == 0 || seen.status.id != server || is_foreign) return;
     result_.testimonies.take(seen, clock);
+    for (const ObservedEvent& event : seen.events) {
+      if (event.finds_leader()) elections_.insert(event.at + clock);
+    }
     for (const raft::MemberInfo& member : seen.members) {
       if (const auto address = net::HostPort::parse(member.address))
         result_.testimonies.addresses.try_emplace(member.id, *address);
     }
     // Each answer has the times of the last second.
     const std::int64_t counted = std::exchange(counted_[{server, seen.life}], seen.now);
-    const auto add = [&](const ObservedTimes& times, auto& distributions, const auto& key) {
+    const Duration delay_min = result_.pause_min() / 2;
+    const auto add = [&](const ObservedTimes& times, Distribution& all, const std::string& name) {
       for (const auto& [ended, took] : times) {
-        if (is_calm_ && ended > counted && ended + clock > began_) distributions[key].add(took);
+        if (ended <= counted || ended + clock <= began_) continue;
+        if (is_calm_) all.add(took);
+        if (took >= delay_min) result_.delays.emplace(ended + clock, std::pair(name, took));
       }
     };
-    add(seen.writes, result_.syncs, server);
+    add(seen.writes, result_.syncs[server], sync_name(server));
     for (const ObservedLink& link : seen.links)
-      add(link.round_trips, result_.round_trips, std::pair(server, link.peer));
+      add(link.round_trips, result_.round_trips[{server, link.peer}],
+          round_trip_name(server, link.peer));
   }
 
   void avoid(ServerId server) {
@@ -181,16 +228,21 @@ class Prober {
   const std::vector<net::HostPort> servers_;
   raft::client_detail::Dispatcher writer_{servers_, plan_.client};
   raft::client_detail::Dispatcher reader_{servers_, plan_.client};
-  LiveView view_{{.follows_members = true,
-                  .encryption = plan_.client.encryption,
-                  .on_answer = std::bind_front(&Prober::take, this)}};
   LeaderChanges changes_{plan_, result_, servers_, std::bind_front(&Prober::avoid, this)};
   std::int64_t began_ = 0;
-  bool is_calm_ = true;  // no leader change has been caused yet
+  std::set<std::int64_t> elections_;  // when a server has found a leader
+  std::size_t probes_kept_ = 1;       // for good
+  bool is_calm_ = true;               // no leader change has been caused yet
   std::map<std::pair<ServerId, std::uint64_t>, std::int64_t> counted_;  // by life, until then
 };
 
 }  // namespace
+
+std::string round_trip_name(ServerId leader, ServerId follower) {
+  return fmt::format("round trip {}-{}", leader, follower);
+}
+
+std::string sync_name(ServerId server) { return fmt::format("sync on {}", server); }
 
 Duration Measurement::pause_min() const {
   const std::chrono::duration<double, std::milli> usual(commits.quantile(0.5));

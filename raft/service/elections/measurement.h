@@ -37,17 +37,27 @@ struct Probe {
 
 struct Measurement {
   Testimonies testimonies;
-  std::vector<Probe> probes;  // all of them, in order
+  // In order: the first, the latest, those that took a heartbeat interval or longer, and those near
+  // an election.
+  std::vector<Probe> probes;
+  Duration longest_wait{};  // of any probe
   // These leave out the time of the leader changes in the plan.
   Distribution commits;
   Distribution reads;
   std::map<std::pair<raft::ServerId, raft::ServerId>, Distribution> round_trips;  // from a leader
   std::map<raft::ServerId, Distribution> syncs;
+  // The round trips and syncs that took half of pause_min() or longer, with their names, by their
+  // end.
+  std::multimap<std::int64_t, std::pair<std::string, Duration>> delays;
   std::vector<std::string> notes;  // what the leader changes have left behind
 
   // Returns    from which time on a commit counts as a pause, even without an election.
   [[nodiscard]] Duration pause_min() const;
 };
+
+// Return     the name of a row in the report.
+[[nodiscard]] std::string round_trip_name(raft::ServerId leader, raft::ServerId follower);
+[[nodiscard]] std::string sync_name(raft::ServerId server);
 
 // Carries out the plan. `result` has what was measured until then, however this ends.
 //   Throws     Error if no server answers, no leader commits the first probe, a probe is refused,

@@ -1,6 +1,7 @@
 #include <coracle/raft/service/elections/measurement_report.h>
 
 #include <spdlog/fmt/fmt.h>
+#include <spdlog/fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
@@ -19,6 +20,7 @@ constexpr std::array<std::pair<std::string_view, double>, 4> kPercentiles{
     {{"p50", 0.5}, {"p90", 0.9}, {"p99", 0.99}, {"max", 1}}};
 // Timeouts have a margin for the tail already, and a pulled cable must not change the advice.
 constexpr double kUsualShare = 0.9;
+constexpr std::uint64_t kSamplesMin = 20;
 constexpr std::uint64_t kDotsMax = 200;  // of a row in the page
 
 Duration duration_of(double milliseconds) {
@@ -30,8 +32,9 @@ std::string printed_ms(Duration span) { return print_milliseconds(in_millisecond
 // How the followers have noticed decides how long a pause is.
 std::string_view kind_of(const MeasurementReport::Pause& pause) {
   if (pause.elections.empty()) return "no election";
-  const std::string_view cause = cause_in_page(pause.elections.front().finding.cause);
+  const std::string_view cause = cause_in_page(pause.elections.front().finding);
   if (cause == "kill") return "leader ended";
+  if (cause == "cut") return "lost majority";
   if (cause == "stop" || cause == "transfer") return "transfer";
   return cause == "other" ? "other election" : "leader silent";
 }
@@ -73,23 +76,35 @@ void MeasurementReport::find_pauses() {
   for (const Probe& probe : probes) {
     if (probe.took() >= pause_min) found[&probe];
   }
-  for (auto& [probe, elections] : found) pauses_.push_back({*probe, std::move(elections)});
+  for (auto& [probe, elections] : found)
+    pauses_.push_back({*probe, std::move(elections), delays_during(*probe)});
+}
+
+// The longest of each link and disk.
+std::vector<std::string> MeasurementReport::delays_during(const Probe& probe) const {
+  std::map<std::string, Duration> longest;
+  const auto& all = measurement_.delays;
+  const auto end = all.upper_bound(probe.ended + 1'000'000);
+  for (auto each = all.upper_bound(probe.began); each != end; ++each) {
+    const auto& [name, took] = each->second;
+    if (each->first - took / 1us < probe.ended) longest[name] = std::max(longest[name], took);
+  }
+  std::vector<std::string> texts;
+  texts.reserve(longest.size());
+  for (const auto& [name, took] : longest) texts.push_back(name + " took " + printed_ms(took));
+  return texts;
 }
 
 void MeasurementReport::make_rows() {
   rows_ = {{"commit", measurement_.commits}, {"linearizable read", measurement_.reads}};
   for (const auto& [link, times] : measurement_.round_trips)
-    rows_.push_back({fmt::format("round trip {}-{}", link.first, link.second), times});
+    rows_.push_back({round_trip_name(link.first, link.second), times});
   for (const auto& [server, times] : measurement_.syncs)
-    rows_.push_back({fmt::format("sync on {}", server), times});
+    rows_.push_back({sync_name(server), times});
   std::map<std::string_view, Distribution> kinds;
   for (const Pause& pause : pauses_) kinds[kind_of(pause)].add(pause.probe.took());
   for (const auto& [kind, times] : kinds) rows_.push_back({fmt::format("pause: {}", kind), times});
   std::erase_if(rows_, [](const Row& row) { return row.times.count() == 0; });
-}
-
-Duration MeasurementReport::longest_wait() const {
-  return std::ranges::max(measurement_.probes, {}, &Probe::took).took();
 }
 
 // Learners do not count, because no election waits for them.
@@ -99,36 +114,54 @@ std::optional<Speeds> MeasurementReport::speeds() const {
     const auto member = std::ranges::find(members, id, &raft::MemberInfo::id);
     return member != members.end() && member->role == "voter";
   };
-  Speeds found;
+  Duration slowest{};
+  std::optional<Duration> round_trip;
+  std::optional<Duration> sync;
+  const auto add = [&slowest](std::optional<Duration>& usual, const Distribution& times) {
+    slowest = std::max(slowest, duration_of(times.quantile(1)));
+    if (times.count() < kSamplesMin) return;
+    usual = std::max(usual.value_or(Duration()), duration_of(times.quantile(kUsualShare)));
+  };
   for (const auto& [link, times] : measurement_.round_trips) {
-    if (!votes(link.second)) continue;
-    found.round_trip = std::max(found.round_trip, duration_of(times.quantile(kUsualShare)));
-    found.slowest = std::max(found.slowest, duration_of(times.quantile(1)));
+    if (votes(link.second)) add(round_trip, times);
   }
   for (const auto& [server, times] : measurement_.syncs) {
-    if (votes(server)) found.sync = std::max(found.sync, duration_of(times.quantile(kUsualShare)));
+    if (votes(server)) add(sync, times);
   }
-  if (measurement_.round_trips.empty() || measurement_.syncs.empty()) return std::nullopt;
-  return found;
+  for (const auto& [probe, elections, delays] : pauses_) {
+    if (elections.empty() || elections.front().finding.cause == Cause::paused)
+      slowest = std::max(slowest, probe.took());
+  }
+  if (!round_trip || !sync) return std::nullopt;
+  return Speeds{.round_trip = *round_trip, .sync = *sync, .slowest = slowest};
 }
 
 std::vector<std::string> MeasurementReport::advice() const {
   const std::optional<Speeds> found = speeds();
-  if (!found) return {"No advice on timeouts: no leader has told its round trips and syncs."};
-  const raft::Timing shortest = shortest_that_fits(*found);
+  if (!found) return {"No advice on timeouts: too few round trips and syncs are known."};
+  const raft::Timing recommended = recommended_for(*found);
   std::vector<std::string> lines{
       fmt::format(
           "The slowest link takes {} for a round trip, the slowest disk {} for a sync (p90).",
           printed_ms(found->round_trip), printed_ms(found->sync)),
-      fmt::format("Your setting {}: {}", fits(timing(), *found) ? "fits" : "is too short",
-                  flags_for(timing())),
-      "The shortest usual setting that fits: " + flags_for(shortest)};
-  if (shortest == raft::Timing::quick()) {
+      fmt::format("For these, your setting {}: {}",
+                  fits(timing(), *found) ? "fits" : "is too short", flags_for(timing())),
+      "Recommended: " + flags_for(recommended)};
+  if (recommended == raft::Timing::quick()) {
     lines.emplace_back(
         "Use that only if no packets are lost and no process ever stalls for 30 ms.");
   } else if (fits(raft::Timing::quick(), {.round_trip = found->round_trip, .sync = found->sync})) {
-    lines.push_back("--quick-failover does not fit, because one round trip took " +
+    lines.push_back("--quick-failover does not fit, because of a stall of " +
                     printed_ms(found->slowest) + ".");
+  }
+  const auto stalls = std::ranges::count_if(pauses_, [](const Pause& pause) {
+    return !pause.elections.empty() && pause.elections.front().finding.cause == Cause::paused;
+  });
+  if (stalls > 0) {
+    lines.push_back(
+        fmt::format("Leaders that did not run have caused {} of the pauses. Unless you stopped "
+                    "them, find out why, or raise the timeout.",
+                    stalls));
   }
   return lines;
 }
@@ -157,14 +190,16 @@ std::string MeasurementReport::text() const {
       text += fmt::format("{:>8}", print_milliseconds(times.quantile(share)));
   }
   text += pauses_.empty() ? "\n\nWrites did not pause.\n" : "\n\nWrites paused:\n";
-  for (const auto& [probe, elections] : pauses_) {
+  for (const auto& [probe, elections, delays] : pauses_) {
     text += fmt::format("{}  {}{}", measurement_.testimonies.date_of(probe.began),
                         probe.is_answered ? "" : "over ", printed_ms(probe.took()));
     for (const Account& account : elections) {
       text += fmt::format("{}  {}  cause={}", &account == &elections.front() ? "" : ";",
                           change_of(account), to_string(account.finding.cause));
     }
-    text += elections.empty() ? "  no election\n" : "\n";
+    if (elections.empty())
+      text += fmt::format("  no election{}{}", delays.empty() ? "" : ": ", fmt::join(delays, ", "));
+    text += "\n";
   }
   for (const std::vector<std::string>& paragraph : {advice(), notes()}) {
     text += "\n";
@@ -179,24 +214,25 @@ std::string MeasurementReport::json() const {
   rows.reserve(rows_.size());
   for (const auto& [name, times] : rows_) rows.push_back(figures_of(name, times));
   std::vector<Json> pauses;
-  for (const auto& [probe, accounts] : pauses_) {
+  for (const auto& [probe, accounts, delays] : pauses_) {
     std::vector<Json> elections;
     elections.reserve(accounts.size());
     for (const Account& account : accounts) elections.push_back(to_json(account, testimonies));
     pauses.push_back({{"date", testimonies.date_of(probe.began)},
                       {"milliseconds", in_milliseconds(probe.took())},
                       {"has_ended", probe.is_answered},
-                      {"elections", elections}});
+                      {"elections", elections},
+                      {"delays", delays}});
   }
   const std::optional<Speeds> found = speeds();
   const Json all{{"date", testimonies.date_of(measurement_.probes.front().began)},
                  {"interval", in_milliseconds(plan_.interval)},
-                 {"longest_wait", in_milliseconds(longest_wait())},
+                 {"longest_wait", in_milliseconds(measurement_.longest_wait)},
                  {"times", rows},
                  {"pauses", pauses},
                  {"setting", to_json(timing())},
                  {"setting_fits", found ? Json(fits(timing(), *found)) : Json(nullptr)},
-                 {"shortest_setting", found ? to_json(shortest_that_fits(*found)) : Json(nullptr)},
+                 {"recommended_setting", found ? to_json(recommended_for(*found)) : Json(nullptr)},
                  {"notes", notes()}};
   return all.print(2) + "\n";
 }

@@ -17,6 +17,7 @@ class MeasurementReport {
   struct Pause {
     Probe probe{};
     std::vector<Account> elections{};
+    std::vector<std::string> delays{};  // what was slow meanwhile: `sync on 2 took 1500 ms`
   };
 
   //   Borrows    both for its own life.
@@ -24,8 +25,6 @@ class MeasurementReport {
   MeasurementReport(const MeasurePlan& plan, const Measurement& measurement);
 
   [[nodiscard]] const std::vector<Pause>& pauses() const { return pauses_; }
-  // Returns    the longest time for which any commit has waited.
-  [[nodiscard]] Duration longest_wait() const;
 
   [[nodiscard]] std::string text() const;
   [[nodiscard]] std::string json() const;
@@ -38,6 +37,7 @@ class MeasurementReport {
   };
 
   void find_pauses();
+  [[nodiscard]] std::vector<std::string> delays_during(const Probe& probe) const;
   void make_rows();
   [[nodiscard]] std::optional<Speeds> speeds() const;
   [[nodiscard]] std::string heading() const;

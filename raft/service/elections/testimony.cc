@@ -1,8 +1,8 @@
 #include <coracle/raft/service/elections/testimony.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <charconv>
-#include <exception>
 #include <functional>
 #include <utility>
 
@@ -22,7 +22,7 @@ struct Questioned {
   raft::ServerId expected = raft::kNobody;
   std::optional<Observation> seen{};
   std::int64_t clock = 0;
-  std::exception_ptr failure{};
+  std::string failure{};
 };
 
 // A server before 0.5 names the leader only in its sentence: "Server 2 hears server 1, and ...".
@@ -52,8 +52,11 @@ Task<> question_all(std::vector<Questioned>& servers, Duration timeout,
   const auto question = [&](Questioned& server) -> Task<> {
     try {
       co_await with_timeout(timeout, observe_once(server, encryption));
-    } catch (const Error&) {
-      server.failure = std::current_exception();
+    } catch (const Error& error) {
+      const bool is_turned_away =
+          encryption == nullptr && error.code() == std::errc::connection_reset;
+      server.failure =
+          std::string(error.what()) + (is_turned_away ? "; does the server need TLS?" : "");
     }
   };
   co_await task_group([&](TaskGroup& group) -> Task<> {
@@ -64,7 +67,7 @@ Task<> question_all(std::vector<Questioned>& servers, Duration timeout,
 
 void add_answers(Testimonies& all, const std::vector<Questioned>& servers) {
   for (const Questioned& server : servers) {
-    std::string why = server.seen ? "" : describe_exception(server.failure);
+    std::string why = server.failure;
     if (server.seen && server.expected != raft::kNobody) {
       const ServerStatus& status = server.seen->status;
       if (status.id != server.expected || status.cluster != all.best_informed().told.status.cluster)
@@ -152,16 +155,10 @@ Task<Testimonies> ask_for_testimonies(std::vector<net::HostPort> servers, Durati
   all.date_of_zero = wall_time_now().time_since_epoch() / microseconds(1) - microseconds_now();
   add_answers(all, given);
   if (all.lives.empty()) {
-    const auto is_refusal = [](const Questioned& server) {
-      try {
-        std::rethrow_exception(server.failure);
-      } catch (const net::RpcError&) {
-        return true;
-      } catch (const Error&) {
-        return false;
-      }
-    };
-    std::rethrow_exception(std::ranges::max(given, {}, is_refusal).failure);  // it says the most
+    std::string why;
+    for (const Testimonies::Absent& server : all.absent)
+      why += (why.empty() ? "" : "; ") + server.why;
+    throw Error(EAGAIN, "ask", "any server (" + why + ")");
   }
   std::vector<Questioned> others = other_members(all);
   co_await question_all(others, timeout, encryption);

@@ -31,7 +31,7 @@ bool fits(const raft::Timing& timing, const Speeds& speeds) {
          (!is_quick || speeds.slowest < kStallMax);
 }
 
-raft::Timing shortest_that_fits(const Speeds& speeds) {
+raft::Timing recommended_for(const Speeds& speeds) {
   for (const auto& [timing, round_trip_max] : kSettings) {
     if (fits(timing, speeds) && speeds.round_trip <= round_trip_max) return timing;
   }

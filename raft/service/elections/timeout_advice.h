@@ -11,12 +11,13 @@ namespace coracle::service_detail {
 struct Speeds {
   Duration round_trip{};  // the usual one of the slowest link
   Duration sync{};        // the usual one of the slowest disk
-  Duration slowest{};     // the longest single round trip: it shows stalls and lost packets
+  Duration slowest{};     // the longest stall of a link, a disk or a process
 };
 
 [[nodiscard]] bool fits(const raft::Timing& timing, const Speeds& speeds);
-// Returns    the shortest setting of the manual that fits; beyond those, one like the last.
-[[nodiscard]] raft::Timing shortest_that_fits(const Speeds& speeds);
+// Returns    the manual's setting for these speeds, which has more margin than fits() asks for on a
+//            WAN; beyond those, one like the last.
+[[nodiscard]] raft::Timing recommended_for(const Speeds& speeds);
 // Returns    `--election-timeout 500ms-1s --heartbeat 100ms`.
 [[nodiscard]] std::string flags_for(const raft::Timing& timing);
 

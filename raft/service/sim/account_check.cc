@@ -113,9 +113,13 @@ void AccountCheck::note_deed(const Life& life, const raft::Event& event) {
   Truth& truth = std::prev(after)->second;
   const SimulatedServer& server = *life.server;
   if (event.kind == EventKind::began_transfer) {
-    const bool is_true = event.cause != raft::TransferCause::stopping || server.was_told_to_stop;
-    if (is_true) truth.causes.insert({cause_of(event.cause), Cause::transfer});
+    const bool may_stop = server.was_told_to_stop || has_own_tasks_;
+    if (event.cause != raft::TransferCause::stopping || may_stop)
+      truth.offered[event.peer].insert({cause_of(event.cause), Cause::transfer});
   }
+  if (event.kind == EventKind::accepted_transfer) truth.causes.merge(truth.offered[server.id]);
+  if (event.reason == raft::StepDown::higher_term && server.id == truth.leader)
+    truth.causes.insert(Cause::later_term);
   if (event.kind == EventKind::accepted_transfer && !event.told_cause)
     truth.causes.insert(Cause::transfer);  // a script has made up the leader's request
   if (event.kind == EventKind::lost_leader && server.lost_by_firewall)
@@ -129,13 +133,12 @@ void AccountCheck::note_deed(const Life& life, const raft::Event& event) {
       heard == life.heard.end() ||
       life.passed - heard->second >= std::min(timing_of(server).timeout_min, server.drawn.before);
   if (is_silent && server.id != truth.leader) truth.causes.insert(Cause::silent);
-  if (event.kind == EventKind::adopted_term) truth.causes.insert(Cause::later_term);
 }
 
 void AccountCheck::after_pass(ServerId server) {
   Life& life = lives_[server];
   if (life.observer != nullptr && life.server->node != nullptr) advance(life);
-  if (std::exchange(is_due_, false) && failure_.empty()) check_all();
+  if (std::exchange(is_due_, false)) check_all();
 }
 
 void AccountCheck::check_all() {
@@ -159,9 +162,8 @@ void AccountCheck::check_all() {
     const bool is_true = cause == Cause::unknown || cause == Cause::first ||
                          truth == truths_.end() || truth->second.causes.contains(cause);
     if (is_true && !is_false(account.before) && !is_false(account.after)) continue;
-    failure_ =
-        fmt::format("a false account of `elections`: {}: {}", change_of(account), why(account));
-    return;
+    throw std::runtime_error(
+        fmt::format("a false account of `elections`: {}: {}", change_of(account), why(account)));
   }
 }
 

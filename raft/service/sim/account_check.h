@@ -4,7 +4,6 @@
 
 #include <map>
 #include <set>
-#include <string>
 
 #include <coracle/raft/service/elections/account.h>
 #include <coracle/raft/sim/simulated_server.h>
@@ -13,6 +12,9 @@ namespace coracle::service_detail {
 
 class AccountCheck {
  public:
+  // A task of the service may end its server.
+  explicit AccountCheck(bool has_own_tasks) : has_own_tasks_(has_own_tasks) {}
+
   // A life of a server has begun or, with nullptr, has ended. The rest is called in that life.
   //   Borrows    both until the next call for this server.
   void watch(const raft::sim::SimulatedServer& server, const ServerObserver* observer);
@@ -20,10 +22,10 @@ class AccountCheck {
   void happened(raft::ServerId server, const raft::Event& event);
   // Checks the accounts if a leader has changed, as the servers that can answer now would give
   // them.
+  //   Throws     if one is false.
   void after_pass(raft::ServerId server);
-
-  // Returns    the first false account so far, and why; empty if there is none.
-  [[nodiscard]] const std::string& failure() const { return failure_; }
+  // The cluster is restored, and may use its terms again.
+  void start_over() { truths_.clear(); }
 
  private:
   struct Life {
@@ -41,6 +43,7 @@ class AccountCheck {
   struct Truth {
     raft::ServerId leader = raft::kNobody;
     std::set<Cause> causes{};
+    std::map<raft::ServerId, std::set<Cause>> offered{};  // by transfers to each successor
   };
 
   static void advance(Life& life);
@@ -51,8 +54,8 @@ class AccountCheck {
 
   std::map<raft::ServerId, Life> lives_;
   std::map<raft::Term, Truth> truths_;
+  const bool has_own_tasks_;
   bool is_due_ = false;
-  std::string failure_;
 };
 
 }  // namespace coracle::service_detail

@@ -233,7 +233,6 @@ void SimulatedService::settle(const std::vector<raft::ServerId>& servers) {
           fmt::format("server {} has not applied entry {}", cluster_->name(id), last));
   }
   for (const SimulationPlan::FinalCheck& check : plan_.checks) check_at_end(check);
-  if (!accounts_.failure().empty()) throw std::runtime_error(accounts_.failure());
 }
 
 void SimulatedService::check_at_end(const SimulationPlan::FinalCheck& check) {

@@ -38,7 +38,10 @@ class SimulatedService final : public raft::sim::HostedService {
   }
   void after_pass(const raft::sim::SimulatedServer* server) override;
   void settle(const std::vector<raft::ServerId>& servers) override;
-  void end_history() override { history_.close(); }
+  void end_history() override {
+    history_.close();
+    accounts_.start_over();
+  }
 
   Task<> run(raft::sim::Clients clients, Servers /*servers*/) override {
     return clients_.run(clients);
@@ -67,7 +70,7 @@ class SimulatedService final : public raft::sim::HostedService {
   mutable ServiceHistory history_{service_};
   SimulationPlan plan_;
   RunningMachines machines_;
-  AccountCheck accounts_;
+  AccountCheck accounts_{service_.simulates_on_start && !service_.on_start.empty()};
   ServiceClients clients_{service_, plan_, history_, machines_, on_command};
   raft::sim::RaftCluster* cluster_ = nullptr;
 };

@@ -34,6 +34,11 @@ std::int64_t microseconds_of(TimePoint time) {
   return std::chrono::floor<std::chrono::microseconds>(time).time_since_epoch().count();
 }
 
+// The minimum election timeout should be five times as long as anything that an election waits for.
+bool is_long(Duration took, const raft::State& state) {
+  return 5 * took > state.options().timing.timeout_min;
+}
+
 ObservedTimes times_after(TimePoint then, const raft::LatestTimes& latest) {
   ObservedTimes times;
   for (const auto& [ended, took] : latest.after(then))
@@ -91,9 +96,7 @@ void ServerObserver::take(const raft::Event& event) {
       if (seen.gives_up_leader()) seen.since = microseconds_of(contact);
       looked_ = std::max(looked_, contact - node_->state().liveness().quorum_timeout());
     }
-    notice_pause(time);
-    notice_write(time);
-    looked_ = time;
+    notice_delays(time);
   }
   remember(std::move(seen));
 }
@@ -121,6 +124,12 @@ TimePoint ServerObserver::last_contact(TimePoint now) const {
 }
 
 // Pauses and slow writes enter the history only beside an election, and only the longest of each.
+void ServerObserver::notice_delays(TimePoint now) {
+  notice_pause(now);
+  notice_write(now);
+  looked_ = now;
+}
+
 void ServerObserver::notice_pause(TimePoint now) {
   const raft::Pauses& pauses = node_->state().liveness().pauses();
   std::vector<raft::Pauses::Pause> found = pauses.after(looked_, now);
@@ -129,10 +138,9 @@ void ServerObserver::notice_pause(TimePoint now) {
   noticed_pause_ = found.front().begin;
   const auto [begin, end] =
       std::ranges::max(found, {}, [](const auto& pause) { return pause.end - pause.begin; });
-  notice(kWasPaused, begin, end, now);
+  if (is_long(end - begin, node_->state())) notice(kWasPaused, begin, end, now);
 }
 
-// A write is slow if the minimum election timeout is less than five times as long.
 void ServerObserver::notice_write(TimePoint now) {
   const raft::State& state = node_->state();
   std::vector<raft::LatestTimes::Timed> writes = state.timer().writes().after(looked_);
@@ -145,16 +153,15 @@ void ServerObserver::notice_write(TimePoint now) {
   }
   if (writes.empty()) return;
   const auto [ended, took] = std::ranges::max(writes, {}, &raft::LatestTimes::Timed::took);
-  if (5 * took <= state.options().timing.timeout_min) return;
+  if (!is_long(took, state)) return;
   if (ended == now) noticed_stall_ = stalled;
   notice(kSlowWrite, ended - took, ended, now);
 }
 
 void ServerObserver::notice(std::string_view kind, TimePoint since, TimePoint until,
                             TimePoint now) {
-  const char* const what = kind == kWasPaused ? "'s process did not run for at least"
-                           : until == now     ? " has waited for its disk for"
-                                              : " has written to its disk in";
+  const char* const what =
+      kind == kWasPaused ? "'s process did not run for at least" : " has waited for its disk for";
   remember({.at = microseconds_of(now),
             .kind = std::string(kind),
             .about = std::string(to_string(raft::Subject::other)),
@@ -235,6 +242,7 @@ void ServerObserver::serve(net::RpcServer& server, const raft::Node& node,
 
 Task<> ServerObserver::run(raft::Node& node) {
   const auto report = [this](raft::Leadership /*leadership*/) -> Task<> {
+    notice_delays(now());
     remember({.at = microseconds_now(),
               .kind = std::string(kFirstCommit),
               .role = "leader",

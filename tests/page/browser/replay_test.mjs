@@ -109,7 +109,7 @@ test('the pages of `measure` and `elections` show what a real cluster did', asyn
     const servers = ['--servers', demo.addresses.join()];
     const measured = record('measured', 'measure', '--duration', '500ms', '--silences', '1', ...servers);
     await visit(`${measured}#t=0`, async (page) => {
-      await see(page, '#measured tbody', 'pause: leader silent');
+      await see(page, '#measured tbody', 'pause: lost majority');
       await see(page, '#measured svg', 'linearizable read');
     });
     await visit(record('elections', 'elections', ...servers), async (page) => {
