@@ -166,14 +166,20 @@ TEST_F(Elections, WhatHappensToALeaderAfterItsSuccessorIsElectedIsNoCause) {
 }
 
 TEST_F(Elections, AFirewallIsNoEndOfTheProcess) {
-  for (sim::Host* other : world.servers) {
-    if (other == old) continue;
-    world.network.reject(*other, *old);
-    world.network.reject(*old, *other);
-    world.network.reset(*old, *other);
+  for (const Duration span : {50ms, 2000ms}) {
+    sim::Host& leader = world.leader();
+    for (sim::Host* other : world.servers) {
+      if (other == &leader) continue;
+      world.network.reject(*other, leader);
+      world.network.reject(leader, *other);
+      world.network.reset(leader, *other);
+    }
+    wait(span);
+    world.network.heal();
+    wait(10s);
+    EXPECT_EQ(cause(), "lost_majority") << text;
   }
-  wait(2s);
-  EXPECT_EQ(cause(), "lost_majority") << text;
+  EXPECT_TRUE(says(" were refused."));
 }
 
 TEST_F(Elections, TheSuccessorRemembersAShutdown) {
