@@ -165,6 +165,28 @@ TEST_F(Elections, WhatHappensToALeaderAfterItsSuccessorIsElectedIsNoCause) {
   EXPECT_TRUE(says("'s process did not run for at least"));
 }
 
+TEST_F(Elections, ALaterPauseDoesNotHideTheDecisiveOne) {
+  old->crash();
+  ASSERT_TRUE(world.world.run_until([&] { return &world.leader() != old; }, 1s));
+  sim::Host& leader = world.leader();
+  const auto pause = [&](Duration span, Duration then) {
+    leader.pause();
+    wait(span);
+    leader.resume();
+    wait(then);
+  };
+  pause(120ms, 1s);  // before its first commit
+  old->restart();
+  wait(5s);
+  isolate(leader);
+  pause(1s, 1ms);
+  pause(4s, 1s);
+  pause(500ms, 1s);  // as a follower
+  world.network.heal();
+  wait(10s);
+  EXPECT_EQ(cause(), "paused") << text;
+}
+
 TEST_F(Elections, AFirewallIsNoEndOfTheProcess) {
   for (const Duration span : {50ms, 2000ms}) {
     sim::Host& leader = world.leader();
@@ -249,6 +271,38 @@ TEST_F(ElectionsOfFive, OnlyTheWinnerAndItsVotersAreWitnesses) {
   old->crash();
   wait(1s);
   EXPECT_EQ(cause(), "silent") << text;
+}
+
+TEST_F(ElectionsOfFive, ASlowFollowerThatSeesTheEndAfterAShutdownIsNoWitness) {
+  sim::Host& slow = *world.servers.at(old_id == 5 ? 3 : 4);
+  for (sim::Host* other : world.servers) {
+    if (other != old && other != &slow)
+      world.network.link(slow, *other, {.latency = {.min = 30ms, .max = 30ms}});
+  }
+  old->signal(SIGTERM);
+  wait(1s);
+  world.leader().crash();
+  wait(2s);
+  ask();
+  EXPECT_EQ(accounts.at(1).finding.cause, Cause::unknown) << text;
+}
+
+TEST_F(ElectionsOfFive, AnOldFirewallIsNoCauseOfAnOutageOrItsEnd) {
+  sim::Host& blocked = world.follower();
+  world.network.reject(blocked, *old);
+  world.network.reject(*old, blocked);
+  world.network.reset(*old, blocked);
+  wait(1min);
+  old->crash_machine();
+  std::vector<sim::Host*> others = world.servers;
+  std::erase_if(others, [&](sim::Host* host) { return host == old || host == &blocked; });
+  for (const std::size_t at : {0U, 1U}) others.at(at)->crash_machine();
+  wait(2s);
+  EXPECT_EQ(cause(), "silent") << text;
+  others.front()->restart();
+  wait(10s);
+  EXPECT_EQ(cause(), "silent") << text;
+  EXPECT_NE(accounts.back().after.server, raft::kNobody);
 }
 
 // ---- Memory and clocks ----
@@ -567,6 +621,16 @@ TEST_F(Elections, MeasureUndoesItsSilenceWhenItIsCanceled) {
     ask();
     for (const Testimony& life : told.lives) EXPECT_EQ(life.told.status.leader, old_id) << text;
   }
+}
+
+TEST_F(Elections, SpeakEndsASilenceThatHasNotBegun) {
+  world.run([&]() -> Task<> {
+    net::RpcClient server = co_await net::RpcClient::connect(world.addresses.at(old_id - 1));
+    co_await when_all(server.call<std::int64_t>("silence", Duration(5s)),
+                      server.call<void>("speak"));
+  });
+  wait(1s);
+  EXPECT_EQ(&world.leader(), old);
 }
 
 TEST_F(Elections, ASilenceEndsByItselfIfMeasureIsKilled) {

@@ -80,16 +80,31 @@ bool date_election(Account& account) {
   return true;
 }
 
-// A server that was cut off may have given up the leader hours before the others.
-//   Returns    false if no server remembers that leader.
-bool date_outage(Account& account) {
-  std::optional<std::int64_t> latest;
+// A server that was cut off may have given up the leader hours before the others did. It is no
+// witness of that leader's end.
+void drop_early_departures(Account& account) {
+  constexpr std::int64_t kMuchEarlier = 1'000'000;
+  std::optional<std::int64_t> last_heard;
   for (const Stretch& stretch : account.stretches) {
-    if (stretch.departure == nullptr) continue;
-    latest = std::max(latest.value_or(stretch.departure->at), stretch.departure->at);
+    if (stretch.departure != nullptr &&
+        (account.after.term == 0 || stretch.departure->since < account.at))
+      last_heard = std::max(last_heard, stretch.departure->since);
   }
-  account.at = account.finding.proof != nullptr ? account.finding.proof->at : latest.value_or(0);
-  return latest.has_value();
+  for (Stretch& stretch : account.stretches) {
+    if (stretch.departure == nullptr || stretch.departure->is(EventKind::stepped_down)) continue;
+    if (stretch.departure->at + kMuchEarlier < last_heard) stretch.departure = nullptr;
+  }
+}
+
+// Returns    false if no server remembers the leader before.
+bool date_outage(Account& account) {
+  std::optional<std::int64_t> earliest;
+  for (const Stretch& stretch : account.stretches) {
+    if (stretch.departure != nullptr)
+      earliest = std::min(earliest.value_or(stretch.departure->at), stretch.departure->at);
+  }
+  account.at = earliest.value_or(0);
+  return earliest.has_value();
 }
 
 // Only the winner's clock has seen it all. So it stands for the whole cluster here.
@@ -158,8 +173,11 @@ std::vector<Account> accounts_of(const Testimonies& testimonies) {
       if (!stretch.events.empty() || stretch.departure != nullptr)
         account.stretches.push_back(stretch);
     }
+    const bool is_outage = account.after.term == 0;
+    if (!is_outage && !date_election(account)) continue;
+    drop_early_departures(account);
+    if (is_outage && !date_outage(account)) continue;
     account.finding = find_cause(account);
-    if (!(account.after.term == 0 ? date_outage(account) : date_election(account))) continue;
     time_the_winner(account);
     accounts.push_back(std::move(account));
   }

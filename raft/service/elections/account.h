@@ -45,7 +45,7 @@ struct LedTerm {
 struct Stretch {
   const Testimony* life = nullptr;
   std::span<const ObservedEvent> events{};
-  // With which it gave up the leader before; nullptr if it does not remember that leader.
+  // With which it gave up the leader before; nullptr if it has not seen the end of that leader.
   const ObservedEvent* departure = nullptr;
 
   [[nodiscard]] raft::ServerId server() const { return life->server(); }

@@ -46,9 +46,9 @@ std::string_view message_before(const ObservedEvent& event) {
   return event.is(heard_leader) ? "append_entries" : "";
 }
 
-class Replay {
+class AccountReplay {
  public:
-  explicit Replay(const Testimonies& testimonies) : testimonies_(testimonies) {}
+  explicit AccountReplay(const Testimonies& testimonies) : testimonies_(testimonies) {}
 
   std::string play(std::span<const Account> accounts, const std::string& title, const Json& more) {
     std::string script;
@@ -182,7 +182,7 @@ class Replay {
 
 std::string page_of(std::span<const Account> accounts, const Testimonies& testimonies,
                     const std::string& title, const Json& more) {
-  return Replay(testimonies).play(accounts, title, more);
+  return AccountReplay(testimonies).play(accounts, title, more);
 }
 
 }  // namespace coracle::service_detail

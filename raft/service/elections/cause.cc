@@ -127,10 +127,22 @@ class Inquiry {
     return by_leader(Cause::lost_majority);
   }
 
+  // Returns    whether the end of the process, as this follower saw it, has led to the election. A
+  //            slow follower may see it afterwards.
+  [[nodiscard]] bool has_mattered(const Stretch& follower) const {
+    if (account_.after.term == 0 || follower.server() == account_.after.server) return true;
+    const Stretch* const winner = account_.stretch_of(account_.after.server);
+    if (winner == nullptr || winner->departure == nullptr || winner->life->is_before_0_5())
+      return has_elected(follower) && follower.last(EventKind::granted_pre_vote) != nullptr;
+    return std::ranges::any_of(winner->events, [&](const ObservedEvent& event) {
+      return event.is(EventKind::received_pre_vote) && event.peer == follower.server();
+    });
+  }
+
   // A firewall that refuses connections makes a leader look dead, until that leader tells.
   [[nodiscard]] Finding end_of_process() const {
     for (const Stretch& follower : account_.stretches) {
-      if (!departs_by(follower, EventKind::lost_leader) || !has_elected(follower)) continue;
+      if (!departs_by(follower, EventKind::lost_leader) || !has_mattered(follower)) continue;
       const Cause cause = leader_ == nullptr ? Cause::ended : Cause::lost_majority;
       return {cause, follower.server(), follower.departure};
     }
@@ -147,19 +159,14 @@ class Inquiry {
       const bool is_by_winner = adopted == nullptr || adopted->peer == account_.after.server;
       return is_by_winner ? Finding() : Finding{Cause::later_term, leader_->server(), adopted};
     }
-    Duration running = without_contact(*leader_);
-    for (const ObservedEvent& pause : leader_->events) {
-      if (pause.kind == kWasPaused && pause.number < leader_->departure->number)
-        running -= microseconds(pause.until - pause.since.value_or(pause.until));
-    }
     bool is_confirmed = false;
     bool is_contradicted = false;
     for (const Stretch& voter : account_.stretches) {
       if (&voter == leader_ || voter.departure == nullptr || !has_elected(voter)) continue;
       (has_missed_leader(voter) ? is_confirmed : is_contradicted) = true;
     }
-    const bool was_cut_off =
-        running >= leader_->life->told.timing.timeout_min && (is_confirmed || !is_contradicted);
+    const bool was_cut_off = leader_->departure->ran >= leader_->life->told.timing.timeout_min &&
+                             (is_confirmed || !is_contradicted);
     return was_cut_off ? by_leader(Cause::lost_majority) : Finding();
   }
 
@@ -170,16 +177,14 @@ class Inquiry {
       if (!has_missed_leader(*winner)) return {};
       return {Cause::silent, winner->server(), winner->departure};
     }
-    Finding found;  // by the voter that has heard the leader last
     for (const Stretch& voter : account_.stretches) {
       const bool is_witness =
           account_.after.term == 0 ||
           (has_elected(voter) && voter.last(EventKind::granted_pre_vote) != nullptr);
-      if (is_witness && has_missed_leader(voter) &&
-          (found.proof == nullptr || voter.departure->at > found.proof->at))
-        found = {Cause::silent, voter.server(), voter.departure};
+      if (is_witness && has_missed_leader(voter))
+        return {Cause::silent, voter.server(), voter.departure};
     }
-    return found;
+    return {};
   }
 
   [[nodiscard]] Finding beginning() const {

@@ -19,7 +19,7 @@ using raft::ServerId;
 
 constexpr Duration kLookEvery = 20ms;
 constexpr Duration kHealthRound = 2s;  // for all voters to tell that they have caught up
-constexpr Duration kSpeakMax = 2s;
+constexpr Duration kSpeakWithin = 2s;
 constexpr std::string_view kCause = "cause a leader change";
 
 }  // namespace
@@ -158,7 +158,7 @@ Task<> LeaderChanges::silence(ServerId leader_id) {
 
 Task<> LeaderChanges::speak(ServerId leader_id, net::RpcClient& server, Duration span) {
   try {
-    co_await with_timeout(kSpeakMax, server.call<void>("speak"));
+    co_await with_timeout(kSpeakWithin, server.call<void>("speak"));
   } catch (const Error& error) {
     measurement_.notes.push_back(fmt::format("Server {} ends its silence by itself after {}: {}",
                                              leader_id, print_duration(span), error.what()));
@@ -167,6 +167,7 @@ Task<> LeaderChanges::speak(ServerId leader_id, net::RpcClient& server, Duration
 
 Task<> LeaderChanges::transfer_back() {
   if (first_.server == raft::kNobody) co_return;
+  plan_.on_progress(fmt::format("Transferring back to server {}.", first_.server));
   try {
     co_await await_health();
     if (leader()->status.term == first_.term) co_return;

@@ -110,6 +110,8 @@ void AccountCheck::note_deed(const Life& life, const raft::Event& event) {
       event.kind == EventKind::became_candidate || event.kind == EventKind::adopted_term;
   const auto after = truths_.upper_bound(event.own_term - (raises_term ? 1 : 0));
   if (after == truths_.begin()) return;
+  if (event.kind == EventKind::lost_leader)
+    note_world(std::prev(after)->first);  // it may be behind
   Truth& truth = std::prev(after)->second;
   const SimulatedServer& server = *life.server;
   if (event.kind == EventKind::began_transfer) {

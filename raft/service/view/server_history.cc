@@ -19,8 +19,8 @@ bool ObservedEvent::gives_up_leader() const {
 
 void ServerHistory::add(ObservedEvent event) {
   const auto is_equal = [&event](const ObservedEvent& other) {
-    return std::tie(other.kind, other.peer, other.refusal, other.reason, other.cause) ==
-           std::tie(event.kind, event.peer, event.refusal, event.reason, event.cause);
+    return std::tie(other.kind, other.role, other.peer, other.refusal, other.reason, other.cause) ==
+           std::tie(event.kind, event.role, event.peer, event.refusal, event.reason, event.cause);
   };
   Episode& episode = episodes_.back();
   std::vector<ObservedEvent>& events = episode.events;

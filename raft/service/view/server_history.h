@@ -41,6 +41,7 @@ struct ObservedEvent {
   // is when the server last heard that leader, or as that leader last reached a majority.
   std::optional<std::int64_t> since{};
   std::int64_t until = 0;
+  Duration ran{};  // for how long the process has run since that contact
 
   [[nodiscard]] bool is(raft::EventKind which) const { return kind == to_string(which); }
   // Return     whether the server knows the leader of its term from this event on; and whether it
@@ -52,7 +53,7 @@ struct ObservedEvent {
   static auto fields(auto& self) {
     return std::tie(self.number, self.at, self.kind, self.about, self.text, self.role, self.term,
                     self.times, self.peer, self.refusal, self.reason, self.cause, self.log_term,
-                    self.since, self.until);
+                    self.since, self.until, self.ran);
   }
 };
 

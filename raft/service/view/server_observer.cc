@@ -91,12 +91,15 @@ void ServerObserver::take(const raft::Event& event) {
     elected_ = time;
   }
   if (node_ != nullptr && (seen.gives_up_leader() || seen.finds_leader())) {
+    const raft::Liveness& liveness = node_->state().liveness();
+    TimePoint contact = time;
     if (std::exchange(knows_leader_, seen.finds_leader())) {
-      const TimePoint contact = last_contact(time);
+      contact = last_contact(time);
       if (seen.gives_up_leader()) seen.since = microseconds_of(contact);
-      looked_ = std::max(looked_, contact - node_->state().liveness().quorum_timeout());
+      seen.ran = liveness.pauses().running_since(contact, time);
+      looked_ = std::max(looked_, contact - liveness.quorum_timeout());
     }
-    notice_delays(time);
+    notice_delays(contact, time);
   }
   remember(std::move(seen));
 }
@@ -123,21 +126,26 @@ TimePoint ServerObserver::last_contact(TimePoint now) const {
   });
 }
 
-// Pauses and slow writes enter the history only beside an election, and only the longest of each.
-void ServerObserver::notice_delays(TimePoint now) {
-  notice_pause(now);
+// Pauses and slow writes enter the history only beside an election, and only one of each.
+void ServerObserver::notice_delays(TimePoint contact, TimePoint now) {
+  notice_pause(contact, now);
   notice_write(now);
   looked_ = now;
 }
 
-void ServerObserver::notice_pause(TimePoint now) {
+// The first pause that was long enough to lose the contact says more than a longer one after it.
+void ServerObserver::notice_pause(TimePoint contact, TimePoint now) {
   const raft::Pauses& pauses = node_->state().liveness().pauses();
   std::vector<raft::Pauses::Pause> found = pauses.after(looked_, now);
   std::erase_if(found, [this](const auto& pause) { return pause.begin <= noticed_pause_; });
   if (found.empty()) return;
   noticed_pause_ = found.front().begin;
-  const auto [begin, end] =
-      std::ranges::max(found, {}, [](const auto& pause) { return pause.end - pause.begin; });
+  const Duration fatal = node_->state().options().timing.timeout_min - pauses.unnoticed_max();
+  const auto length = [](const auto& pause) { return pause.end - pause.begin; };
+  const auto first = std::find_if(found.rbegin(), found.rend(), [&](const auto& pause) {
+    return pause.end > contact && length(pause) >= fatal;
+  });
+  const auto [begin, end] = first != found.rend() ? *first : std::ranges::max(found, {}, length);
   if (is_long(end - begin, node_->state())) notice(kWasPaused, begin, end, now);
 }
 
@@ -242,7 +250,8 @@ void ServerObserver::serve(net::RpcServer& server, const raft::Node& node,
 
 Task<> ServerObserver::run(raft::Node& node) {
   const auto report = [this](raft::Leadership /*leadership*/) -> Task<> {
-    notice_delays(now());
+    const TimePoint time = now();
+    notice_delays(time, time);
     remember({.at = microseconds_now(),
               .kind = std::string(kFirstCommit),
               .role = "leader",

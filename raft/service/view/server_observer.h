@@ -139,8 +139,8 @@ class ServerObserver {
   void take(const raft::BreakableTransport::Exchange& exchange);
   void remember(ObservedEvent event);
   [[nodiscard]] TimePoint last_contact(TimePoint now) const;
-  void notice_delays(TimePoint now);
-  void notice_pause(TimePoint now);
+  void notice_delays(TimePoint contact, TimePoint now);
+  void notice_pause(TimePoint contact, TimePoint now);
   void notice_write(TimePoint now);
   void notice(std::string_view kind, TimePoint since, TimePoint until, TimePoint now);
   [[nodiscard]] Task<Observation> observe(std::uint64_t life, std::uint64_t after, Duration wait);
