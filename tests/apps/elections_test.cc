@@ -74,7 +74,11 @@ class Elections : public testing::Test {
     std::string failure;
     world.run([&]() -> Task<> {
       try {
-        co_await when_any(measure(plan, measured), meanwhile());
+        const auto once_it_probes = [&]() -> Task<> {
+          while (measured.probes.empty()) co_await sleep_for(1ms);
+          co_await meanwhile();
+        };
+        co_await when_any(measure(plan, measured), once_it_probes());
       } catch (const Error& error) {
         failure = error.what();
       }
@@ -488,6 +492,19 @@ TEST_F(Elections, MeasureReportsEachPauseWithItsElection) {
   EXPECT_NEAR(in_milliseconds(pauses[2].probe.took()), 95, 10);
 }
 
+TEST_F(Elections, MeasureIncludesNoHandshakeInAFailover) {
+  std::swap(plan.servers.front(), plan.servers.at(old_id - 1));
+  for (sim::Host* server : world.servers)
+    world.network.link(world.clients, *server, {.latency = {.min = 10ms, .max = 10ms}});
+  measure_while([&]() -> Task<> {
+    co_await sleep_for(1s);
+    old->crash();
+    co_await sleep_for(10min);
+  });
+  ASSERT_EQ(pauses.size(), 1U) << text;
+  EXPECT_LT(pauses[0].probe.took(), 55ms) << "two round trips, not four";
+}
+
 TEST_F(Elections, MeasureGivesNoAdviceFromAFewProbes) {
   plan.duration = 0s;
   plan.interval = 100ms;
@@ -609,7 +626,9 @@ TEST_F(Elections, MeasureUndoesItsSilenceWhenItIsCanceled) {
   plan.duration = 0s;
   plan.silences = 1;
   Event is_silencing;
-  plan.on_progress = [&](const std::string& /*line*/) { is_silencing.set(); };
+  plan.on_progress = [&](const std::string& line) {
+    if (line.find("silencing") != line.npos) is_silencing.set();
+  };
   for (const Duration after : {1ms, 30ms, 100ms, 200ms}) {
     measured = {};
     is_silencing.reset();

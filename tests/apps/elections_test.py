@@ -127,7 +127,7 @@ class Machines:
 
 
 class Writer(threading.Thread):
-    """Another client than `measure`: it writes through one server, as quickly as it can."""
+    """Another client than `measure`: it writes in a session, through one server."""
 
     def __init__(self, machines, server):
         super().__init__(daemon=True)
@@ -137,18 +137,24 @@ class Writer(threading.Thread):
         context.load_cert_chain(machines.tls / "tls.crt", machines.tls / "tls.key")
         self.socket = context.wrap_socket(socket.create_connection((f"10.0.0.{server}", PORT)))
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.acknowledged, self.stops = [], False
+        self.replies, self.acknowledged, self.stops = msgpack.Unpacker(), [], False
         self.start()
         until(lambda: self.acknowledged, "no write is acknowledged")
 
-    def run(self):
-        replies = msgpack.Unpacker()
-        while not self.stops:
-            self.socket.sendall(msgpack.packb([0, 1, "command", ["put", "key", "value"]]))
-            while (reply := next(replies, None)) is None:
-                replies.feed(self.socket.recv(4096))
+    def call(self, method, *parameters):
+        """Repeats it at once until it succeeds."""
+        while True:
+            self.socket.sendall(msgpack.packb([0, 1, method, parameters]))
+            while (reply := next(self.replies, None)) is None:
+                self.replies.feed(self.socket.recv(4096))
             if reply[2] is None:
-                self.acknowledged.append(time.monotonic())
+                return reply[3]
+
+    def run(self):
+        session = self.call("coracle.open_session", PATIENCE * 10**9)
+        for number in itertools.takewhile(lambda _: not self.stops, itertools.count(1)):
+            self.call("command", "put", "key", "value", None, [session, number, number])
+            self.acknowledged.append(time.monotonic())
             time.sleep(0.001)
 
     def longest_pause(self):
@@ -235,12 +241,14 @@ class RealServers(unittest.TestCase):
             cause = next(fault)
             _, term = machines.settled()
         measuring = self.measure(machines, "--duration", "1h")
-        time.sleep(0.5)
+        self.assertIn("Probing", measuring.stderr.readline())
         writer = Writer(machines, others[-1])
         if name != "priority":
             cause = next(fault)
-        time.sleep(5 if name == "priority" and TRIALS else 0.5 if TRIALS else 0)
-        machines.settled(others, after=term)
+        if TRIALS:  # commands would disturb the writes
+            time.sleep({"priority": 6, "disk": 1.5}.get(name, 0.5))
+        else:
+            machines.settled(others, after=term)
         pause = writer.longest_pause()
         self.assertEqual(machines.account_of(term)["cause"], cause, name)
         measuring.send_signal(signal.SIGINT)
@@ -249,7 +257,7 @@ class RealServers(unittest.TestCase):
         cause = next(fault)
         machines.settled()
         self.assertEqual(machines.account_of(term)["cause"], cause, name)
-        if not TRIALS:  # on a busy machine, `measure` may have begun too late
+        if not TRIALS:  # on a busy machine, the priority may have won before `measure` began
             return None
         [measured] = [each["milliseconds"] for each in json.loads(printed)["pauses"]
                       if any(election["old_term"] == term for election in each["elections"])]

@@ -3,6 +3,7 @@
 #include <spdlog/fmt/fmt.h>
 
 #include <algorithm>
+#include <limits>
 #include <set>
 
 #include <coracle/raft/client/dispatcher.h>
@@ -11,6 +12,7 @@
 #include <coracle/raft/service/view/live_view.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/core/scope_guard.h>
+#include <coracle/runtime/duration_text.h>
 #include <coracle/runtime/shielded.h>
 #include <coracle/runtime/sleep.h>
 
@@ -23,7 +25,7 @@ using raft::ServerId;
 constexpr Duration kProgressEvery = 5s;
 constexpr Duration kSilentAfter = 1s;
 constexpr Duration kProbesKeptFor = 10s;
-constexpr Duration kLastAnswers = 250ms;  // for the servers to tell what has just happened
+constexpr Duration kAllAnswer = 250ms;  // for all servers to answer once
 
 // Closes session 0, which never exists. That is known only once the entry is committed and applied.
 class EmptyCommit final : public raft::client_detail::Call {
@@ -108,9 +110,13 @@ class Prober {
   }
 
   Task<> probe() {
-    began_ = microseconds_now();
     co_await task_group([this](TaskGroup& group) -> Task<> {
       group.spawn("watch", &Prober::watch, this);
+      co_await connect_to_all();
+      co_await sleep_for(kAllAnswer);
+      plan_.on_progress("Probing for " + print_duration(plan_.duration) + ".");
+      began_ = microseconds_now();
+      group.spawn("connections", &Prober::keep_connected, this);
       group.spawn("commits", &Prober::commit_all, this);
       group.spawn("reads", &Prober::read_all, this);
       const TimePoint end = deadline_after(now(), plan_.duration);
@@ -120,9 +126,32 @@ class Prober {
       }
       is_calm_ = plan_.transfers + plan_.silences == 0;
       co_await changes_.cause_all();
-      co_await sleep_for(kLastAnswers);
+      co_await sleep_for(kAllAnswer);
       group.cancel();
     });
+  }
+
+  // Else a failover would include the probes' own TLS handshakes, and delay the new leader by them.
+  Task<> connect_to_all() {
+    for (raft::client_detail::Dispatcher* const client : {&writer_, &reader_}) {
+      const std::vector<raft::KnownServer*> servers = client->servers().in_order();
+      for (raft::KnownServer* const server : servers) {
+        if (server == &client->servers().target()) continue;
+        std::shared_ptr<net::RpcClient> connection;
+        try {
+          co_await try_for(kSilentAfter,
+                           server->connect(plan_.client, now() + kSilentAfter, connection));
+        } catch (const Error&) {  // NOLINT(bugprone-empty-catch): it is down
+        }
+      }
+    }
+  }
+
+  Task<> keep_connected() {
+    for (;;) {
+      co_await sleep_for(kSilentAfter);
+      co_await connect_to_all();
+    }
   }
 
   Task<> commit_all() {
@@ -229,7 +258,7 @@ class Prober {
   raft::client_detail::Dispatcher writer_{servers_, plan_.client};
   raft::client_detail::Dispatcher reader_{servers_, plan_.client};
   LeaderChanges changes_{plan_, result_, servers_, std::bind_front(&Prober::avoid, this)};
-  std::int64_t began_ = 0;
+  std::int64_t began_ = std::numeric_limits<std::int64_t>::max();  // to probe
   std::set<std::int64_t> elections_;  // when a server has found a leader
   std::size_t probes_kept_ = 1;       // for good
   bool is_calm_ = true;               // no leader change has been caused yet
