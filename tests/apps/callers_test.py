@@ -64,7 +64,8 @@ class Flags(WithFlags):
                 self.assertEqual(self.open("/events?prefix=red/", None, server, websocket).status,
                                  101 if status == 200 else status)
             blue = ["--servers", self.cluster.address(server), "--tls", self.folder / "blue"]
-            for words in (["call", "set", json.dumps(change)], ["backup", self.folder / "backup"]):
+            for words in (["call", "set", json.dumps(change)], ["backup", self.folder / "backup"],
+                          ["elections"], ["measure"]):
                 self.assertIn("CN=blue may not", self.command(*words, *blue, status=1))
         self.assertEqual([each["by"] for each in self.ask("/audit?flag=red/a")[1]],
                          ["token:red/ann", "CN=red"] * 3)

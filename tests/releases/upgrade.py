@@ -145,6 +145,15 @@ def upgrade(version: str, earlier: str, program: str, load: str, how: str) -> Ru
                longest_pauses(stopped, times))
 
 
+def check_operator_commands(cluster: Cluster, program: str) -> None:
+    """`measure` and `elections` must work with servers of both releases."""
+    for words in (["measure", "--duration", "200ms", "--transfers", "2"], ["elections"]):
+        ended = subprocess.run([program, *words, "--servers", ",".join(cluster.members().values())],
+                               capture_output=True, text=True, check=False)
+        if ended.returncode or not re.search("cause=(operator|transfer)", ended.stdout):
+            raise RuntimeError(f"`{words[0]}` has failed:\n{ended.stdout}{ended.stderr}")
+
+
 def downgrade(earlier: str, program: str) -> None:
     """The earlier binary must read the segments and snapshots that today's binary has written while
     the cluster version was pinned. Raises RuntimeError otherwise."""
@@ -172,6 +181,7 @@ def downgrade(earlier: str, program: str) -> None:
         cluster.start(1)
         store.write(session, 50)
         store.check()
+        check_operator_commands(cluster, program)
         cluster.kill(2, 3)  # their logs end as after a crash
         cluster.start(2, 3)
         store.client.command(session.last)  # a retry, which must not be applied again
