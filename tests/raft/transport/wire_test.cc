@@ -179,9 +179,9 @@ std::vector<std::byte> bytes_from(std::initializer_list<unsigned> numbers) {
 // [3, 9, [1, 2, 3, [4, 5], 6], 7], with elements of a later version at the end of each array.
 TEST(Wire, UnknownTrailingFieldsAreIgnored) {
   const auto bytes =
-      bytes_from({0x98, 3,    9,                                                            //
-                  0x97, 1,    2,    3,    0x93, 4,    5,   0xC0, 6, 0x81, 1, 2, 0xA1, 'x',  //
-                  7,    0xC0, 0xC0, 0xC0, 0x92, 0xC3, 0xC2});
+      bytes_from({0x99, 3,    9,                                                             //
+                  0x97, 1,    2,    3,    0x93, 4,    5,    0xC0, 6, 0x81, 1, 2, 0xA1, 'x',  //
+                  7,    0xC0, 0xC0, 0xC0, 0xC0, 0x92, 0xC3, 0xC2});
   const auto read = decoded<TimeoutNow>(bytes);
   ASSERT_EQ(read.error, "");
   const TimeoutNow expected{.header = {.cluster = 1,
