@@ -121,7 +121,7 @@ class Machines:
         return until(agreed, "no leader that all follow")
 
     def account_of(self, term):
-        accounts = json.loads(run(*self.command("elections", "--json", "-", "--timeout", "1s")))
+        accounts = json.loads(run(*self.command("elections", "--json", "-", "--timeout", "3s")))
         [found] = [each for each in accounts["elections"] if each["old_term"] == term]
         return found
 
@@ -292,7 +292,7 @@ class RealServers(unittest.TestCase):
         self.assertIn('"measured":', page.read_text("utf-8"))
 
         interrupted = self.measure(machines, "--duration", "200ms", "--silences", 100)
-        while "silencing" not in interrupted.stderr.readline():
+        while "Leader change 2 of" not in interrupted.stderr.readline():
             self.assertIsNone(interrupted.poll())
         interrupted.send_signal(signal.SIGINT)
         printed, _ = interrupted.communicate(timeout=PATIENCE)
