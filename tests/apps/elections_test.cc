@@ -505,6 +505,18 @@ TEST_F(Elections, MeasureIncludesNoHandshakeInAFailover) {
   EXPECT_LT(pauses[0].probe.took(), 55ms) << "two round trips, not four";
 }
 
+TEST_F(Elections, MeasureWaitsForAClusterThatIsStarting) {
+  for (sim::Host* server : world.servers) server->crash();
+  world.start([&] { return measure(plan, measured); });
+  for (sim::Host* server : world.servers) {
+    wait(500ms);
+    server->restart();
+  }
+  world.run_to_the_end();
+  EXPECT_GT(measured.commits.count(), 200U);
+  EXPECT_EQ(caveats_of(measured.testimonies), std::vector<std::string>());
+}
+
 TEST_F(Elections, MeasureGivesNoAdviceFromAFewProbes) {
   plan.duration = 0s;
   plan.interval = 100ms;

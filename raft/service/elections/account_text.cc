@@ -347,6 +347,7 @@ Json to_json(const Account& account, const Testimonies& testimonies) {
 std::vector<std::string> caveats_of(const Testimonies& testimonies) {
   Sentences lines;
   for (const auto& [server, address, failure] : testimonies.absent) {
+    if (testimonies.latest_of(server) != nullptr) continue;  // it has answered since
     std::string line = server == raft::kNobody ? address : fmt::format("Server {}", server);
     line += " does not answer: ";
     append_printable(line, failure, 500);
