@@ -20,19 +20,28 @@ constexpr PageTime kIdle = 1000;
 constexpr std::uint64_t kLinesOfAccount = 3;  // in the script
 
 // Steady clocks drift apart, and an election takes less time than they do in a night. But a vote
-// is cast after the winner has asked for it, and before the winner counts it.
-//   Returns    what to add to the times of a stretch.
+// is cast after the winner has asked for it, and before the winner counts it; and only then
+// is the winner heard.
+//   Returns    the least that must be added to the times of a stretch for that.
 std::int64_t drift_of(const Stretch& voter, const Stretch* winner) {
   const ObservedEvent* const vote = voter.last(EventKind::granted_vote);
   if (winner == nullptr || vote == nullptr) return 0;
   const ObservedEvent* const asked = winner->last(EventKind::became_candidate);
   if (asked == nullptr || asked->term != vote->term) return 0;
+  const ObservedEvent* const pre_vote = voter.last(EventKind::granted_pre_vote);
+  std::int64_t drift = 0;
   for (const ObservedEvent& counted : winner->events) {
-    if (counted.is(EventKind::received_vote) && counted.term == vote->term &&
-        counted.peer == voter.server())
-      return asked->at + (counted.at - asked->at) / 2 - vote->at;
+    if (counted.peer != voter.server()) continue;
+    if (counted.is(EventKind::received_vote) && counted.term == vote->term)
+      drift = std::min(drift, counted.at - vote->at - 1);
+    if (counted.is(EventKind::received_pre_vote) && counted.term + 1 == vote->term &&
+        pre_vote != nullptr)
+      drift = std::min(drift, counted.at - pre_vote->at - 1);
   }
-  return std::max<std::int64_t>(asked->at - vote->at, 0);
+  const ObservedEvent* const won = winner->last(EventKind::became_leader);
+  const ObservedEvent* const heard = voter.last(EventKind::heard_leader);
+  if (won != nullptr && heard != nullptr) drift = std::max(drift, won->at - heard->at + 1);
+  return std::max(drift, asked->at - vote->at + 1);
 }
 
 // Returns    the kind of the message that an event proves to have arrived; empty if there is none.
