@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <tuple>
 
 #include <coracle/raft/service/elections/account_text.h>
 #include <coracle/raft/service/page/page.h>
@@ -116,7 +117,9 @@ class AccountReplay {
       for (const ObservedEvent& event : stretch.events)
         steps.push_back({event.at + drift, stretch.server(), &event});
     }
-    std::ranges::stable_sort(steps, {}, &Step::at);
+    std::ranges::sort(steps, {}, [](const Step& step) {
+      return std::tuple(step.at, step.server, step.event->number);
+    });
     time_ += kIdle / 4;
     show_cause(account);
     std::int64_t before = steps.empty() ? 0 : steps.front().at;
