@@ -57,6 +57,7 @@ coracle_library(raft
     node/keyed_proposals.cc
     node/leader.cc
     node/leader_tasks.cc
+    node/local_reads.cc
     node/node.cc
     node/pre_candidate.cc
     node/progress_journal.cc
@@ -64,6 +65,7 @@ coracle_library(raft
     node/server.cc
     node/snapshot_sender.cc
     node/snapshots.cc
+    node/state_age.cc
     node/statistics.cc
     node/timekeeper.cc
     node/vote_requests.cc
@@ -103,8 +105,11 @@ coracle_library(raft
     transport/rpc_transport.cc
     transport/wire.cc
   COLD_SOURCES
+    client/auto_join.cc
     client/backup_stream.cc
     client/client_backup.cc
+    client/operator_calls.cc
+    client/operator_methods.cc
     client/server_status.cc
     disk/database_reserve.cc
     disk/hard_state.cc
@@ -127,6 +132,7 @@ coracle_library(raft
     state/options.cc
     state/state_earlier_names.cc
   HEADERS
+    auto_join.h
     client.h
     client/call.h
     client_backup.h
@@ -159,6 +165,7 @@ coracle_library(raft
     identity/incarnations.h
     identity/verdict.h
     leadership.h
+    local_read.h
     log/bytes_codec.h
     log/configuration.h
     log/configurations.h
@@ -252,6 +259,7 @@ coracle_library(raft_sim
     sim/linearizability/linearization_memory.cc
     sim/linearizability/linearization_search.cc
     sim/local_client_port.cc
+    sim/local_read_invariants.cc
     sim/log_invariants.cc
     sim/map_verdict.cc
     sim/message.cc
@@ -323,6 +331,7 @@ coracle_library(program
     service/server/event_streams.cc
     service/server/http_routes.cc
     service/server/queries.cc
+    service/server/read_options.cc
     service/server/rpc_methods.cc
     service/server/service_server.cc
     service/view/server_history.cc
@@ -340,6 +349,8 @@ coracle_library(program
     service/commands/members_command.cc
     service/commands/members_flag.cc
     service/commands/membership_flags.cc
+    service/commands/promote_command.cc
+    service/commands/read_flags.cc
     service/commands/remove_command.cc
     service/commands/replace_command.cc
     service/commands/replay_command.cc

@@ -44,6 +44,8 @@ inline constexpr std::string_view kSessionExpired = "session_expired";  // not a
 inline constexpr std::string_view kBadCommand = "bad_command";      // never applied: see the text
 inline constexpr std::string_view kDiskFull = "disk_full";          // not applied
 inline constexpr std::string_view kWatchExpired = "watch_expired";  // start from the current state
+inline constexpr std::string_view kLocalReadRefused = "local_read_refused";  // ask another server
+inline constexpr std::string_view kForeignPosition = "foreign_position";     // read without it
 
 // Returns    the members as clients see them.
 [[nodiscard]] std::vector<MemberInfo> members_of(const Membership& membership);
@@ -72,7 +74,7 @@ class ClientService {
   // later term has a leader, when the connection calls it again with a term, or after 10 s.
   // `coracle.watch([position, prefix, wait_max])` is Node::watch(), with at most 10 s in
   // nanoseconds: so every client can read all events. `coracle.verify(patience)` is Node::verify(),
-  // for operators.
+  // for operators. docs/reference/wire-protocol.md has their other methods.
   //   Borrows    this service as long as `server` serves.
   //   Requires   that `server` has no ClientService yet.
   void add_to(net::RpcServer& server);
@@ -97,6 +99,11 @@ class ClientService {
   [[nodiscard]] Task<WatchPosition> read_state(Function read) {
     return position_with_codes(node_.read_state(std::move(read)));
   }
+  // The same for Node::read_local_state().
+  template <class Function>
+  [[nodiscard]] Task<Freshness> read_local_state(Function read, const ReadBounds& bounds = {}) {
+    return freshness_with_codes(node_.read_local_state(std::move(read), bounds));
+  }
 
  private:
   friend class ServiceServer;
@@ -105,14 +112,13 @@ class ClientService {
   Task<std::vector<MemberInfo>> members();
   Task<LeaderInfo> await_leader(net::RpcPeer& caller, std::optional<Term> after);
   Task<WatchPosition> position_with_codes(Task<WatchPosition> task);
+  Task<Freshness> freshness_with_codes(Task<Freshness> task);
   Task<WatchBatch> watch(net::RpcPeer& caller, WatchPosition after, std::string prefix,
                          Duration wait_max);
   Task<BackupInfo> take_backup();
   Task<BackupInfo> stream_backup(const net::RpcPeer& caller);
   Task<std::vector<std::byte>> read_backup(const net::RpcPeer& caller, std::uint64_t snapshot,
                                            std::uint64_t offset);
-  template <class Result>
-  Task<Result> with_codes(Task<Result> task);
 
   Node& node_;
   std::function<void(std::string_view prefix)> check_watch_;  // throws to refuse it

@@ -31,6 +31,9 @@ struct Member {
   bool votes = true;            // else it is a learner
   bool joins = false;           // a learner that becomes a voter once it has caught up (M4)
 
+  // Returns    whether it is a learner that stays one. (M14)
+  [[nodiscard]] bool is_read_replica() const { return !votes && !joins; }
+
   friend bool operator==(const Member&, const Member&) = default;
 };
 

@@ -39,6 +39,7 @@ struct ServerStatus {
   StateMachineKind state_machine_kind{};   // of this server
   ClusterId cluster = 0;                   // 0: none yet, or it does not say
   std::optional<bool> bootstraps_alone{};  // as in Status
+  std::vector<ServerId> read_replicas{};   // the learners that stay so
 
   static constexpr std::size_t kRequiredFields = 8;
   static auto fields(auto& self) {
@@ -47,7 +48,7 @@ struct ServerStatus {
                     self.snapshot_bytes, self.members, self.awaited_members, self.release,
                     self.known_release, self.release_waits_for, self.founding_problem,
                     self.objection, self.state_machine, self.comparisons, self.state_machine_kind,
-                    self.cluster, self.bootstraps_alone);
+                    self.cluster, self.bootstraps_alone, self.read_replicas);
   }
 };
 

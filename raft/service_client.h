@@ -10,6 +10,7 @@
 
 #include <coracle/raft/client.h>
 #include <coracle/raft/client_codec.h>
+#include <coracle/raft/local_read.h>
 #include <coracle/raft/service.h>
 
 namespace coracle::service_detail {
@@ -56,6 +57,11 @@ const Method& method_for(const Definition& service) {
 [[nodiscard]] Task<raft::SharedBytes> call_packed(raft::Client& client, const Method& method,
                                                   raft::SharedBytes request,
                                                   raft::WatchPosition* position = nullptr);
+[[nodiscard]] Task<raft::SharedBytes> call_packed_locally(raft::Client& client,
+                                                          const Method& method,
+                                                          raft::SharedBytes request,
+                                                          raft::ReadBounds bounds,
+                                                          raft::Freshness* freshness);
 
 }  // namespace coracle::service_detail
 
@@ -74,7 +80,8 @@ class ServiceClient : public Client {
                 const ClientOptions& = {}) = delete;
 
   // Calls a command or query. If the state is a StateMachine, name the type of the reply. A query
-  // can also set `position`, to watch from the state that it has read.
+  // can also set `position`, to watch from the state that it has read. For a command, `position`
+  // includes the command, for a later call_local(); a server before 0.5 refuses such a call.
   //   Returns    a Task of the reply.
   //   Throws     Refused, without its HTTP status; what Client::write() throws. std::logic_error
   //              if the service has no such request, with such a reply.
@@ -84,16 +91,30 @@ class ServiceClient : public Client {
   [[nodiscard]] auto call(Request&& request, WatchPosition* position = nullptr) {
     using Chosen =
         typename service_detail::ChosenReply<Reply, Data, std::remove_cvref_t<Request>>::type;
-    return send<Chosen>(service_detail::method_for<Chosen, Request>(service_),
-                        service_detail::Value(request).packed(), position);
+    return reply_of<Chosen>(
+        service_detail::call_packed(*this, service_detail::method_for<Chosen, Request>(service_),
+                                    service_detail::Value(request).packed(), position));
+  }
+
+  // Calls a query as a local read (local_read.h). If a server refuses, the next one is asked.
+  //   Throws     LocalReadRefused once each listed server has had its turn; ForeignPosition; what
+  //              call() throws, with std::logic_error also for a command.
+  //   Returns, Canceled   as call().
+  //   Borrows    this client and `freshness` until it returns.
+  template <class Reply = service_detail::Deduced, class Request>
+  [[nodiscard]] auto call_local(Request&& request, const ReadBounds& bounds = {},
+                                Freshness* freshness = nullptr) {
+    using Chosen =
+        typename service_detail::ChosenReply<Reply, Data, std::remove_cvref_t<Request>>::type;
+    return reply_of<Chosen>(service_detail::call_packed_locally(
+        *this, service_detail::method_for<Chosen, Request>(service_),
+        service_detail::Value(request).packed(), bounds, freshness));
   }
 
  private:
   template <class Reply>
-  Task<Reply> send(const service_detail::Method& method, SharedBytes request,
-                   WatchPosition* position) {
-    const SharedBytes reply =
-        co_await service_detail::call_packed(*this, method, std::move(request), position);
+  static Task<Reply> reply_of(Task<SharedBytes> calling) {
+    const SharedBytes reply = co_await std::move(calling);
     co_return service_detail::unpacked<Reply>(reply);
   }
 

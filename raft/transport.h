@@ -12,6 +12,10 @@
 #include <coracle/runtime/task.h>
 #include <coracle/runtime/time.h>
 
+namespace coracle::net {
+class Encryption;
+}
+
 namespace coracle::raft {
 
 using PeerAddresses = std::map<ServerId, std::vector<std::string>>;
@@ -119,6 +123,10 @@ class Transport {
                                                                      TimePoint /*deadline*/) {
     co_return std::nullopt;
   }
+
+  // Returns    what ClientService uses to call another member's RPC methods for an operator;
+  //            nullptr without encryption.
+  [[nodiscard]] virtual const net::Encryption* member_encryption() const { return nullptr; }
 
   // Sends a request to its addressee, and waits for the reply.
   //   Returns    the reply, of the type that belongs to the request; nothing if there is no

@@ -9,7 +9,7 @@
 namespace coracle::app {
 namespace {
 
-struct DeleteFlags : raft::ServersFlags {
+struct DeleteFlags : WriteFlags {
   std::string key;
 };
 
@@ -24,6 +24,7 @@ void add_delete(Flags& program) {
   const auto flags = std::make_shared<DeleteFlags>();
   command.add("key", flags->key, "Key to delete; it is no error if there is none").required();
   flags->add_to(command);
+  flags->position.add_to_write(command);
   run_when_chosen(command, flags, delete_key);
   command.explain(std::string(kWriteExplanation));
 }

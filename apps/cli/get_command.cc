@@ -9,23 +9,34 @@
 #include "apps/cli/commands.h"
 #include "apps/cli/map/map_client.h"
 #include "apps/cli/map/map_text.h"
+#include "apps/cli/map/store.h"
 
 namespace coracle::app {
 namespace {
 
 struct GetFlags : raft::ServersFlags {
   std::string key;
+  service_detail::ReadFlags read;
 };
 
 Task<int> get(const GetFlags& flags) {
-  MapClient client(flags.addresses(), flags.options());
-  const std::optional<std::string> found = co_await client.get(flags.key);
+  const auto cluster = std::make_shared<raft::Client>(flags.addresses(), flags.options());
+  StoreReply reply;
+  if (flags.read.has_any()) {
+    const raft::MapCommand command{.kind = raft::MapCommand::Kind::get, .key = flags.key};
+    reply = co_await call_store(*cluster, flags.read, command);
+  } else {
+    MapClient client(cluster);
+    reply.result.found = co_await client.get(flags.key);
+  }
+  const std::optional<std::string>& found = reply.result.found;
   if (found) {
     fmt::print("{}\n", *found);
-    co_return 0;
+  } else {
+    fmt::print(stderr, "there is no key {}\n", map_text(flags.key));
   }
-  fmt::print(stderr, "there is no key {}\n", map_text(flags.key));
-  co_return 1;
+  fmt::print("{}", reply.position_line);
+  co_return found ? 0 : 1;
 }
 
 }  // namespace
@@ -35,10 +46,12 @@ void add_get(Flags& program) {
   const auto flags = std::make_shared<GetFlags>();
   command.add("key", flags->key, "Key to read").required();
   flags->add_to(command);
+  flags->read.add_to(command);
   run_when_chosen(command, flags, get);
   command.explain(
       "Prints the current value, including every write acknowledged before this command started.\n"
-      "Exit codes: 0 done; 1 no such key, or no leader answered in time.\n"
+      "Exit codes: 0 done; 1 no such key, no leader answered in time, or a local read was "
+      "refused.\n"
       "To give a missing key a default, use `set --if-absent`, which an outage cannot mislead.");
 }
 

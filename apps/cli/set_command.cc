@@ -13,7 +13,7 @@
 namespace coracle::app {
 namespace {
 
-struct SetFlags : raft::ServersFlags {
+struct SetFlags : WriteFlags {
   std::string key;
   std::optional<std::string> value;
   std::optional<std::string> file;
@@ -73,6 +73,7 @@ void add_set(Flags& program) {
               "Time to live: deletes the key after this time, such as 30s. A later write replaces "
               "or ends it; --append alone keeps it");
   flags->add_to(command);
+  flags->position.add_to_write(command);
   command.on_chosen([flags] {
     if (flags->file == "-") flags->value = value_from_input();
     return run_command(set(*flags));

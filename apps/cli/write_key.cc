@@ -9,6 +9,7 @@
 #include <coracle/runtime/shielded.h>
 #include "apps/cli/map/map_client.h"
 #include "apps/cli/map/map_text.h"
+#include "apps/cli/map/store.h"
 
 namespace coracle::app {
 namespace {
@@ -36,11 +37,16 @@ int report(const raft::MapCommand& command, const raft::MapResult& result) {
 
 }  // namespace
 
-Task<int> write_key(const raft::ServersFlags& flags, raft::MapCommand command) {
-  MapClient client(flags.addresses(), flags.options());
-  raft::MapResult result;
+Task<int> write_key(const WriteFlags& flags, raft::MapCommand command) {
+  const auto cluster = std::make_shared<raft::Client>(flags.addresses(), flags.options());
+  MapClient client(cluster);
+  StoreReply reply;
   try {
-    result = co_await client.apply(command);
+    if (flags.position.has_any()) {
+      reply = co_await call_store(*cluster, flags.position, command);
+    } else {
+      reply.result = co_await client.apply(command);
+    }
   } catch (const raft::OutcomeUnknown& unknown) {
     fmt::print(stderr, "coracle: {}\n", unknown.what());
     co_return kUnknown;
@@ -50,7 +56,8 @@ Task<int> write_key(const raft::ServersFlags& flags, raft::MapCommand command) {
                "coracle: interrupted: the write may have taken effect, or may still do so\n");
     co_return kUnknown;
   }
-  const int exit_code = report(command, result);
+  const int exit_code = report(command, reply.result);
+  fmt::print("{}", reply.position_line);
   co_await shielded(kCleanupTimeout, client.close());  // an interrupt no longer changes the result
   co_return exit_code;
 }

@@ -5,9 +5,14 @@
 
 #include <coracle/raft/replicated_map.h>
 #include <coracle/raft/servers_flags.h>
+#include <coracle/raft/service/commands/read_flags.h>
 #include <coracle/runtime/task.h>
 
 namespace coracle::app {
+
+struct WriteFlags : raft::ServersFlags {
+  service_detail::ReadFlags position;
+};
 
 // For the help of these commands.
 inline constexpr std::string_view kWriteExplanation =
@@ -21,6 +26,6 @@ inline constexpr std::string_view kWriteExplanation =
 //   Throws     Error when the write has no effect, and never will.
 //   Canceled   throws if the write has not been sent; else returns the code for "unknown".
 //   Borrows    `flags` until it returns.
-[[nodiscard]] Task<int> write_key(const raft::ServersFlags& flags, raft::MapCommand command);
+[[nodiscard]] Task<int> write_key(const WriteFlags& flags, raft::MapCommand command);
 
 }  // namespace coracle::app

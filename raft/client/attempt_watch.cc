@@ -102,7 +102,8 @@ TimePoint AttemptWatch::judge(const Attempt& attempt, bool has_led, GivingUp& ve
            GivingUp::Why::silent);
   if (!attempt.is_sent) due = deadline_after(due, 1ms);  // see dial_until()
   // Nobody would answer a write sooner than a leader that lives, and a copy would wait behind it.
-  const bool is_best = server.leads && !names_another && !attempt.is_read;
+  const bool is_best =
+      (server.leads && !names_another && !attempt.call.is_read()) || attempt.call.is_forwarded();
   if (attempt.is_sent && server.heard_at > attempt.began && !is_best) {
     const TimePoint since =
         std::max(server.progressed_at, has_led ? leader_changed_at_ : TimePoint());

@@ -26,10 +26,10 @@ namespace coracle::raft {
 // One attempt to have a server carry out an operation.
 struct Attempt {
   KnownServer& server;
-  TimePoint began;       // plus the time for which the server may hold back its answer
-  TimePoint deadline;    // of the operation
-  int doublings = 0;     // of all timeouts, because earlier attempts may have been too impatient
-  bool is_read = false;  // any server can answer it, and a repetition costs little
+  const client_detail::Call& call;
+  TimePoint began;     // plus the time for which the server may hold back its answer
+  TimePoint deadline;  // of the operation
+  int doublings = 0;   // of all timeouts, because earlier attempts may have been too impatient
   bool is_sent = false;
   coracle::Event answered{};
 };

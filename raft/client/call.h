@@ -29,10 +29,15 @@ class Call {
   Call& operator=(const Call&) = delete;
   virtual ~Call() = default;
 
+  // Has `client` carry it out without a session.
+  [[nodiscard]] Task<> read_with(Client& client, std::string operation);
+
   // Sends it once, and keeps its result.
   [[nodiscard]] virtual Task<> send(net::RpcClient& server, const SessionCommand& once) = 0;
   [[nodiscard]] virtual bool is_read() const { return false; }
   [[nodiscard]] virtual bool is_typed() const { return false; }
+  // Returns    whether the server waits for other servers, and answers by itself if they fail.
+  [[nodiscard]] virtual bool is_forwarded() const { return false; }
   // Returns    how long a healthy server may hold back its answer.
   [[nodiscard]] virtual Duration wait_max() const { return {}; }
 };
@@ -43,6 +48,7 @@ enum class CallKind : std::uint8_t {
   service,       // a method of ClientService
   service_read,  // one that any server can answer
   typed_write,   // a write that is a command of a Service
+  typed_write_with_position,
 };
 
 // The SessionCommand of a typed write. Servers before 0.5 ignore the last field.
@@ -77,7 +83,7 @@ class CallOf final : public Call {
     return kind == CallKind::read || kind == CallKind::service_read;
   }
 
-  [[nodiscard]] bool is_typed() const override { return kind == CallKind::typed_write; }
+  [[nodiscard]] bool is_typed() const override { return kIsTyped; }
 
   Result take() {
     if constexpr (!std::is_void_v<Result>) return *std::move(result_);
@@ -88,15 +94,21 @@ class CallOf final : public Call {
   static Task<Result> run(Client& client, CallOf call, std::string operation);
 
  private:
-  static constexpr bool kWrites = kind == CallKind::write || kind == CallKind::typed_write;
+  static constexpr bool kIsTyped =
+      kind == CallKind::typed_write || kind == CallKind::typed_write_with_position;
+  static constexpr bool kWrites = kind == CallKind::write || kIsTyped;
 
   Task<Result> call(net::RpcClient& server, const SessionCommand& once) {
     return std::apply(
         [&](const Args&... args) {
-          if constexpr (kind == CallKind::typed_write) {
+          if constexpr (kIsTyped) {
             const CommandAttempt attempt{once.session, once.sequence, once.lowest_unanswered,
                                          std::exchange(was_sent_, true)};
-            return server.call<Result>(method_, args..., attempt);
+            if constexpr (kind == CallKind::typed_write) {
+              return server.call<Result>(method_, args..., attempt);
+            } else {
+              return server.call<Result>(method_, args..., attempt, true);
+            }
           } else if constexpr (kind == CallKind::write) {
             return server.call<Result>(method_, args..., once);
           } else if constexpr (kind == CallKind::service || kind == CallKind::service_read) {

@@ -60,63 +60,6 @@ class Number {
 template <class Result, class... Args>
 using ServiceCall = client_detail::CallOf<Result, client_detail::CallKind::service, Args...>;
 
-// Asks the leader to hand over to any other server. If that takes long, the call is repeated, and
-// the next leader must not hand over, too.
-class TransferToAnother final : public Call {
- public:
-  Task<> send(net::RpcClient& server, const SessionCommand& /*once*/) override {
-    std::optional<LeaderInfo> info;
-    try {
-      info = co_await ask_who_leads(server, std::nullopt);
-    } catch (const net::RpcError& refusal) {
-      if (refusal.fault().code != net::kUnknownMethod) throw;  // a server of 0.2 cannot say
-    }
-    if (info && asked_ && info->term > asked_->term && info->leader != asked_->server) {
-      if (info->leader == kNobody) throw net::RpcError(kNotLeader, "");
-      leader_ = info->leader;
-      co_return;
-    }
-    if (info && info->leader == info->server) asked_ = info;
-    leader_ = co_await server.call_reserved<ServerId>("transfer_leadership", kNobody);
-  }
-
-  [[nodiscard]] ServerId leader() const { return leader_; }
-
- private:
-  std::optional<LeaderInfo> asked_;  // the leader that is to be replaced
-  ServerId leader_ = kNobody;
-};
-
-// The leader answers before the client's deadline, with what it has by then. A leader that falls
-// silent may be held up by its image, so that call is not repeated.
-class VerifyCall final : public Call {
- public:
-  explicit VerifyCall(Duration timeout)
-      : deadline_(deadline_after(now(), std::min<Duration>(timeout, std::chrono::hours(24)))) {}
-
-  Task<> send(net::RpcClient& server, const SessionCommand& /*once*/) override {
-    if (has_begun_) throw net::RpcError(kBadCommand, "the leader has stopped answering meanwhile");
-    try {
-      const LeaderInfo info = co_await ask_who_leads(server, std::nullopt);
-      has_begun_ = info.leader == info.server;
-      // Not by its bare name, which may be a method of the service.
-      found =
-          co_await server.call<StateVerification>("coracle.verify", (deadline_ - now()) / 10 * 9);
-    } catch (const net::RpcError& refusal) {
-      has_begun_ = false;
-      if (refusal.fault().code != net::kUnknownMethod) throw;
-      throw net::RpcError(kBadCommand,
-                          "a server is older than Coracle 0.4, and cannot be compared");
-    }
-  }
-
-  StateVerification found;
-
- private:
-  const TimePoint deadline_;
-  bool has_begun_ = false;
-};
-
 }  // namespace
 
 class Client::Core {
@@ -228,6 +171,10 @@ Task<> Client::carry_out(Call& call, std::string operation, bool writes) {
   return core_->read(call, std::move(operation));
 }
 
+Task<> client_detail::Call::read_with(Client& client, std::string operation) {
+  return client.carry_out(*this, std::move(operation), /*writes=*/false);
+}
+
 Task<WatchBatch> Client::watch(WatchPosition after, std::string prefix) {
   return core_->watches().next(after, std::move(prefix));
 }
@@ -238,36 +185,7 @@ Task<> Client::connect_in_background() { return core_->connect_in_background(); 
 
 Task<> Client::close() { return core_->close(); }
 
-// ---- For operators ----
-
-Task<ServerId> Client::transfer_leadership(ServerId to) {
-  const std::string operation = "transfer leadership";
-  if (to == kNobody) {
-    TransferToAnother call;
-    co_await carry_out(call, operation, /*writes=*/false);
-    co_return call.leader();
-  }
-  ServiceCall<ServerId, ServerId> call("transfer_leadership", to);
-  co_await carry_out(call, operation, /*writes=*/false);
-  co_return call.take();
-}
-
-Task<> Client::add_server(ServerId id, std::string address) {
-  using Call = ServiceCall<void, ServerId, std::string>;
-  return Call::run(*this, Call("add_server", id, std::move(address)),
-                   "add server " + std::to_string(id));
-}
-
-Task<> Client::remove_server(ServerId id) {
-  using Call = ServiceCall<void, ServerId>;
-  return Call::run(*this, Call("remove_server", id), "remove server " + std::to_string(id));
-}
-
-Task<StateVerification> Client::verify() {
-  VerifyCall call(core_->timeout());
-  co_await carry_out(call, "verify", /*writes=*/false);
-  co_return std::move(call.found);
-}
+Duration Client::operation_timeout() const { return core_->timeout(); }
 
 Task<std::vector<MemberInfo>> Client::members() {
   using Call =

@@ -2,14 +2,12 @@
 
 #include <algorithm>
 #include <chrono>
-#include <system_error>
 #include <utility>
 
-#include <coracle/net/host_port.h>
 #include <coracle/net/rpc_fault.h>
 #include <coracle/raft/client/backup_stream.h>
-#include <coracle/raft/node/proposal_failure.h>
-#include <coracle/raft/proposal_errors.h>
+#include <coracle/raft/client/operator_methods.h>
+#include <coracle/raft/client/refusals.h>
 #include <coracle/raft/server_status.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/core/scope_guard.h>
@@ -17,43 +15,9 @@
 namespace coracle::raft {
 namespace {
 
+using client_detail::with_codes;
+
 constexpr Duration kLongestPoll = std::chrono::seconds(10);
-
-// For the errors of watches, transfers, changes of members, and the function of read_state().
-std::optional<net::RpcError> refusal_of_other_call(const Error& error) {
-  if (dynamic_cast<const WatchExpired*>(&error) != nullptr)
-    return net::RpcError(kWatchExpired, error.subject());
-  if (error.code() == std::errc::no_space_on_device) return net::RpcError(kDiskFull, error.what());
-  if (error.code() == std::errc::message_size) return net::RpcError(net::kTooLarge, error.what());
-  const bool is_wrong = error.code() == std::errc::argument_list_too_long ||
-                        error.code() == std::errc::invalid_argument;
-  if (is_wrong) return net::RpcError(kBadCommand, error.what());
-  return std::nullopt;
-}
-
-// Returns    nothing if the error has no code of its own, and the client gets `failed`.
-std::optional<net::RpcError> refusal_for(const Error& error, const State& state) {
-  using enum ProposalFailure;
-  switch (classify(error)) {
-    case not_leader:
-      return net::RpcError(kNotLeader,
-                           state.address_of(dynamic_cast<const NotLeader&>(error).leader()));
-    case overloaded:
-      return net::RpcError(
-          net::RpcFault::overload("this attempt was not appended (command_wait_max)"), "");
-    case disk_full: return net::RpcError(kDiskFull, error.what());
-    case command_too_large:
-    case skipped: return net::RpcError(kBadCommand, error.what());
-    case session_expired: return net::RpcError(kSessionExpired, error.what());
-    case outcome_unknown: return net::RpcError(kOutcomeUnknown, error.what());
-    case result_too_large: return net::RpcError(net::kTooLarge, error.what());
-    case key_refused:
-    case key_reused:
-    case result_dropped: return std::nullopt;  // RPC has no idempotency keys
-    case none: break;
-  }
-  return refusal_of_other_call(error);
-}
 
 }  // namespace
 
@@ -64,17 +28,9 @@ void ClientService::add_to(net::RpcServer& server) {
   };
   add("open_session", [this](std::int64_t idle_max) { return open_session(idle_max); });
   add("close_session",
-      [this](std::uint64_t session) { return with_codes(node_.close_session(session)); });
+      [this](std::uint64_t session) { return with_codes(node_, node_.close_session(session)); });
   add("read_barrier", [this] { return read_barrier(); });
-  add("transfer_leadership",
-      [this](ServerId to) { return with_codes(node_.transfer_leadership(to)); });
-  add("add_server", [this](ServerId id, std::string address) {
-    if (!net::HostPort::parse(address)) {
-      throw net::RpcError(kBadCommand, "an address has the form HOST:PORT");
-    }
-    return with_codes(node_.add_server(id, std::move(address)));
-  });
-  add("remove_server", [this](ServerId id) { return with_codes(node_.remove_server(id)); });
+  client_detail::add_operator_methods(server, node_, node_.transport().member_encryption());
   add("members", [this] { return members(); });
   add("take_backup", [this](net::RpcPeer& caller, std::optional<bool> streams) {
     constexpr std::uint64_t kNearlyFull = 80;  // percent
@@ -87,9 +43,6 @@ void ClientService::add_to(net::RpcServer& server) {
     return read_backup(caller, snapshot, offset);
   });
   server.handle_reserved({.name = "status"}, [this] { return status_of(node_); });
-  server.handle_reserved({.name = "verify"}, [this](Duration patience) {
-    return with_codes(node_.verify(std::clamp<Duration>(patience, {}, std::chrono::hours(24))));
-  });
   const auto cluster = [this](net::RpcPeer& caller, std::optional<bool> reports_progress) {
     if (reports_progress.value_or(false)) caller.report_progress();
     const Membership& members = node_.state().members();
@@ -115,8 +68,8 @@ Task<WatchBatch> ClientService::watch(net::RpcPeer& caller, WatchPosition after,
                                       Duration wait_max) {
   if (check_watch_) check_watch_(prefix);
   co_await caller.caught_up();
-  WatchBatch batch =
-      co_await with_codes(node_.watch(after, std::move(prefix), std::min(wait_max, kLongestPoll)));
+  WatchBatch batch = co_await with_codes(
+      node_, node_.watch(after, std::move(prefix), std::min(wait_max, kLongestPoll)));
   std::size_t bytes = 0;  // which all watchers share, until each reply has its copy
   for (const WatchEvent& event : batch.events) bytes += event.key.size() + event.data.size();
   if (bytes > net::HeldBytes::kFreeBytes && caller.room_for_replies() != nullptr)
@@ -125,7 +78,11 @@ Task<WatchBatch> ClientService::watch(net::RpcPeer& caller, WatchPosition after,
 }
 
 Task<WatchPosition> ClientService::position_with_codes(Task<WatchPosition> task) {
-  return with_codes(std::move(task));
+  return with_codes(node_, std::move(task));
+}
+
+Task<Freshness> ClientService::freshness_with_codes(Task<Freshness> task) {
+  return with_codes(node_, std::move(task));
 }
 
 // A client does not say when it gives up one call, and its calls must not use up its connection.
@@ -207,23 +164,13 @@ Task<std::vector<std::byte>> ClientService::read_backup(const net::RpcPeer& call
 Task<std::uint64_t> ClientService::open_session(std::int64_t idle_max) {
   if (idle_max <= 0)
     throw net::RpcError(kBadCommand, "a session must live longer than 0 nanoseconds");
-  co_return co_await with_codes(node_.open_session(Duration(idle_max)));
+  co_return co_await with_codes(node_, node_.open_session(Duration(idle_max)));
 }
 
 Task<SharedBytes> ClientService::propose(SharedBytes command, std::optional<SessionCommand> once) {
-  return with_codes(node_.try_propose(std::move(command), once));
+  return with_codes(node_, node_.try_propose(std::move(command), once));
 }
 
-Task<> ClientService::read_barrier() { return with_codes(node_.read_barrier()); }
-
-template <class Result>
-Task<Result> ClientService::with_codes(Task<Result> task) {
-  try {
-    co_return co_await std::move(task);
-  } catch (const Error& error) {
-    if (auto refusal = refusal_for(error, node_.state())) throw *std::move(refusal);
-    throw;
-  }
-}
+Task<> ClientService::read_barrier() { return with_codes(node_, node_.read_barrier()); }
 
 }  // namespace coracle::raft

@@ -30,10 +30,10 @@ Task<> Dispatcher::persist(Operation& operation, Call& call) {
 Task<bool> Dispatcher::attempt(Operation& operation, KnownServer& server, Call& call,
                                const SessionCommand& once, TimePoint until) {
   Attempt attempt{.server = server,
+                  .call = call,
                   .began = now() + call.wait_max(),
                   .deadline = std::min(until, operation.deadline()),
-                  .doublings = operation.doublings,
-                  .is_read = call.is_read()};
+                  .doublings = operation.doublings};
   operation.goes_on_at_once = false;
   std::shared_ptr<net::RpcClient> client;
   try {
@@ -177,6 +177,10 @@ void Dispatcher::refused(Operation& operation, KnownServer& server, const Call& 
   if (fault.code == kSessionExpired && operation.writes()) {
     operation.expired = true;
     return;
+  }
+  if (fault.code == kLocalReadRefused && ++operation.local_refusals < servers_.listed()) {
+    operation.goes_on_at_once = true;
+    return servers_.pass(server);
   }
   const bool may_help_later = fault.code == kOutcomeUnknown || fault.code == net::kBusy ||
                               fault.code == net::kFailed ||

@@ -85,6 +85,8 @@ class KnownServers {
 
   // Returns    the servers on the list, and the other members.
   [[nodiscard]] const std::vector<KnownServer*>& in_order() const { return order_; }
+  // Returns    how many servers are on the list.
+  [[nodiscard]] std::size_t listed() const { return listed_; }
 
   // As in Client.
   [[nodiscard]] Task<> connect_in_background();

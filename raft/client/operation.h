@@ -73,13 +73,14 @@ class Operation {
     throw TimedOut(name_, (writes_ ? "(nothing was done" : outcome) + last + ")");
   }
 
-  ClusterId cluster = 0;         // of its session; without one, of the server that has answered
-  bool may_have_effect = false;  // an attempt to write got no answer
-  bool expired = false;          // the last attempt found that the session has expired
-  bool goes_on_at_once = false;  // another server can probably answer
-  bool is_overloaded = false;    // the server, at the last attempt
-  int silent_in_a_row = 0;       // attempts that ended without any answer in time
-  int doublings = 0;             // of its timeouts (attempt_watch.h)
+  ClusterId cluster = 0;           // of its session; without one, of the server that has answered
+  bool may_have_effect = false;    // an attempt to write got no answer
+  bool expired = false;            // the last attempt found that the session has expired
+  bool goes_on_at_once = false;    // another server can probably answer
+  bool is_overloaded = false;      // the server, at the last attempt
+  int silent_in_a_row = 0;         // attempts that ended without any answer in time
+  int doublings = 0;               // of its timeouts (attempt_watch.h)
+  std::size_t local_refusals = 0;  // of a local read
 
  private:
   const bool writes_;

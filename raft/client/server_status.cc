@@ -4,6 +4,10 @@ namespace coracle::raft {
 
 ServerStatus status_of(const Node& node) {
   const Status status = node.status();
+  std::vector<ServerId> read_replicas;
+  for (const Member& member : status.configuration) {
+    if (member.is_read_replica()) read_replicas.push_back(member.id);
+  }
   return {.id = status.id,
           .role = std::string(status.role),
           .term = status.term,
@@ -26,7 +30,8 @@ ServerStatus status_of(const Node& node) {
           .comparisons = status.comparisons,
           .state_machine_kind = node.state().handshake().version().binary().state_machine_kind,
           .cluster = status.cluster,
-          .bootstraps_alone = status.bootstraps_alone};
+          .bootstraps_alone = status.bootstraps_alone,
+          .read_replicas = read_replicas};
 }
 
 }  // namespace coracle::raft

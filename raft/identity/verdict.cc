@@ -69,6 +69,7 @@ Objection Objection::to_members(const std::vector<ServerId>& members,
           "the members of its cluster are " + print_ids(members) +
               ", but the server was started with " + print_ids(started_with) +
               ". That does not change the cluster: start the server with the cluster's members. To "
+              "grow the cluster, start each new server with --join, and run `coracle add`. To "
               "use this machine for a new cluster, choose another data directory, and keep this "
               "one"};
 }

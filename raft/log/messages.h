@@ -301,6 +301,28 @@ struct Entry {
   friend bool operator==(const Entry&, const Entry&) = default;
 };
 
+namespace message_detail {
+
+// A time by the monotonic clock of one process. It means nothing to any other process.
+struct ClockReading {
+  Incarnation process{};
+  Duration time{};
+
+  static auto fields(auto& self) { return std::tie(self.process, self.time); }
+  friend bool operator==(const ClockReading&, const ClockReading&) = default;
+};
+
+// No entry after `commit` was committed before a follower read its clock. (R18)
+struct ConfirmedReading {
+  ClockReading reading{};
+  LogIndex commit = 0;
+
+  static auto fields(auto& self) { return std::tie(self.reading, self.commit); }
+  friend bool operator==(const ConfirmedReading&, const ConfirmedReading&) = default;
+};
+
+}  // namespace message_detail
+
 // Replicates entries. Also serves as heartbeat and as proof of leadership. (§5.3)
 struct AppendEntries {
   static constexpr MessageKind kKind = MessageKind::append_entries;
@@ -316,11 +338,12 @@ struct AppendEntries {
   // With the first entry of the log: the release that it needs. A new server has only been told the
   // current one. (U1)
   std::optional<Release> release{};
-  std::optional<SharedBytes> comparison{};  // a question (node/comparisons.h)
+  std::optional<SharedBytes> comparison{};                      // a question (node/comparisons.h)
+  std::optional<message_detail::ConfirmedReading> confirmed{};  // (node/state_age.h)
 
   static auto fields(auto& self) {
     return std::tie(self.header, self.term, self.previous, self.commit, self.read_round, self.rank,
-                    self.entries, self.release, self.comparison);
+                    self.entries, self.release, self.comparison, self.confirmed);
   }
   friend bool operator==(const AppendEntries&, const AppendEntries&) = default;
 };
@@ -354,13 +377,14 @@ struct AppendEntriesReply {
   // commands once no majority has space.
   bool is_full = false;
   std::optional<Fitness> fitness{};
-  std::optional<std::int64_t> wall_time{};  // as in RequestVoteReply
-  std::optional<SharedBytes> comparison{};  // the answer
+  std::optional<std::int64_t> wall_time{};              // as in RequestVoteReply
+  std::optional<SharedBytes> comparison{};              // the answer
+  std::optional<message_detail::ClockReading> clock{};  // to a heartbeat (node/state_age.h)
 
   static auto fields(auto& self) {
     return std::tie(self.header, self.term, self.success, self.refusal, self.matched, self.durable,
                     self.conflict, self.read_round, self.is_full, self.fitness, self.wall_time,
-                    self.comparison);
+                    self.comparison, self.clock);
   }
   friend bool operator==(const AppendEntriesReply&, const AppendEntriesReply&) = default;
 };

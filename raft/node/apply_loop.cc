@@ -36,6 +36,7 @@ Task<> ApplyLoop::run() {
   if (journal_) checkpoint = co_await journal_->load();
   if (!checkpoint) co_await restore();
   const LogIndex stored = checkpoint.value_or(0);  // the database has the entries up to here
+  if (checkpoint && last_included() > 0) has_data_ = true;
   for (;;) {
     if (journal_) journal_->check_log();
     const LogIndex applied = state_.applied_index();
@@ -80,6 +81,10 @@ Task<WatchPosition> ApplyLoop::pause_for(const std::function<Task<>()>& read) {
   co_return watches_.position();
 }
 
+LogIndex ApplyLoop::last_included() const {
+  return std::max(state_.applied_index(), journal_ ? journal_->stored_.index : 0);
+}
+
 Task<> ApplyLoop::restore() {
   const Mutex::Guard turn = co_await changing_.lock();
   if (journal_) {
@@ -91,6 +96,7 @@ Task<> ApplyLoop::restore() {
   if (!snapshot) co_return;
   if (journal_) co_await journal_->clear();  // ends the transaction, before anybody reads
   state_.restored(snapshot->header.position, snapshot->bytes);
+  has_data_ = true;
   node_.applied.notify_all();
   const LogIndex index = state_.applied_index();
   watches_.restart({.begin = {.index = std::min(node_.applier.last_event(), index)}, .end = index});
@@ -145,6 +151,7 @@ Task<std::size_t> ApplyLoop::apply_next(std::span<const Entry> entries) {
   }
   entries = entries.first(applied.size());
   const bool has_run = std::ranges::any_of(applied, &Applied::has_run);
+  has_data_ = has_data_ || has_run;
   const TimePoint applied_at = now();
   if (journal_) co_await journal_->commit(first, entries, applied);
   const TimePoint ended = journal_ ? now() : applied_at;

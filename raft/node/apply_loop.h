@@ -34,6 +34,11 @@ class ApplyLoop {
   [[nodiscard]] Task<WatchPosition> pause_for(const std::function<Task<>()>& read);
 
  private:
+  friend class LocalReads;
+
+  // Returns    the last entry that the state machine includes. After a start, a database may be
+  //            ahead of the applied index.
+  [[nodiscard]] LogIndex last_included() const;
   [[nodiscard]] Task<> restore();
   [[nodiscard]] Task<> apply_committed();
   [[nodiscard]] Task<std::size_t> apply_next(std::span<const Entry> entries);
@@ -49,6 +54,7 @@ class ApplyLoop {
   Mutex changing_;
   TimePoint apply_waits_since_ = kNever;  // for `changing_`
   bool has_ended_ = false;                // perhaps in the middle of a change
+  bool has_data_ = false;  // the state comes from a command, a snapshot or a database
 };
 
 }  // namespace coracle::raft

@@ -58,6 +58,8 @@ class Clients {
   void end();
 
  private:
+  friend class Node;
+
   struct Done {
     LogIndex index = 0;
     SharedBytes result{};

@@ -19,14 +19,31 @@ namespace {
 // that runs out of time.
 constexpr Duration kMeetTimeout = std::chrono::milliseconds(800);
 constexpr int kDoublingsMax = 3;
-// A new server that is silent for so long is given up.
+// A new server that is silent for so long is given up, and any member may be replaced.
 constexpr Duration kAbandonedAfter = std::chrono::seconds(5);
 
 constexpr std::string_view kAdd = "add a server";
 constexpr std::string_view kRemove = "remove a server";
+constexpr std::string_view kPromote = "promote a learner";
+constexpr std::string_view kReplace = "replace a server";
 
 bool is_hopeless(const std::optional<Unreachable>& trouble) {
   return trouble && trouble->has_no_address;
+}
+
+Error still_answers(ServerId id, const std::string& address) {
+  return {
+      EAGAIN, kReplace,
+      fmt::format("(the old server {} must be silent for {} s before the one at {} replaces it)",
+                  id, kAbandonedAfter / std::chrono::seconds(1), address)};
+}
+
+// A member that still joins gives up its id once it has been silent for long enough.
+Error id_is_taken(const Member& member, const std::string& address) {
+  return {member.joins ? EAGAIN : EINVAL, kAdd,
+          fmt::format("(server {} is a member, at {}, but the one at {} is new: choose another id, "
+                      "or replace the member)",
+                      member.id, member.address, address)};
 }
 
 }  // namespace
@@ -34,6 +51,10 @@ bool is_hopeless(const std::optional<Unreachable>& trouble) {
 // ---- Changes ----
 
 Task<> MemberChanges::add(ServerId id, std::string address) {
+  return admit(id, std::move(address), As::voter);
+}
+
+Task<> MemberChanges::admit(ServerId id, std::string address, As role) {
   if (id == kNobody || address.empty() || address.size() > kAddressBytesMax) {
     throw Error(EINVAL, kAdd,
                 "(it needs an id above 0, and an address of at most " +
@@ -41,11 +62,42 @@ Task<> MemberChanges::add(ServerId id, std::string address) {
   }
   if (state_.members().find(id) != nullptr) co_await confirm_members(kAdd);
   try {
-    co_await begin_to_add(id, address);
+    co_await begin_to_add(id, address, role);
   } catch (const Error&) {
     look_for({});
     throw;
   }
+  co_await await_caught_up(id, std::move(address), role == As::voter ? 0 : state_.commit_index());
+}
+
+Task<> MemberChanges::replace(ServerId id, std::string address) {
+  co_await confirm_members(kReplace);
+  if (address.empty()) address = member_for(kReplace, id).address;
+  // A caller repeats at once, and each attempt costs a connection.
+  const TimePoint deadline = deadline_after(now(), kMeetTimeout);
+  while (!is_silent(id) && now() < deadline) co_await node_.changed.wait_until(deadline);
+  co_await admit(id, std::move(address), As::replacement);
+}
+
+// The learner then joins like a new server, so a later leader completes the promotion. (M4)
+Task<> MemberChanges::promote(ServerId id) {
+  co_await confirm_members(kPromote);
+  for (;;) {
+    node_.demand_leadership(kPromote);
+    Member member = member_for(kPromote, id);
+    if (!member.is_read_replica()) co_return co_await await_caught_up(id, member.address, 0);
+    if (is_silent(id))
+      throw Error(EAGAIN, kPromote, "(server " + std::to_string(id) + " does not answer)");
+    if (state_.may_change_members()) {
+      member.joins = true;
+      change_members(state_.members().with(std::move(member)));
+    } else {
+      co_await node_.changed.wait();
+    }
+  }
+}
+
+Task<> MemberChanges::await_caught_up(ServerId id, std::string address, LogIndex goal) {
   const Watchdog::Wait wait(node_.watchdog, "a new server to catch up", std::chrono::minutes(5));
   for (;;) {
     node_.demand_leadership(kAdd);
@@ -54,8 +106,9 @@ Task<> MemberChanges::add(ServerId id, std::string address) {
     if (member == nullptr || member->address != address) {
       throw Error(EINVAL, kAdd, server + " was removed again, or got another address)");
     }
-    if (!member->joins && state_.members_are_committed()) co_return;
-    if (is_abandoned(*member)) {
+    const bool lags = member->joins || (!member->votes && state_.progress(id).matched() < goal);
+    if (!lags && state_.members_are_committed()) co_return;
+    if (lags && is_silent(id)) {
       throw Error(EAGAIN, kAdd,
                   server + " no longer answers: start it again, or a new one in its place)");
     }
@@ -71,22 +124,51 @@ Task<> MemberChanges::confirm_members(std::string_view operation) {
 }
 
 bool MemberChanges::is_abandoned(const Member& member) const {
-  return member.joins && !state_.liveness().seems_alive(member.id, kAbandonedAfter, now());
+  return member.joins && is_silent(member.id);
+}
+
+bool MemberChanges::is_silent(ServerId member) const {
+  const Duration timeout = std::max(kAbandonedAfter, state_.liveness().quorum_timeout());
+  return state_.is_peer(member) && !state_.liveness().seems_alive(member, timeout, now());
+}
+
+const Member& MemberChanges::member_for(std::string_view operation, ServerId id) const {
+  const Member* const member = state_.members().find(id);
+  if (member != nullptr) return *member;
+  throw Error(EINVAL, operation, "(server " + std::to_string(id) + " is not a member)");
+}
+
+// Returns whether the id is free for a new server. If not, only the member's address may change.
+bool MemberChanges::needs_newcomer(ServerId id, As role) const {
+  if (role == As::replacement) return is_silent(member_for(kReplace, id).id);
+  const Member* const member = state_.members().find(id);
+  if (member == nullptr || is_abandoned(*member)) return true;
+  if (role == As::learner && !member->is_read_replica()) {
+    throw Error(EINVAL, kAdd,
+                "(server " + std::to_string(id) +
+                    " is a voter, or becomes one: remove it, and add it with a new directory)");
+  }
+  return false;
 }
 
 // Returns once the configuration names the server. It is a learner then, and holds up nothing: so
 // others can be added meanwhile, or a new one in its place if it dies.
-Task<> MemberChanges::begin_to_add(ServerId id, const std::string& address) {
+Task<> MemberChanges::begin_to_add(ServerId id, const std::string& address, As role) {
   const TimePoint deadline = deadline_after(now(), kMeetTimeout * (1 << meetings_in_vain_));
   const Mutex::Guard turn = co_await with_deadline(deadline, adding_.lock());
   look_for({});  // an earlier call was canceled
   std::optional<Unreachable> trouble;
   bool was_tried = id == state_.identity().self;
   for (;;) {
+    const std::vector<ServerId> connected = co_await connected_peers();
     node_.demand_leadership(kAdd);
     const Member* const member = state_.members().find(id);
-    const bool is_new = member == nullptr || is_abandoned(*member);
-    if (!is_new && member->address == address) {
+    const bool is_new = needs_newcomer(id, role);
+    if (!is_new && has_met_another(id))
+      throw role == As::replacement ? still_answers(id, address) : id_is_taken(*member, address);
+    // A request to replace is done if the member itself answers there: it has been repeated.
+    const bool is_there = role != As::replacement || (was_tried && !trouble);
+    if (!is_new && member->address == address && is_there) {
       meetings_in_vain_ = 0;
       co_return look_for({});
     }
@@ -94,14 +176,20 @@ Task<> MemberChanges::begin_to_add(ServerId id, const std::string& address) {
       co_await node_.changed.wait();
     } else if (!was_tried) {
       was_tried = true;
-      if (is_new) look_for({{id, address}});
+      is_new ? look_for({{id, address}}) : state_.look_for(id);
       trouble = co_await node_.transport.try_address(id, address, deadline);
       const bool is_late = now() >= deadline;
       meetings_in_vain_ = is_late ? std::min(meetings_in_vain_ + 1, kDoublingsMax) : 0;
     } else if (!is_new) {
+      if (role == As::replacement) throw still_answers(id, address);
       move(*member, address, trouble);
     } else if (has_met_another(id)) {
-      add_learner(id, address);
+      if (member == nullptr || !member->votes || can_do_without(id, connected)) {
+        add_newcomer(id, address, role);
+        trouble.reset();
+      } else {
+        co_await node_.changed.wait();
+      }
     } else {
       const bool has_time = now() < deadline && !is_hopeless(trouble);
       if (!has_time) throw no_answer(id, address, trouble);
@@ -146,7 +234,9 @@ void MemberChanges::move(Member member, const std::string& address,
   change_members(state_.members().with(std::move(member)));
 }
 
-void MemberChanges::add_learner(ServerId id, const std::string& address) {
+// One entry also removes the member that is replaced, so no interruption loses its role. (M15)
+void MemberChanges::add_newcomer(ServerId id, const std::string& address, As role) {
+  const Member* const replaced = state_.members().find(id);
   const Handshake& handshake = state_.handshake();
   const std::string refusal = why_cannot_join(
       handshake.newcomer().binary, state_.members().release,
@@ -155,7 +245,7 @@ void MemberChanges::add_learner(ServerId id, const std::string& address) {
     throw Error(EINVAL, kAdd,
                 "(server " + std::to_string(id) + " at " + address + " " + refusal + ")");
   }
-  if (state_.members().members.size() == kMembersMax) {
+  if (replaced == nullptr && state_.members().members.size() == kMembersMax) {
     throw Error(EINVAL, kAdd,
                 "(a cluster has at most " + std::to_string(kMembersMax) + " members)");
   }
@@ -163,7 +253,7 @@ void MemberChanges::add_learner(ServerId id, const std::string& address) {
               .directory = state_.directory_of(id),
               .address = address,
               .votes = false,
-              .joins = true};
+              .joins = role == As::replacement ? !replaced->is_read_replica() : role == As::voter};
   newcomer_.clear();
   state_.look_for(kNobody);  // the next server with this id has another directory
   change_members(state_.members().with(std::move(next)));

@@ -42,13 +42,26 @@ class MemberChanges {
  private:
   friend class Node;
 
+  enum class As : std::uint8_t { voter, learner, replacement };
+
+  // See Node::add_learner(), Node::promote_learner() and Node::replace_server().
+  [[nodiscard]] Task<> admit(ServerId id, std::string address, As role);
+  [[nodiscard]] Task<> promote(ServerId id);
+  [[nodiscard]] Task<> replace(ServerId id, std::string address);
+
   // See Status.
   [[nodiscard]] bool bootstraps_alone() const {
     return started_with_.size() == 1 && !state_.options().joins;
   }
   [[nodiscard]] PeerAddresses addresses_of_peers() const;
   [[nodiscard]] Task<> confirm_members(std::string_view operation);
-  [[nodiscard]] Task<> begin_to_add(ServerId id, const std::string& address);
+  [[nodiscard]] Task<> begin_to_add(ServerId id, const std::string& address, As role);
+  // Waits until a member that joins is a voter, and any other one has the entries up to `goal`.
+  [[nodiscard]] Task<> await_caught_up(ServerId id, std::string address, LogIndex goal);
+  [[nodiscard]] bool needs_newcomer(ServerId id, As role) const;
+  //   Throws     Error if there is no such member.
+  [[nodiscard]] const Member& member_for(std::string_view operation, ServerId id) const;
+  [[nodiscard]] bool is_silent(ServerId member) const;
   // Connects to a server that is not a member yet; to nobody with an empty list.
   void look_for(Addresses newcomer);
   [[nodiscard]] bool has_met_another(ServerId newcomer) const;
@@ -57,7 +70,7 @@ class MemberChanges {
   [[nodiscard]] Error no_answer(ServerId id, const std::string& address,
                                 const std::optional<Unreachable>& trouble) const;
   void move(Member member, const std::string& address, const std::optional<Unreachable>& trouble);
-  void add_learner(ServerId id, const std::string& address);
+  void add_newcomer(ServerId id, const std::string& address, As role);
   [[nodiscard]] Task<std::vector<ServerId>> connected_peers();
   // Returns    whether a majority of the other voters is among `alive`, and has answered this
   //            leader.

@@ -68,6 +68,11 @@ void write_log(MetricWriter& out, const Node& node, const Status& status) {
             members.size());
   out.gauge("coracle_raft_voters", "Members that vote",
             std::ranges::count_if(members, &Member::votes));
+  out.gauge("coracle_raft_read_replicas", "Members that are learners, and stay so",
+            std::ranges::count_if(members, &Member::is_read_replica));
+  const Member* const own = node.state().members().find(status.id);
+  out.gauge("coracle_raft_is_read_replica", "1 if this server is such a learner, else 0",
+            own != nullptr && own->is_read_replica());
   out.gauge("coracle_raft_commit_index", "The last entry that is known to be committed",
             status.commit_index);
   out.gauge("coracle_raft_applied_index", "The last entry that was applied to the state machine",

@@ -82,10 +82,28 @@ Task<WatchPosition> Node::read_with(std::function<Task<>()> read) {
   co_return co_await server_->apply_loop_.pause_for(read);
 }
 
+Task<Freshness> Node::read_locally_with(std::function<Task<>()> read, const ReadBounds& bounds) {
+  return server_->local_reads_.read(std::move(read), bounds);
+}
+
+WatchPosition Node::position_of_own_commands() const {
+  return {.cluster = state().identity().cluster, .index = server_->clients_.own_index_};
+}
+
 Task<ServerId> Node::transfer_leadership(ServerId to) { return server_->hand_over_.transfer(to); }
 
 Task<> Node::add_server(ServerId id, std::string address) {
   return server_->members_.add(id, std::move(address));
+}
+
+Task<> Node::add_learner(ServerId id, std::string address) {
+  return server_->members_.admit(id, std::move(address), MemberChanges::As::learner);
+}
+
+Task<> Node::promote_learner(ServerId id) { return server_->members_.promote(id); }
+
+Task<> Node::replace_server(ServerId id, std::string address) {
+  return server_->members_.replace(id, std::move(address));
 }
 
 Task<> Node::remove_server(ServerId id) { return server_->members_.remove(id); }
@@ -105,6 +123,8 @@ const SnapshotFolder* Node::snapshots() const { return server_->core_.storage.sn
 std::uint64_t Node::service_version() const { return state().release().behaviour; }
 
 const State& Node::state() const { return server_->state_; }
+
+const Transport& Node::transport() const { return server_->core_.transport; }
 
 const Sessions& Node::sessions() const { return server_->core_.applier.sessions(); }
 

@@ -21,9 +21,11 @@
 #include <coracle/raft/node/comparisons.h>
 #include <coracle/raft/node/core.h>
 #include <coracle/raft/node/leader_tasks.h>
+#include <coracle/raft/node/local_reads.h>
 #include <coracle/raft/node/members.h>
 #include <coracle/raft/node/snapshot_sender.h>
 #include <coracle/raft/node/snapshots.h>
+#include <coracle/raft/node/state_age.h>
 #include <coracle/raft/node/state_digests.h>
 #include <coracle/raft/node/transfer.h>
 #include <coracle/raft/node/watches.h>
@@ -144,6 +146,8 @@ class Node::Server final : private MessageHandler {
   Watches watches_{core_, clients_};
   LeaderTasks leader_tasks_{core_, clients_};
   ApplyLoop apply_loop_;
+  StateAge state_age_{state_};
+  LocalReads local_reads_{core_, clients_, apply_loop_, state_age_};
   const bool has_database_;
 
   std::set<ServerId> served_;   // as leader: the followers that get heartbeats and entries

@@ -51,6 +51,8 @@ class ProgressJournal {
   [[nodiscard]] Task<> clear();
 
  private:
+  friend class ApplyLoop;
+
   static constexpr std::uint64_t kFormat = 1;
 
   struct Header {

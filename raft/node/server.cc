@@ -42,6 +42,12 @@ Node::Server::Server(Storage& storage, const Addresses& members, Transport& tran
     if (given == members.end() || given->second == member.address) continue;
     log_info("node={} event=uses_other_address member={} recorded={} used={}",
              state_.identity().self, member.id, member.address, given->second);
+    if (member.id != state_.identity().self) continue;
+    log_warn(
+        "node={0} event=recorded_address_differs recorded={1} given={2} advice=\"clients and new "
+        "servers look for this server at the recorded address: if it has moved, run the command "
+        "`add {0} {2}`\"",
+        member.id, member.address, given->second);
   }
 }
 
@@ -298,6 +304,7 @@ Task<std::optional<AnyReply>> Node::Server::handle(const Request& request) {
   if constexpr (requires { request.entries; }) has_entries = !request.entries.empty();
   has_entries ? wake_tasks() : state_changed();
   if (!reply) co_return std::nullopt;  // State has ignored the request
+  if constexpr (requires { request.confirmed; }) state_age_.answer(request, reply->message, now());
   co_await core_.durable(reply->durable_first);
 
   // Replies also carry this server's date (R8), and hashes by which the leader compares replicas.

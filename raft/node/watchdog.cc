@@ -82,6 +82,8 @@ void Watchdog::wrote() {
 }
 
 void Watchdog::answered(ServerId peer, Duration took, TimePoint now) {
+  const Member* const member = state_.members().find(peer);
+  if (member != nullptr && member->is_read_replica()) return;  // no election waits for it
   Watched& watched = peers_[peer];
   // An answer that has waited behind much data says nothing about the distance.
   const bool is_loaded =

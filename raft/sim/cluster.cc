@@ -132,8 +132,14 @@ std::map<ServerId, net::HostPort> RaftCluster::addresses(
 
 void RaftCluster::let_join(ServerId server) {
   simulated(server).options.joins = true;
+  simulated(server).auto_join.reset();
   std::vector<ServerId> known = ids_;  // it is enough that one of them is a member
   set_members(server, known);
+}
+
+void RaftCluster::let_auto_join(ServerId server, JoinAs role) {
+  let_join(server);
+  simulated(server).auto_join = role;
 }
 
 void RaftCluster::set_log(ServerId server, std::vector<Term> terms) {
@@ -354,6 +360,12 @@ bool RaftCluster::ask(ServerId server, ClientRequest request, LocalClientPort::A
         answered(answer);
       };
     }
+  }
+  if (const auto* read = std::get_if<AskedRead>(&request); read != nullptr && read->local) {
+    answered = [this, server, bounds = *read->local, answered](const ClientAnswer& answer) {
+      check_local_read(server, bounds, answer);
+      answered(answer);
+    };
   }
   coracle::sim::SimProcess& process = *host(server).process();
   {

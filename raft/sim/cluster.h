@@ -24,6 +24,7 @@
 
 #include <coracle/net/host_port.h>
 #include <coracle/net/sim/network.h>
+#include <coracle/raft/auto_join.h>
 #include <coracle/raft/events.h>
 #include <coracle/raft/membership.h>
 #include <coracle/raft/node.h>
@@ -122,6 +123,8 @@ class RaftCluster final : private WireObserver {
   void use_database(ServerId server);
   // At its next start on a new directory, it waits until it is added.
   void let_join(ServerId server);
+  // The same, but it asks for that by itself.
+  void let_auto_join(ServerId server, JoinAs role);
   void set_log(ServerId server, std::vector<Term> terms);
   void set_hard_state(ServerId server, const HardState& hard_state);
   // Sets the next election timeouts of a server, also while it runs. After them it draws its own.
@@ -276,6 +279,7 @@ class RaftCluster final : private WireObserver {
   void applies(ServerId server, const Command& command);
   void has_applied(ServerId server, const Command& command);
   [[nodiscard]] bool is_rejected(ServerId one, ServerId other) const;
+  void check_local_read(ServerId server, const ReadBounds& bounds, const ClientAnswer& answer);
   void check_addresses(const SimulatedServer& server) const;
   void check_is_gone(const SimulatedServer& server, const Event& lost) const;
   void tell_commit(SimulatedServer& server) const;

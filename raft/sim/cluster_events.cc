@@ -38,6 +38,12 @@ void RaftCluster::after_pass(const coracle::sim::Host& host) {
   if (invariants_ == nullptr) return;
   const CurrentLoop current(host.process()->loop());  // so that a failed check names the process
   invariants_->observe(server.view());
+  if (invariants_->local_reads().is_first_to_commit(server.view())) {
+    for (const auto& each : servers_) {
+      if (each->node != nullptr)
+        invariants_->local_reads().committed_at(each->id, each->view().now);
+    }
+  }
   const LogIndex applied = server.node->state().applied_index();
   const bool is_news = std::exchange(server.applied, applied) != applied;
   if (is_news && server.machine_index <= applied && server.node->state().has_configuration()) {
@@ -132,6 +138,17 @@ void RaftCluster::applies(ServerId server, const Command& command) {
 
 void RaftCluster::has_applied(ServerId server, const Command& command) {
   if (invariants_ != nullptr) invariants_->service().applied(simulated(server).view(), command);
+}
+
+// The sessions of a server whose database is ahead are not those of the position.
+void RaftCluster::check_local_read(ServerId server, const ReadBounds& bounds,
+                                   const ClientAnswer& answer) {
+  if (invariants_ == nullptr || answer.kind != ClientAnswer::Kind::done) return;
+  const SimulatedServer& at = simulated(server);
+  const LogIndex index = answer.freshness.position.index;
+  invariants_->local_reads().answered(at.view(), bounds, answer.asked_at, answer.freshness);
+  CORACLE_CHECK(at.machine_index <= index, "a local read must name the position that it saw (R19)");
+  if (index == state(server).applied_index()) invariants_->has_applied(index, at.content());
 }
 
 void RaftCluster::check_watch(const WatchPosition& after, const WatchBatch& batch) const {

@@ -16,6 +16,7 @@
 #include <coracle/raft/sim/disk_inspector.h>
 #include <coracle/raft/sim/facts.h>
 #include <coracle/raft/sim/handler_rules.h>
+#include <coracle/raft/sim/local_read_invariants.h>
 #include <coracle/raft/sim/log_invariants.h>
 #include <coracle/raft/sim/message.h>
 #include <coracle/raft/sim/service_invariants.h>
@@ -349,6 +350,7 @@ class Invariants {
     handler_rules_.add_contact(server, facts);
   }
   [[nodiscard]] ServiceInvariants& service() { return service_; }
+  [[nodiscard]] LocalReadsKeepBounds& local_reads() { return local_reads_; }
 
  private:
   void observe_leader(const View& server);
@@ -377,6 +379,7 @@ class Invariants {
   MatchIsDurable match_is_durable_;
   HandlerRules handler_rules_;
   ServiceInvariants service_;
+  LocalReadsKeepBounds local_reads_;
 };
 
 }  // namespace coracle::raft::sim

@@ -75,12 +75,21 @@ Task<ClientAnswer> LocalClientPort::answer(ClientRequest request) {
   if (const auto* opened = std::get_if<AskedSession>(&request)) {
     given.session = co_await node_.open_session(opened->idle_max);
   } else if (const auto* read = std::get_if<AskedRead>(&request)) {
-    co_await node_.read_barrier();
-    if (map_ != nullptr) given.value = map_->find(read->key);
+    const auto look = [&] {
+      if (map_ != nullptr) given.value = map_->find(read->key);
+    };
+    given.asked_at = now();
+    if (read->local) {
+      given.freshness = co_await node_.read_local_state(look, *read->local);
+    } else {
+      co_await node_.read_barrier();
+      look();
+    }
   } else if (const auto* transfer = std::get_if<AskedTransfer>(&request)) {
     given.leader = co_await node_.transfer_leadership(transfer->to);
   } else {
     given.result = co_await write(std::get<AskedCommand>(request));
+    given.freshness.position = node_.position_of_own_commands();
   }
   co_return given;
 }

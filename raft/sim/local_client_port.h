@@ -37,9 +37,10 @@ struct AskedCommand {
 struct AskedSession {
   Duration idle_max{};
 };
-// or reads the map, after a read barrier.
+// or reads the map, after a read barrier or locally;
 struct AskedRead {
   std::string key;
+  std::optional<ReadBounds> local{};
 };
 // or an operator wants another server to lead: this one, or any.
 struct AskedTransfer {
@@ -62,6 +63,8 @@ struct ClientAnswer {
   SessionId session = 0;               // the opened session
   MapResult result{};                  // of a command
   std::optional<std::string> value{};  // the value that was read
+  Freshness freshness{};               // of a local read; the position also of a command
+  TimePoint asked_at{};                // by the server's clock
 };
 
 // Returns    the kind's name: "not_leader".

@@ -427,7 +427,8 @@ class RandomScript::Planner {
     start_at(end_);
   }
 
-  // The old server is removed, and the new one added, whenever the cluster can do that.
+  // The old server is removed, and the new one added, whenever the cluster can do that: without an
+  // operator, as a read replica, or in the usual way.
   void draw_replacement() {
     if (!may_lose_another()) return;
     replaced_.insert(server_);
@@ -441,13 +442,18 @@ class RandomScript::Planner {
       const ServerId asked = 1 + random_.below(setup_.servers);
       add_load(end_, asked, static_cast<std::uint64_t>(span(1s, 4s) / every), every);
     }
-    if (runs) at_begin(fmt::format("operator replace {}", server_));
-    lose_disk_at_end();
-    if (!runs) at_begin(fmt::format("operator replace {}", server_));
+    const std::uint64_t way = random_.below(4);
+    if (way == 0) fault_.rejoins = server_;
+    if (way == 1) fault_.replica = server_;
+    const std::string replace =
+        fmt::format("operator replace {}{}", server_, way == 1 ? " learner" : "");
+    if (runs && way != 0) at_begin(replace);
+    lose_disk_at_end(way == 0 ? " as voter" : "");
+    if (!runs && way != 0) at_begin(replace);
     // The new one is replaced again, perhaps by the same leader.
     while (one_in(2)) {
-      end_ += span(500ms, 5s);
-      at_end(fmt::format("try operator renew {}", server_));
+      end_ += span(500ms, way == 0 ? 10s : 5s);
+      at_end(fmt::format("try operator renew {}{}", server_, way < 2 ? " auto" : ""));
     }
     end_ += span(2s, 10s);
     if (slow > 0) at_end("link all");
@@ -467,14 +473,14 @@ class RandomScript::Planner {
 
   // The server begins anew, and waits until it is added. It needs the newest program, because the
   // cluster may go on while it is no member.
-  void lose_disk_at_end() {
+  void lose_disk_at_end(std::string_view how_it_joins = {}) {
     if (has_older_binaries()) {
       upgraded_.insert(server_);
       at_end(fmt::format("program {}{}", server_, kNewestProgram));
     }
     at_end(fmt::format("crash {}", server_));
     at_end(fmt::format("disk {} lost", server_));
-    at_end(fmt::format("join {}", server_));
+    at_end(fmt::format("join {}{}", server_, how_it_joins));
     start_at(end_);
   }
 

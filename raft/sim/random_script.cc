@@ -94,6 +94,8 @@ RandomScript::RandomScript(const RandomSetup& setup)
     const Line line{.at = random.between(0ms, time_) / 1ms * 1ms, .text = "operator verify"};
     add_before_restore({.kind = FaultKind::service, .lines = {line}});
   }
+  if (setup.kinds.contains(FaultKind::service) && !one_in(4))
+    add_before_restore(draw_local_reads(random));
 }
 
 std::size_t servers_of_seed(std::uint64_t seed) { return 3 + 2 * (seed % 3); }

@@ -10,6 +10,9 @@
 // and the programs of an earlier release: then servers get newer programs one by one, and some go
 // back, until at the end all have the newest one, and the cluster must go on to its release.
 //
+// Some new servers replace their former selves without an operator, and some are read replicas
+// until the repair. Local reads come to all servers meanwhile.
+//
 // The operator is careless. Servers and clones that were refused are started again. An image of a
 // running server is put back. A restore is not told about new addresses, is started with an older
 // binary, or comes after the empty servers have started. Servers crash during a restore, and while
@@ -79,10 +82,12 @@ class RandomScript {
     ServerId stops = kNobody;  // the server that this stops for good, from `stops_at` on
     Duration stops_at{};
     ServerId pauses = kNobody;
-    ServerId hides = kNobody;   // after the repair, it gets a clone that cannot reach it
-    ServerId imaged = kNobody;  // after the repair, an image of it is taken, and put back
-    std::string preamble{};     // statements for the time before the servers start
-    std::string finale{};       // statements for the very end, if no server is lost for good
+    ServerId hides = kNobody;    // after the repair, it gets a clone that cannot reach it
+    ServerId imaged = kNobody;   // after the repair, an image of it is taken, and put back
+    std::string preamble{};      // statements for the time before the servers start
+    ServerId rejoins = kNobody;  // it must be a member again after the repair, without an operator
+    ServerId replica = kNobody;  // it must be a read replica then, and is promoted
+    std::string finale{};        // statements for the very end, if no server is lost for good
   };
 
   // How the cluster is restored.
@@ -104,6 +109,7 @@ class RandomScript {
   [[nodiscard]] Fault draw_databases(Random& random) const;
   [[nodiscard]] Fault draw_overload(Random& random) const;
   [[nodiscard]] Fault draw_reader(Random& random) const;
+  [[nodiscard]] Fault draw_local_reads(Random& random) const;
 
   [[nodiscard]] std::string upgrade_all(const std::string& limit) const;
   [[nodiscard]] std::string put_back_image(ServerId server, const std::string& limit) const;

@@ -5,6 +5,7 @@
 #include <spdlog/fmt/ranges.h>
 
 #include <algorithm>
+#include <array>
 #include <iterator>
 #include <map>
 
@@ -24,6 +25,33 @@ constexpr Duration kSlowestWrite = 3ms;  // of a healthy simulated disk
 constexpr Duration kReconnection = 4s;
 constexpr Duration kGracefulStop = 2s;  // at most, as with a client that does not read (node.h)
 
+// `operator renew A auto` leaves the work to the server.
+bool has_operator(const std::string& script) {
+  return std::ranges::any_of(std::array{"replace", "transfer", "verify"}, [&](const char* what) {
+    return script.find(std::string("operator ") + what) != std::string::npos;
+  });
+}
+
+// Through all faults, read replicas must have kept their role, and servers that join by themselves
+// must have become members. Then all servers vote again.
+std::string await_voters(const std::vector<ServerId>& all, std::vector<ServerId> newcomers,
+                         std::vector<ServerId> replicas) {
+  std::string text;
+  if (!replicas.empty()) {
+    std::ranges::sort(replicas);
+    text += fmt::format(
+        "run until operator done within 60s\nrun until on {0}: read_replicas={0} within 60s\n",
+        list_of(replicas));
+  }
+  for (const ServerId id : replicas) {
+    text += fmt::format("operator promote {}\n", id);
+    newcomers.push_back(id);
+  }
+  if (newcomers.empty()) return text;
+  return text +
+         fmt::format("run until on {}: voters={} within 60s\n", list_of(newcomers), list_of(all));
+}
+
 }  // namespace
 
 std::string list_of(const std::vector<ServerId>& servers) {
@@ -39,12 +67,16 @@ std::string RandomScript::text(const std::set<std::size_t>& without) const {
   ServerId imaged = kNobody;
   std::string preamble;
   std::string finale;
+  std::vector<ServerId> newcomers;
+  std::vector<ServerId> replicas;
   for (std::size_t i = 0; i < faults_.size(); ++i) {
     if (without.contains(i)) continue;
     const Fault& fault = faults_[i];
     if (fault.stops != kNobody && fault.stops_at < time_) stopped[fault.stops] = fault.stops_at;
     if (fault.hides != kNobody) hidden = fault.hides;
     if (fault.imaged != kNobody) imaged = fault.imaged;
+    if (fault.rejoins != kNobody) newcomers.push_back(fault.rejoins);
+    if (fault.replica != kNobody) replicas.push_back(fault.replica);
     finale += fault.finale;
     preamble += fault.preamble;
     for (const Line& line : fault.lines) lines.emplace(line.at, &line);
@@ -94,6 +126,7 @@ std::string RandomScript::text(const std::set<std::size_t>& without) const {
   text += fmt::format("start {0}\nrun {1}\nstart {0}\nrun {2}\n", all_whole,
                       print_duration(kGracefulStop + net::kLinger + (is_service_ ? kApiDrain : 0s)),
                       print_duration(kReconnection));
+  text += await_voters(all_, newcomers, replicas);
   if (!cut_longer_.empty() && broken.empty()) {  // else there might be no connected majority
     for (const std::string& cables : cut_longer_) text += "cut " + cables + "\n";
     for (int round = 0; round < 2; ++round) {
@@ -101,7 +134,7 @@ std::string RandomScript::text(const std::set<std::size_t>& without) const {
     }
     text += fmt::format("heal\nrun {}\n", print_duration(kReconnection));
   }
-  if (text.find("operator") != std::string::npos) text += "run until operator done within 60s\n";
+  if (has_operator(text)) text += "run until operator done within 60s\n";
   // A preferred server would take over at some time, unless an operator has chosen the leader.
   const std::string hold_leader =
       preamble.find("priority") == std::string::npos

@@ -1,5 +1,5 @@
-// What a random script does with leadership, clocks, timers, watches, databases, overload and hosts
-// outside.
+// What a random script does with leadership, clocks, timers, watches, databases, overload, local
+// reads and hosts outside.
 #include <spdlog/fmt/fmt.h>
 
 #include <algorithm>
@@ -101,6 +101,33 @@ RandomScript::Fault RandomScript::draw_reader(Random& random) const {
   text += " every " + milliseconds(100ms + span(5s));
   text += " for " + milliseconds(span(40s));
   return {.kind = FaultKind::readers, .lines = {{.at = span(time_), .text = text}}};
+}
+
+// Also just after each start, when a server has the least to answer from.
+RandomScript::Fault RandomScript::draw_local_reads(Random& random) const {
+  const Spans span{random};
+  Fault reads{.kind = FaultKind::service};
+  const auto any = [&] { return 1 + random.below(servers_); };
+  const auto read = [&](Duration at, ServerId server, std::string_view after) {
+    std::string text = fmt::format("try read {} own local{}", server, after);
+    if (random.below(3) == 0) text += " max_age=" + milliseconds(span(1s));
+    reads.lines.push_back({.at = at, .text = std::move(text)});
+  };
+  for (Duration at = span(500ms); at < time_; at += span(500ms)) {
+    const bool writes = random.below(6) == 0;
+    if (writes) {
+      reads.lines.push_back(
+          {.at = at, .text = fmt::format("try propose {} own={} as own", any(), at / 1ms)});
+      at += span(30ms);
+    }
+    read(at, any(), writes ? " after=own" : "");
+  }
+  for (const Fault& fault : faults_) {
+    for (const Line& line : fault.lines) {
+      if (line.starts != kNobody) read(line.at + span(100ms), line.starts, "");
+    }
+  }
+  return reads;
 }
 
 // Databases are lost, or set back, just before other faults start their servers again.

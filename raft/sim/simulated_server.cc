@@ -14,6 +14,7 @@
 #include <coracle/raft/rpc_transport.h>
 #include <coracle/raft/sim/workload.h>
 #include <coracle/raft/transport/wire.h>
+#include <coracle/runtime/combinators.h>
 #include <coracle/runtime/file.h>
 #include <coracle/runtime/task_group.h>
 
@@ -109,7 +110,8 @@ Task<> SimulatedServer::serve_store(Addresses started_with) {
     clients->add_to(transport.server());
     methods = clients;
   }
-  co_await run(server, *wire, &values);
+  if (!auto_join || !options.joins) co_return co_await run(server, *wire, &values);
+  co_await when_all(run(server, *wire, &values), raft::auto_join(server, started_with, *auto_join));
 }
 
 net::Address SimulatedServer::address() const {

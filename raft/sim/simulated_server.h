@@ -56,6 +56,7 @@ class SimulatedServer {
   coracle::sim::Host& host;
   DiskInspector disk;
   Options options;
+  std::optional<JoinAs> auto_join;            // if options.joins
   std::uint64_t newest_behaviour = 1;         // of its state machine
   std::string state_machine{kMapName};        // its name
   std::map<ServerId, net::HostPort> members;  // for its next start

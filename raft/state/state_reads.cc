@@ -21,7 +21,7 @@ ReadTicket State::ask_read() {
 bool State::needs_read_round(ServerId follower) const {
   const Peer* const peer = peers_.find(follower);
   return role_ == Role::leader && reads_.is_open() && peer != nullptr &&
-         peer->read_sent < reads_.current();
+         peer->read_sent < reads_.current() && configuration_.is_voter(follower);
 }
 
 Outgoing<ReadIndex> State::compose_read_index() {

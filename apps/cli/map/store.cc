@@ -88,6 +88,21 @@ void extend_server(raft::ServiceServer& server, std::uint64_t quota) {
   });
 }
 
+raft::ServiceRequest request_for(const raft::MapCommand& command) {
+  const auto ttl = std::chrono::ceil<std::chrono::milliseconds>(command.time_to_live);
+  const Get get{.key = command.key};
+  const Set set{.key = command.key, .value = command.value, .ttl_ms = ttl};
+  switch (command.kind) {
+    case Write::put: return set;
+    case Write::append: return Append{set};
+    case Write::compare_and_set:
+      return CompareAndSet{command.key, command.value, command.expected, ttl};
+    case Write::remove: return Delete{get};
+    case Write::get: break;
+  }
+  return get;
+}
+
 }  // namespace
 
 raft::Program make_store() {
@@ -121,6 +136,20 @@ raft::Program make_store() {
   });
   store.on_start([quota](raft::ServiceServer& server) { extend_server(server, quota->bytes); });
   return store;
+}
+
+Task<StoreReply> call_store(raft::Client& client, const service_detail::ReadFlags& flags,
+                            raft::MapCommand command) {
+  using service_detail::unpacked;
+  const raft::Program store = make_store();
+  const raft::ServiceRequest request = request_for(command);
+  const auto reply =
+      co_await flags.call(client, *store.definition().find(*request.type), request.packed);
+  const Written written = command.kind == Write::get
+                              ? Written{true, unpacked<std::optional<std::string>>(reply.packed)}
+                              : unpacked<Written>(reply.packed);
+  co_return StoreReply{.result = {.done = written.done, .found = written.previous},
+                       .position_line = reply.position_line};
 }
 
 }  // namespace coracle::app

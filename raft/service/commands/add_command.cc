@@ -13,13 +13,17 @@
 namespace coracle::service_detail {
 namespace {
 
-Task<> add_server(const MemberFlags& flags) {
+struct AddFlags : MemberFlags {
+  bool is_learner = false;
+};
+
+Task<> add_server(const AddFlags& flags) {
   const ServerStatus status = co_await meet_server(flags, flags.address);
   co_await flags.check_servers();
   raft::Client client = flags.client();
   const std::vector<raft::MemberInfo> members = co_await client.members();
   for (const raft::MemberInfo& member : members) {
-    if (member.id != flags.id || member.role != "voter" || !is_new(status)) continue;
+    if (member.id != flags.id || member.role == "joining" || !is_new(status)) continue;
     throw Error(
         EEXIST, "add",
         fmt::format("server {} (it is a member, at {}, but the one at {} is new: choose another "
@@ -27,7 +31,12 @@ Task<> add_server(const MemberFlags& flags) {
                     flags.id, member.address, flags.address, program_name(), flags.id,
                     flags.address));
   }
-  co_await client.add_server(flags.id, flags.address);
+  warn_of_loopback_members(flags, flags.address, members);
+  if (flags.is_learner) {
+    co_await client.add_learner(flags.id, flags.address);
+  } else {
+    co_await client.add_server(flags.id, flags.address);
+  }
   co_await show_members(flags);
   co_await warn_of_lone_founders(flags, members);
 }
@@ -36,10 +45,12 @@ Task<> add_server(const MemberFlags& flags) {
 
 void add_add(Flags& program) {
   Flags command = program.add_command("add", "Adds a server to a running cluster");
-  const auto flags = std::make_shared<MemberFlags>();
+  const auto flags = std::make_shared<AddFlags>();
   flags->timeout = kCatchUpTimeout;
   command.add("id", flags->id, "Its id").required();
   command.add("address", flags->address, "HOST:PORT where the others reach it").required();
+  command.add("--learner", flags->is_learner,
+              "Adds a read replica, which does not vote until it is promoted");
   flags->add_to(command);
   run_when_chosen(command, flags, add_server);
   command.explain(named(

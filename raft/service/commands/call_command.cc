@@ -9,6 +9,7 @@
 #include <coracle/raft/proposal_errors.h>
 #include <coracle/raft/servers_flags.h>
 #include <coracle/raft/service/commands/commands.h>
+#include <coracle/raft/service/commands/read_flags.h>
 #include <coracle/raft/service/program_name.h>
 #include <coracle/raft/service_client.h>
 #include <coracle/runtime/quote.h>
@@ -23,6 +24,7 @@ constexpr int kWasRefused = 3;
 struct CallFlags : raft::ServersFlags {
   std::string method;
   std::string request = "{}";
+  ReadFlags read;
 };
 
 // Returns    a line for each, with the defaults of its fields.
@@ -44,8 +46,9 @@ Task<int> call_once(const Definition& service, const CallFlags& flags) {
   raft::Client client(flags.addresses(), options);
   int exit_code = 0;
   try {
-    const std::string reply = co_await call_with_json(service, client, flags.method, flags.request);
-    fmt::print("{}\n", reply);
+    const ParsedCall call = parse_call(service, flags.method, flags.request);
+    const ReadFlags::Reply reply = co_await flags.read.call(client, *call.method, call.request);
+    fmt::print("{}\n{}", to_text(reply.packed, call.method->reply.shape()), reply.position_line);
   } catch (const raft::Refused& refused) {
     std::string why;
     append_printable(why, refused.what(), 2000);
@@ -98,6 +101,7 @@ void add_call(Flags& program, const Definition& service) {
   command.add("method", flags->method, "Its name").required();
   command.add("request", flags->request, "Its fields, as JSON; - reads standard input");
   flags->add_to(command).one_word();
+  flags->read.add_to(command);
   command.on_chosen([flags, &service] {
     if (flags->request == "-") flags->request.assign(std::istreambuf_iterator<char>(std::cin), {});
     return run_command(call_once(service, *flags));

@@ -31,6 +31,7 @@ int parse_and_run(const raft::Program& whole, int argc, char** argv,
   add_status(program);
   add_members(program);
   add_add(program);
+  add_promote(program);
   add_remove(program);
   add_replace(program);
   add_transfer(program);

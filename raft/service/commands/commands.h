@@ -38,6 +38,7 @@ void add_replay(Flags& program, const Definition& service);
 void add_verify(Flags& program);
 void add_elections(Flags& program);
 void add_measure(Flags& program);
+void add_promote(Flags& program);
 
 // Program::serve(); with a CallGuard if it `owns_process`.
 [[nodiscard]] Task<> serve_configured(const Definition& service, raft::ServerSetup setup,

@@ -6,10 +6,58 @@
 #include <vector>
 
 #include <coracle/raft/service/commands/members_flag.h>
+#include <coracle/raft/service/program_name.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/sleep.h>
+#include <coracle/runtime/task_group.h>
+#include <coracle/runtime/timeout.h>
 
 namespace coracle::service_detail {
+namespace {
+
+std::optional<net::Address> numeric_host_of(const std::string& address) {
+  const std::optional<net::HostPort> parsed = net::HostPort::parse(address);
+  if (parsed && parsed->host() == "localhost") return net::Address::loopback(parsed->port());
+  return net::Address::parse(address);
+}
+
+bool names_no_machine(const std::string& address) {
+  const std::optional<net::Address> host = numeric_host_of(address);
+  return host && host->bytes() == net::Address().bytes();
+}
+
+bool stays_on_machine(const std::string& address) {
+  const std::optional<net::Address> host = numeric_host_of(address);
+  return names_no_machine(address) || (host && host->is_loopback());
+}
+
+// Returns    the status of the server with the id of the flags, if a listed server finds it.
+Task<std::optional<ServerStatus>> find_through_cluster(const MemberFlags& flags,
+                                                       const std::string& address) {
+  std::optional<ServerStatus> found;
+  const net::RpcClientOptions options{.connect_timeout = kStatusTimeout,
+                                      .call_timeout = kStatusTimeout,
+                                      .encryption = flags.tls.encryption()};
+  const auto ask = [&](net::HostPort server, TaskGroup* group) -> Task<> {
+    try {
+      net::RpcClient member = co_await net::RpcClient::connect(server, options);
+      ServerStatus status = co_await member.call<ServerStatus>("coracle.find_server", address);
+      if (status.id != flags.id) co_return;
+      found = std::move(status);
+      group->cancel();
+    } catch (const net::RpcError& refusal) {
+      if (refusal.fault().code == "forbidden") throw;
+    } catch (const Error&) {  // NOLINT(bugprone-empty-catch): the caller reports its own attempt
+    }
+  };
+  co_await task_group([&](TaskGroup& group) -> Task<> {
+    for (const net::HostPort& server : flags.addresses()) group.spawn("ask", ask, server, &group);
+    co_return;
+  });
+  co_return found;
+}
+
+}  // namespace
 
 raft::Client MemberFlags::client() const {
   raft::ClientOptions options = this->options();
@@ -19,11 +67,15 @@ raft::Client MemberFlags::client() const {
   return raft::Client(addresses(), options);
 }
 
+std::string describe_member(const raft::MemberInfo& member) {
+  return fmt::format("member={} address={} role={}", member.id, member.address, member.role);
+}
+
 Task<> show_members(const MemberFlags& flags) {
   raft::Client client = flags.client();
   const std::vector<raft::MemberInfo> members = co_await client.members();
   for (const raft::MemberInfo& member : members) {
-    fmt::print("member={} address={} role={}\n", member.id, member.address, member.role);
+    fmt::print("{}\n", describe_member(member));
   }
 }
 
@@ -51,23 +103,44 @@ Task<> warn_of_lone_founders(const MemberFlags& flags,
   }
 }
 
+void warn_of_loopback_members(const MemberFlags& flags, const std::string& address,
+                              const std::vector<raft::MemberInfo>& members) {
+  if (stays_on_machine(address)) return;
+  for (const raft::MemberInfo& member : members) {
+    if (member.id == flags.id || !stays_on_machine(member.address)) continue;
+    fmt::print(stderr,
+               "Warning: the cluster has recorded server {0} at {1}, where no other machine "
+               "reaches it. Record its address: `{2} add {0} HOST:PORT`.\n",
+               member.id, member.address, program_name());
+  }
+}
+
 Task<ServerStatus> meet_server(const MemberFlags& flags, const std::string& address) {
   const std::uint64_t id = flags.id;
   constexpr Duration kPause = std::chrono::milliseconds(100);
   const net::HostPort server = host_port_of("address", address);
+  if (names_no_machine(address)) {
+    fmt::print(stderr,
+               "Warning: {} is an address to listen on, and leads each server to its own machine. "
+               "Give the address at which the others reach server {}.\n",
+               address, id);
+  }
   const TimePoint deadline = deadline_after(now(), kStatusTimeout);  // it may be starting
   std::string found;
+  bool is_taken = false;
   do {
     if (!found.empty()) co_await sleep_for(kPause);
     try {
       ServerStatus status = co_await ask_status(server, kStatusTimeout, flags.tls.encryption());
       if (status.id == id) co_return status;
       found = fmt::format("server {} answers there", status.id);
-      break;
+      is_taken = true;
     } catch (const Error& error) {
       found = error.what();
     }
-  } while (now() < deadline);
+    std::optional<ServerStatus> status = co_await find_through_cluster(flags, address);
+    if (status) co_return *std::move(status);
+  } while (!is_taken && now() < deadline);
   throw Error(ENOENT, "find",
               fmt::format("server {} at {} ({}; start it there, a new one with --join and a new "
                           "data directory; nothing has been changed)",

@@ -31,6 +31,8 @@ struct MemberFlags : raft::ServersFlags {
   }
 };
 
+// Returns    `member=1 address=db1:7101 role=voter`.
+[[nodiscard]] std::string describe_member(const raft::MemberInfo& member);
 // Prints the members, one a line.
 [[nodiscard]] Task<> show_members(const MemberFlags& flags);
 
@@ -39,13 +41,18 @@ struct MemberFlags : raft::ServersFlags {
 [[nodiscard]] Task<> warn_of_lone_founders(const MemberFlags& flags,
                                            const std::vector<raft::MemberInfo>& members);
 
+// Warns of recorded addresses that a server at `address`, on another machine, cannot use.
+void warn_of_loopback_members(const MemberFlags& flags, const std::string& address,
+                              const std::vector<raft::MemberInfo>& members);
+
 // Returns whether the server has no data and belongs to no cluster.
 [[nodiscard]] inline bool is_new(const ServerStatus& status) {
   return status.term == 0 && status.last_index == 0;
 }
 
 // Returns the status of the server at an address, which must have the id of the flags. So a mistake
-// is found before anything changes.
+// is found before anything changes. If this machine does not find the server, the listed servers
+// try.
 //   Throws     Error when another server answers there, or none.
 [[nodiscard]] Task<ServerStatus> meet_server(const MemberFlags& flags, const std::string& address);
 

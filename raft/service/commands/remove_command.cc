@@ -1,4 +1,7 @@
 // `coracle remove`: removes a server from a running cluster.
+#include <spdlog/fmt/fmt.h>
+
+#include <algorithm>
 #include <memory>
 
 #include <coracle/raft/service/commands/commands.h>
@@ -7,11 +10,22 @@
 namespace coracle::service_detail {
 namespace {
 
+// If the only server that this command knows is removed, nobody can list the members afterwards.
 Task<> remove_server(const MemberFlags& flags) {
   co_await flags.check_servers();
   raft::Client client = flags.client();
+  const std::vector<net::HostPort> servers = flags.addresses();
+  std::vector<raft::MemberInfo> members;
+  if (servers.size() == 1) {
+    const auto asked =
+        co_await ask_all(servers, std::min(kStatusTimeout, flags.timeout), flags.tls.encryption());
+    if (asked.front().value_or(ServerStatus()).id == flags.id) members = co_await client.members();
+  }
   co_await client.remove_server(flags.id);
-  co_await show_members(flags);
+  if (members.empty()) co_return co_await show_members(flags);
+  for (const raft::MemberInfo& member : members) {
+    if (member.id != flags.id) fmt::print("{}\n", describe_member(member));
+  }
 }
 
 }  // namespace

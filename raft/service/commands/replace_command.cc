@@ -43,11 +43,11 @@ Task<> replace_server(const MemberFlags& flags) {
   co_await flags.check_servers();
   raft::Client client = flags.client();
   std::string address = flags.address;
-  bool votes = false;
+  std::string role;
   const std::vector<raft::MemberInfo> members = co_await client.members();
   for (const raft::MemberInfo& member : members) {
     if (member.id != flags.id) continue;
-    votes = member.role == "voter";
+    role = member.role;
     if (address.empty()) address = member.address;
   }
   if (address.empty()) {
@@ -55,16 +55,21 @@ Task<> replace_server(const MemberFlags& flags) {
                     fmt::format("{} is not a member, so its address is needed", flags.id));
   }
   const ServerStatus status = co_await meet_server(flags, address);
-  if (votes && !is_new(status)) {
+  if ((role == "voter" || role == "learner") && !is_new(status)) {
     throw Error(EEXIST, "replace",
                 fmt::format("server {} (the one at {} is a member already, and not new; nothing "
                             "has been changed)",
                             flags.id, address));
   }
   if (is_new(status)) co_await check_program(flags, status);
+  warn_of_loopback_members(flags, address, members);
   try {
-    if (is_new(status)) co_await client.remove_server(flags.id);
-    co_await client.add_server(flags.id, address);
+    if (role == "learner") {
+      co_await client.replace_server(flags.id, address);
+    } else {  // also while the old server runs, and with a leader of any version
+      if (is_new(status)) co_await client.remove_server(flags.id);
+      co_await client.add_server(flags.id, address);
+    }
   } catch (...) {  // also when it is interrupted: from now on, the address may be needed
     fmt::print(stderr, "To continue, repeat: {} replace {} {}\n", program_name(), flags.id,
                address);
@@ -87,7 +92,8 @@ void add_replace(Flags& program) {
   run_when_chosen(command, flags, replace_server);
   command.explain(
       "Start the new server first, with the same id, `--join`, and a new data directory. This\n"
-      "command removes the old one from the cluster and adds the new one.");
+      "command removes the old one from the cluster and adds the new one, with the same role.\n"
+      "Stop a read replica before you replace it.");
 }
 
 }  // namespace coracle::service_detail

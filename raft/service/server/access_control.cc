@@ -42,6 +42,15 @@ bool is_above_rules() {
          (kVisitor.get() != nullptr && kVisitor.get()->is_member);
 }
 
+// Rules that were written for an earlier release must also cover the later ways to add a server.
+std::string_view permission_for(std::string_view method) {
+  constexpr std::array<std::string_view, 4> kWaysToAdd = {
+      "coracle.add_learner", "coracle.promote_learner", "coracle.replace_server",
+      "coracle.find_server"};
+  if (std::ranges::count(kWaysToAdd, method) > 0) return "coracle.add_server";
+  return method == "coracle.watch" ? kWatching : method;
+}
+
 std::string peer_of_visitor() { return kVisitor.get() == nullptr ? "" : kVisitor.get()->peer; }
 
 std::string_view member_name() { return raft::RpcTransportOptions().member_name; }
@@ -122,7 +131,8 @@ void AccessControl::admit(const net::RpcPeer& peer, std::string_view method) try
   kVisitor.set({.caller = has_tls_ ? Caller::with_certificate(peer.subject()) : Caller::anonymous(),
                 .peer = peer.name(),
                 .is_member = has_rules_ && peer.proves_name(member_name())});
-  authorize(method == "coracle.watch" ? kWatching : method);
+  if (method == "coracle.replace_server") authorize("coracle.remove_server");
+  authorize(permission_for(method));
 } catch (const Forbidden& refused) {
   throw_as_fault(refused);
 }

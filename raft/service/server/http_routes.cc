@@ -5,9 +5,12 @@
 #include <utility>
 
 #include <coracle/net/http/http_exchange.h>
+#include <coracle/raft/client/refusals.h>
 #include <coracle/raft/node/proposal_failure.h>
+#include <coracle/raft/service/commands/read_flags.h>
 #include <coracle/raft/service/server/access_control.h>
 #include <coracle/raft/service/server/interfaces.h>
+#include <coracle/raft/service/server/read_options.h>
 #include <coracle/raft/service/server/status_pages.h>
 
 namespace coracle::service_detail {
@@ -65,18 +68,24 @@ Task<HttpResponse> command_by_http(Duration key_lifetime, raft::ServiceServer& s
                                                   key_of(key_lifetime, request, body));
   body = std::vector<std::byte>();
   raft::SharedBytes result = co_await std::move(applying);
-  co_return co_await respond_with(request, method, reply_for(method, std::move(result)));
+  const raft::WatchPosition position = server.node().position_of_own_commands();
+  HttpResponse response =
+      co_await respond_with(request, method, reply_for(method, std::move(result)));
+  response.set_header("Write-Position", position.to_string());
+  co_return response;
 }
 
 Task<HttpResponse> query_by_http(const Definition& service, raft::ServiceServer& server,
                                  const Method& method, HttpRequest& request) {
   const std::vector<std::byte> body = co_await packed_request(method, request);
+  const std::optional<raft::ReadBounds> local = bounds_in_headers(request);
   net::HttpExchange& exchange = net::HttpExchange::of(request);
-  Answered answered =
-      co_await answer_within(&exchange.memory().sending, service, server, method, body);
+  Answered answered = co_await answer_within(&exchange.memory().sending, service, server, method,
+                                             body, nullptr, local);
   exchange.set_room_of_response(std::move(answered.room));
   HttpResponse response = co_await respond_with(request, method, std::move(answered.reply));
   response.set_header("Watch-Position", answered.position.to_string());
+  if (local) response.set_header("Read-Age", print_age(answered.age));
   co_return response;
 }
 
@@ -109,6 +118,12 @@ std::optional<HttpResponse> response_for(const HttpRequest& /*request*/, const E
     case session_expired:  // the HTTP API has no sessions
     case none: break;
   }
+  if (dynamic_cast<const raft::LocalReadRefused*>(&error) != nullptr) {
+    return net::json_error(503, raft::kLocalReadRefused, raft::client_detail::reason_in(error))
+        .set_header("Retry-After", "1");
+  }
+  if (dynamic_cast<const raft::ForeignPosition*>(&error) != nullptr)
+    return net::json_error(410, raft::kForeignPosition, raft::client_detail::reason_in(error));
   if (dynamic_cast<const raft::WatchExpired*>(&error) != nullptr)
     return net::json_error(410, raft::kWatchExpired, "cannot watch " + error.subject());
   return std::nullopt;

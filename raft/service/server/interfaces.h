@@ -17,14 +17,16 @@ struct Answered {
   raft::SharedBytes reply{};
   raft::WatchPosition position{};
   net::HeldBytes::Part room{};
+  std::optional<Duration> age{};  // of a local read
 };
 // Carries out a query once `memory`, if there is any, has room for the reply. Without `checked`,
 // the request is from the network: it is distrusted, and its caller needs a permission.
-//   Throws     Refused; as Node::read_state().
+//   Throws     Refused; as Node::read_state(), or with `local` as Node::read_local_state().
 [[nodiscard]] Task<Answered> answer_within(net::HeldBytes::Share* memory, const Definition& service,
                                            raft::ServiceServer& server, const Method& method,
                                            std::span<const std::byte> request,
-                                           const raft::Caller* checked = nullptr);
+                                           const raft::Caller* checked = nullptr,
+                                           std::optional<raft::ReadBounds> local = {});
 
 // Turns the exceptions of all routes into responses.
 void add_http_errors(net::HttpServer& api);

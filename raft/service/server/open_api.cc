@@ -34,6 +34,16 @@ Json text_parameter(const char* name, const char* in, const std::string& descrip
   return {{"name", name}, {"in", in}, {"description", description}, {"schema", of_type("string")}};
 }
 
+std::vector<Json> local_read_parameters() {
+  return {
+      text_parameter("Read-Consistency", "header",
+                     "With `local`, the server answers from its own state, which may be stale."),
+      text_parameter("Read-Max-Age", "header",
+                     "A local read of a state that is at most this old, such as 5s."),
+      text_parameter("Read-Min-Position", "header",
+                     "A local read of a state that includes this position.")};
+}
+
 struct Components {
   Json schemas;
   std::set<std::string> titles;
@@ -186,11 +196,15 @@ class OpenApi {
   Json reply(const Method& method) {
     Json success{{"description", "The reply."},
                  {"content", json_content(replies_.schema(method.reply.shape()))}};
+    const auto header = [](const char* about) {
+      return Json{{"description", about}, {"schema", of_type("string")}};
+    };
+    Json headers = object_with("Write-Position", header("For Read-Min-Position."));
     if (method.kind == Method::Kind::query) {
-      const Json position{{"description", "For `after` of /events."},
-                          {"schema", of_type("string")}};
-      success.update(object_with("headers", object_with("Watch-Position", position)));
+      headers = Json{{"Watch-Position", header("For `after` of /events.")},
+                     {"Read-Age", header("Of a local read: such as 120ms, or `unknown`.")}};
     }
+    success.update(object_with("headers", headers));
     return success;
   }
 
@@ -203,6 +217,7 @@ class OpenApi {
     const std::string once =
         "For " + print_duration(key_lifetime_) +
         ", the same request with this key gets the first reply, and is not applied again.";
+    if (is_query) all.update(object_with("parameters", local_read_parameters()));
     if (!is_query)
       all.update(
           object_with("parameters", json_list(text_parameter("Idempotency-Key", "header", once))));
@@ -221,6 +236,7 @@ class OpenApi {
                                 : object_with("content", json_content(requests_.schema(field))));
       parameters.push_back(parameter);
     }
+    for (const Json& header : local_read_parameters()) parameters.push_back(header);
     Json all = operation(method.name, method.about, reply(method));
     all.update(object_with("parameters", parameters));
     return all;

@@ -9,7 +9,8 @@ namespace coracle::service_detail {
 // bytes.
 Task<Answered> answer_within(net::HeldBytes::Share* memory, const Definition& service,
                              raft::ServiceServer& server, const Method& method,
-                             std::span<const std::byte> request, const raft::Caller* checked) {
+                             std::span<const std::byte> request, const raft::Caller* checked,
+                             std::optional<raft::ReadBounds> local) {
   const raft::Caller caller =
       checked != nullptr ? *checked : server.access().check_packed(method, request);
   raft::MachineCall* const call = &raft::MachineCall::of(server.node());
@@ -18,11 +19,18 @@ Task<Answered> answer_within(net::HeldBytes::Share* memory, const Definition& se
     std::optional<Semaphore::Permit> turn;
     if (method.begin_query) turn = co_await server.turn_for_long_read();
     BegunAnswer begun;
-    answered.position = co_await server.node().read_state([&]() -> Task<> {
+    const auto begin = [&]() -> Task<> {
       const Object asked = checked == nullptr ? checked_request(request, method)
                                               : object_in(request, method.request);
       begun = co_await service.begin_answer(method, server.machine(), asked.get(), caller, call);
-    });
+    };
+    if (local) {
+      const raft::Freshness seen = co_await server.node().read_local_state(begin, *local);
+      answered.position = seen.position;
+      answered.age = seen.age;
+    } else {
+      answered.position = co_await server.node().read_state(begin);
+    }
     answered.reply = co_await service.finish_answer(method, begun, call);
     turn.reset();
     const std::size_t bytes = answered.reply.size();

@@ -33,7 +33,7 @@ raft::SharedBytes checked_command(const Definition& service, raft::ServiceServer
 
 Task<Encoded> command_by_rpc(const Definition& service, raft::ServiceServer& server,
                              const Method& method, raft::SharedBytes bytes,
-                             std::optional<CommandAttempt> attempt) {
+                             std::optional<CommandAttempt> attempt, bool with_position) {
   bytes = checked_command(service, server, method, bytes, attempt && attempt->is_retry);
   std::optional<raft::SessionCommand> once;
   if (attempt) {
@@ -43,7 +43,10 @@ Task<Encoded> command_by_rpc(const Definition& service, raft::ServiceServer& ser
   }
   try {
     raft::SharedBytes result = co_await server.clients().propose(std::move(bytes), once);
-    co_return Encoded{reply_for(method, std::move(result))};
+    Encoded reply{reply_for(method, std::move(result))};
+    if (with_position)
+      reply.bytes = raft::pack(std::pair(reply, server.node().position_of_own_commands()));
+    co_return reply;
   } catch (const raft::Refused& refused) {
     throw_as_fault(refused);
   }
@@ -51,16 +54,21 @@ Task<Encoded> command_by_rpc(const Definition& service, raft::ServiceServer& ser
 
 Task<Encoded> query_by_rpc(const Definition& service, raft::ServiceServer& server,
                            net::RpcPeer& caller, const Method& method, raft::SharedBytes bytes,
-                           bool with_position) {
+                           bool with_position, std::optional<raft::ReadBounds> local) {
   try {
-    const Answered answered =
-        co_await answer_within(caller.room_for_replies(), service, server, method, bytes);
+    const Answered answered = co_await answer_within(caller.room_for_replies(), service, server,
+                                                     method, bytes, nullptr, local);
     const Encoded reply{answered.reply};
+    if (local) co_return Encoded{raft::pack(std::tuple(reply, answered.position, answered.age))};
     if (!with_position) co_return reply;
     const std::pair both(reply, answered.position);
     co_return Encoded{raft::pack(both)};
   } catch (const raft::NotLeader& refused) {
     throw net::RpcError(raft::kNotLeader, server.node().state().address_of(refused.leader()));
+  } catch (const raft::LocalReadRefused& refused) {
+    throw net::RpcError(raft::kLocalReadRefused, raft::client_detail::reason_in(refused));
+  } catch (const raft::ForeignPosition& refused) {
+    throw net::RpcError(raft::kForeignPosition, raft::client_detail::reason_in(refused));
   } catch (const raft::Refused& refused) {
     throw_as_fault(refused);
   }
@@ -73,17 +81,19 @@ void throw_as_fault(const raft::Refused& refused) { throw net::RpcError(fault_of
 void add_rpc_methods(const Definition& service, raft::ServiceServer& server) {
   for (const Method& method : service.methods) {
     if (method.kind == Method::Kind::command) {
-      server.rpc().handle(
-          method.name, [&](std::optional<Encoded> request, std::optional<CommandAttempt> attempt) {
-            return command_by_rpc(service, server, method,
-                                  std::move(request).value_or(Encoded()).bytes, attempt);
-          });
+      server.rpc().handle(method.name, [&](std::optional<Encoded> request,
+                                           std::optional<CommandAttempt> attempt,
+                                           std::optional<bool> with_position) {
+        return command_by_rpc(service, server, method, std::move(request).value_or(Encoded()).bytes,
+                              attempt, with_position.value_or(false));
+      });
     } else if (method.kind == Method::Kind::query) {
       server.rpc().handle(method.name, [&](net::RpcPeer& caller, std::optional<Encoded> request,
-                                           std::optional<bool> with_position) {
+                                           std::optional<bool> with_position,
+                                           std::optional<raft::ReadBounds> local) {
         return query_by_rpc(service, server, caller, method,
                             std::move(request).value_or(Encoded()).bytes,
-                            with_position.value_or(false));
+                            with_position.value_or(false), local);
       });
     }
   }

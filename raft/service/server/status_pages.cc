@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <coracle/raft/client_service.h>
+#include <coracle/raft/service/server/read_options.h>
 #include <coracle/raft/service/view/counted.h>
 #include <coracle/raft/service/view/server_status.h>
 #include <coracle/runtime/combinators.h>
@@ -41,9 +42,17 @@ const std::vector<PageLink> kOthers{
     {.path = "readyz", .content = "200 if this server can answer a read, else 503"},
 };
 
-Task<HttpResponse> readiness_of(raft::Node& node) {
+Task<> try_a_read(raft::Node& node, std::optional<raft::ReadBounds> local) {
+  if (local) {
+    co_await node.read_local_state([] {}, *local);
+  } else {
+    co_await node.read_barrier();
+  }
+}
+
+Task<HttpResponse> readiness_of(raft::Node& node, std::optional<raft::ReadBounds> local) {
   try {
-    co_await with_timeout(kReadyTimeout, node.read_barrier());
+    co_await with_timeout(kReadyTimeout, try_a_read(node, local));
     co_return HttpResponse("ready\n");
   } catch (const TimedOut&) {
     co_return HttpResponse(503,
@@ -67,7 +76,8 @@ WallTime first_expiry(const StatusPagesSetup& setup) {
 
 void add_health_checks(net::HttpServer& server, raft::Node& node) {
   server.get("/healthz", [](HttpRequest& /*request*/) { return HttpResponse("ok\n"); });
-  server.get("/readyz", [&node](HttpRequest& /*request*/) { return readiness_of(node); });
+  server.get("/readyz",
+             [&node](HttpRequest& request) { return readiness_of(node, bounds_in_url(request)); });
 }
 
 StatusPages::StatusPages(raft::Node& node, net::Metrics& metrics, const StatusPagesSetup& setup)

@@ -109,6 +109,8 @@ std::string describe_log(const ServerStatus& status) {
     text += fmt::format("problem=\"{}\"\n", status.founding_problem);
   }
   if (!status.objection.empty()) text += fmt::format("objection=\"{}\"\n", status.objection);
+  if (!status.read_replicas.empty())
+    text += fmt::format("read_replicas={}\n", raft::print_ids(status.read_replicas));
   if (status.cluster != 0) text += fmt::format("cluster={}\n", status.cluster);
   text += fmt::format("release={} knows={}", status.release.number, status.known_release.number);
   if (status.release.behaviour > 1 || status.known_release.behaviour > 1) {
@@ -175,6 +177,7 @@ std::string to_json(const ServerStatus& status) {
       {"known_behaviour", status.known_release.behaviour},
       {"release_waits_for", status.release_waits_for},
       {"comparisons", comparisons},
+      {"read_replicas", status.read_replicas},
       // As a text, because JavaScript and jq would round the number.
       {"cluster", status.cluster == 0 ? Json(nullptr) : Json(std::to_string(status.cluster))}};
   return all.print(2) + "\n";

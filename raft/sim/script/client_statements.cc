@@ -131,9 +131,30 @@ Action parse_session(Words& words) {
 
 Action parse_read(Words& words) {
   const ServerId server = words.server();
-  const std::string key(words.next("a key"));
+  AskedRead read{.key = std::string(words.next("a key"))};
+  std::string after;
+  if (words.take("local")) {
+    ReadBounds& bounds = read.local.emplace();
+    while (const std::optional<Comparison> given = words.comparison()) {
+      if (given->name == "max_age") {
+        bounds.max_age = words.duration_of(given->value);
+      } else if (given->name == "after") {
+        after = given->value;
+      } else {
+        words.fail("a local read can have max_age= and after=");
+      }
+    }
+  }
   const std::string name = read_name(words);
-  return [=](ScenarioRun& run) { ask(run, server, name, AskedRead{.key = key}); };
+  return [=](ScenarioRun& run) {
+    AskedRead asked = read;
+    if (!after.empty() && asked.local) {
+      const GivenAnswer& earlier = run.answers()[after];
+      demand(earlier.has_value(), "there is no answer named " + after);
+      asked.local->min_position = earlier.value_or(ClientAnswer()).freshness.position;
+    }
+    ask(run, server, name, asked);
+  };
 }
 
 Action parse_transfer(Words& words) {
@@ -168,13 +189,15 @@ Action parse_clients(Words& words) {
 // The server begins anew on an empty disk, and takes the place of its predecessor.
 Action parse_renewal(Words& words) {
   const ServerId server = words.server();
-  return [server](ScenarioRun& run) {
+  const bool is_automatic = words.take("auto");
+  return [server, is_automatic](ScenarioRun& run) {
     demand(run.operators_are_idle(), "another operator is still at work");
     RaftCluster& cluster = run.cluster();
     cluster.crash_process(server);
     cluster.lose_directory(server);
-    cluster.let_join(server);
+    is_automatic ? cluster.let_auto_join(server, JoinAs::voter) : cluster.let_join(server);
     cluster.start(server);
+    if (is_automatic) return;
     const std::string address = cluster.addresses({server}).at(server).to_string();
     run.operate([server, address](Client& client) -> Task<> {
       co_await client.remove_server(server);
@@ -210,19 +233,23 @@ Action parse_operator(Words& words) {
     };
   }
   if (words.take("renew")) return parse_renewal(words);
-  const std::string_view what = words.next("add, remove, replace, renew or transfer");
+  const std::string_view what = words.next("add, promote, remove, replace, renew or transfer");
   const bool transfers = what == "transfer";
-  if (!transfers && what != "add" && what != "remove" && what != "replace") {
-    words.fail("an operator can add, remove, replace, renew or transfer");
+  if (!transfers && what != "add" && what != "promote" && what != "remove" && what != "replace") {
+    words.fail("an operator can add, promote, remove, replace, renew or transfer");
   }
   const ServerId server = transfers && words.done() ? kNobody : words.server();
-  return [what = std::string(what), server](ScenarioRun& run) {
+  const bool adds = what == "add" || what == "replace";
+  const bool is_learner = adds && words.take("learner");
+  return [what = std::string(what), server, adds, is_learner](ScenarioRun& run) {
     std::string address;
     if (server != kNobody) address = run.cluster().addresses({server}).at(server).to_string();
-    run.operate([what, server, address](Client& client) -> Task<> {
+    run.operate([what, server, address, adds, is_learner](Client& client) -> Task<> {
       if (what == "transfer") co_await client.transfer_leadership(server);
       if (what == "remove" || what == "replace") co_await client.remove_server(server);
-      if (what == "add" || what == "replace") co_await client.add_server(server, address);
+      if (adds && is_learner) co_await client.add_learner(server, address);
+      if (adds && !is_learner) co_await client.add_server(server, address);
+      if (what == "promote") co_await client.promote_learner(server);
     });
   };
 }
@@ -252,14 +279,17 @@ constexpr std::array<Statement, 8> kClientStatements = {{
     {"session", "session A [for 10s] as NAME   (a client opens a session through A)",
      parse_session},
     {"operator",
-     "operator add A | remove A | replace A | transfer [A]   (with raft::Client) | renew A   "
-     "(gives "
-     "it an empty disk and replaces it, if no other operator is at work) | verify [all]   (with "
+     "operator add A [learner] | promote A | remove A | replace A [learner] | transfer [A]   (with "
+     "raft::Client) | renew A [auto]   (gives it an empty disk and replaces it, or lets it do that "
+     "by itself, if no other operator is at work) | verify [all]   (with "
      "`all`, each member must be compared by both checks)",
      parse_operator},
     {"transfer", "transfer A [to B] [as NAME]   (A is asked to hand over leadership)",
      parse_transfer},
-    {"read", "read A KEY [as NAME]   (a client reads through A, linearizably)", parse_read},
+    {"read",
+     "read A KEY [local [max_age=1s] [after=NAME]] [as NAME]   (a client reads through A, "
+     "linearizably or locally; after= names an earlier answer that the state must include)",
+     parse_read},
 }};
 
 }  // namespace
@@ -273,6 +303,7 @@ namespace {
 std::string describe(const GivenAnswer& given) {
   if (!given) return "open";
   std::string text(to_string(given->kind));
+  if (!given->why.empty()) text += " (" + given->why + ")";
   if (given->value) text += " value=" + *given->value;
   if (given->result.found) text += " found=" + *given->result.found;
   return text;

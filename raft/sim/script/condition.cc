@@ -9,7 +9,8 @@ namespace coracle::raft::sim {
 namespace {
 
 constexpr std::string_view kUsage =
-    "on A,B: FIELD=VALUE ...   role= term= vote= leader= voters=A,B commit= applied= last= "
+    "on A,B: FIELD=VALUE ...   role= term= vote= leader= voters=A,B read_replicas=C commit= "
+    "applied= first= last= "
     "release= "
     "behaviour= ; also < <= > >=\n"
     "durable on A,B: FIELD=VALUE ...   term= vote= : what would survive a loss of power\n"
@@ -54,6 +55,14 @@ std::string value_of(const RaftCluster& cluster, ServerId id, std::string_view f
     }
     return names;
   }
+  if (field == "read_replicas") {
+    std::string names;
+    for (const Member& member : state.members().members) {
+      if (member.is_read_replica()) names += (names.empty() ? "" : ",") + cluster.name(member.id);
+    }
+    return names.empty() ? "none" : names;
+  }
+  if (field == "first") return std::to_string(state.log().beginning().index + 1);
   if (field == "release") return std::to_string(state.release().number);
   if (field == "behaviour") return std::to_string(state.release().behaviour);
   if (field == "applied") return std::to_string(state.applied_index());
@@ -88,8 +97,8 @@ void check_field(const Words& words, const Comparison& asked,
     for (const std::string_view field : fields) allowed += " " + std::string(field);
     words.fail("`" + asked.name + "` is not one of:" + allowed);
   }
-  const bool is_list = asked.name == "voters";
-  if (is_list) static_cast<void>(words.servers_of(asked.value));
+  const bool is_list = asked.name == "voters" || asked.name == "read_replicas";
+  if (is_list && asked.value != "none") static_cast<void>(words.servers_of(asked.value));
   const bool is_name =
       is_list || asked.name == "vote" || asked.name == "leader" || asked.name == "role";
   if (!is_name) {
@@ -122,7 +131,7 @@ Condition on_servers(Words& words) {
   const std::vector<ServerId> servers = words.servers();
   const std::vector<Comparison> asked =
       read_fields(words, {"role", "term", "vote", "leader", "voters", "commit", "applied", "last",
-                          "release", "behaviour"});
+                          "release", "behaviour", "read_replicas", "first"});
   return {.text = {},
           .holds =
               [servers, asked](const ScenarioRun& run) {

@@ -166,6 +166,20 @@ Action parse_each(Words& words) {
   };
 }
 
+Action parse_join(Words& words) {
+  const std::vector<ServerId> servers = words.servers();
+  std::optional<JoinAs> role;
+  if (words.take("as")) {
+    role = words.take("learner") ? JoinAs::learner : JoinAs::voter;
+    if (role == JoinAs::voter && !words.take("voter")) words.fail("write voter or learner");
+    if (words.cast().all().size() == 1) words.fail("there is no other server to ask");
+  }
+  return [servers, role](ScenarioRun& run) {
+    for (const ServerId id : servers)
+      role ? run.cluster().let_auto_join(id, *role) : run.cluster().let_join(id);
+  };
+}
+
 Action parse_restart(Words& words) {
   const std::vector<ServerId> servers = words.servers();
   return [servers](ScenarioRun& run) {
@@ -405,8 +419,10 @@ constexpr std::array<Statement, 23> kFaultStatements = {{
      "other's addresses; hidden: none can reach its original)",
      parse_clone},
     {"clones", "clones restart   (those that have ended are started again)", parse_clones},
-    {"join", "join A,B   (their next start on a new directory waits until they are added)",
-     parse_each<&RaftCluster::let_join>},
+    {"join",
+     "join A,B   (their next start on a new directory waits until they are added) | join A,B as "
+     "voter|learner   (they ask for that by themselves)",
+     parse_join},
     {"pause", "pause A,B", parse_each<&RaftCluster::pause>},
     {"resume", "resume A,B", parse_each<&RaftCluster::resume>},
     {"apply",
