@@ -9,6 +9,7 @@ coracle_library(net
     core/connector.cc
     core/held_bytes.cc
     core/host_port.cc
+    core/listen_all.cc
     core/listener_core.cc
     core/resolve.cc
     core/serve.cc

@@ -114,12 +114,20 @@ class TcpListener final : public Listener {
 
   // Binds and listens; does not wait. Port 0 chooses a free port: see local_address(). `0.0.0.0`
   // means all IPv4 addresses of the machine, `::` all IPv6 ones (but not IPv4): to serve both,
-  // listen on both. If a service manager listens there for us, takes its socket
+  // use listen_all(). If a service manager listens there for us, takes its socket
   // (service_manager.h).
   //   Throws     Error: `listen 127.0.0.1:7000: Address already in use`.
   //   Requires   a current loop.
   [[nodiscard]] static TcpListener listen(const Address& address,
                                           const ListenOptions& options = {});
+
+  // The same for several addresses. The listener accepts from each in turn, so the limits of
+  // serve() count their connections together. local_address() and descriptor() are those of the
+  // first.
+  //   Throws     Error if any address fails; then it listens on none.
+  //   Requires   a current loop; at least one address.
+  [[nodiscard]] static TcpListener listen_all(std::vector<Address> addresses,
+                                              const ListenOptions& options = {});
 
   // Takes over a listening TCP socket that was opened elsewhere, such as by the server that this
   // one replaces. Makes it non-blocking, and closes it in the end.
@@ -132,12 +140,14 @@ class TcpListener final : public Listener {
 
   // Returns    the address it listens on, with the port that the kernel chose.
   [[nodiscard]] Address local_address() const;
+  // Returns    the same for each address of listen_all(), in order.
+  [[nodiscard]] std::vector<Address> local_addresses() const;
 
  private:
-  TcpListener(std::unique_ptr<ListenerCore> core, const Address& address)
-      : Listener(std::move(core)), address_(address) {}
+  TcpListener(std::unique_ptr<ListenerCore> core, std::vector<Address> addresses)
+      : Listener(std::move(core)), addresses_(std::move(addresses)) {}
 
-  Address address_;
+  std::vector<Address> addresses_;
 };
 
 }  // namespace coracle::net

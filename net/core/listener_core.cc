@@ -77,6 +77,7 @@ bool ListenerCore::accept_into(PendingAccept& waiter) {
 // Watching continues between two accepts, because starting and stopping cost system calls. It stops
 // when a connection arrives and no fiber is waiting.
 void ListenerCore::connection_ready() {
+  if (whole_ != this) return whole_->connection_ready();
   if (first_ == nullptr) {
     watching_ = false;
     watch(false);

@@ -13,6 +13,9 @@
 namespace coracle::net {
 
 class ListenerCore;
+namespace listener_detail {
+class Combined;
+}
 
 // An accept in progress, for any kind of stream.
 class PendingAccept : public Leaf {
@@ -87,6 +90,7 @@ class ListenerCore {
 
  private:
   friend class PendingAccept;
+  friend class listener_detail::Combined;
 
   void add(PendingAccept& waiter);
   void remove(PendingAccept& waiter);
@@ -96,6 +100,7 @@ class ListenerCore {
 
   const Home home_ = Home(Loop::current_or_null());
   std::string name_;
+  ListenerCore* whole_ = this;  // where accepts wait, if this is one of several sockets
   PendingAccept* first_ = nullptr;
   PendingAccept* last_ = nullptr;
   bool watching_ = false;

@@ -99,22 +99,24 @@ Task<TcpStream> TcpStream::connect(std::string where) {
 TcpListener TcpListener::listen(const Address& address, const ListenOptions& options) {
   Address bound = address;
   std::unique_ptr<ListenerCore> core = BackEnd::current().listen(bound, options);
-  return {std::move(core), bound};
+  return {std::move(core), std::vector{bound}};
 }
 
 TcpListener TcpListener::from_descriptor(int descriptor) {
   Address bound;
   std::unique_ptr<ListenerCore> core = BackEnd::current().adopt_tcp_listener(descriptor, bound);
-  return {std::move(core), bound};
+  return {std::move(core), std::vector{bound}};
 }
 
 TcpStream TcpStream::from_descriptor(int descriptor) {
   return TcpStream(BackEnd::current().adopt_tcp(descriptor));
 }
 
-Address TcpListener::local_address() const {
+Address TcpListener::local_address() const { return local_addresses().front(); }
+
+std::vector<Address> TcpListener::local_addresses() const {
   static_cast<void>(core());  // checks that it is listening
-  return address_;
+  return addresses_;
 }
 
 TcpStream::TcpStream(Stream&& stream) : Stream(std::move(stream)) { static_cast<void>(socket()); }

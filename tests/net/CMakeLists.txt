@@ -10,6 +10,7 @@ coracle_test(net_tests
     held_bytes_test.cc
     home_test.cc
     linger_test.cc
+    listen_all_test.cc
     many_connections_test.cc
     metrics/metrics_test.cc
     net_sweep_test.cc
