@@ -5,6 +5,7 @@ coracle_library(runtime
     basics/error.cc
     basics/format_into.cc
     basics/histogram.cc
+    basics/json_log.cc
     basics/plain_text.cc
     basics/quote.cc
     basics/random.cc
@@ -162,9 +163,9 @@ if(coracle_liburing_FOUND)
     COMPILE_OPTIONS "-idirafter;${coracle_liburing_INCLUDEDIR}")
 endif()
 
-# The command-line parser of all programs. Only flags.cc includes CLI11, which is slow to compile.
+# The command-line parser of all programs. Only flags/ includes CLI11, which is slow to compile.
 if(DEFINED CORACLE_DEPENDENCY_cli11)
-  coracle_library(flags COLD_SOURCES flags/flags.cc flags/standard_output.cc
+  coracle_library(flags COLD_SOURCES flags/flags.cc flags/settings.cc flags/standard_output.cc
     HEADERS
       flags.h
       run_command.h

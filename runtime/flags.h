@@ -12,12 +12,15 @@
 #include <vector>
 
 // NOLINTNEXTLINE(readability-identifier-naming)
-namespace CLI {  // the library that does the parsing; only flags.cc includes it
+namespace CLI {  // the library that does the parsing; only flags/ includes it
 class App;
 class Option;
 }  // namespace CLI
 
 namespace coracle {
+namespace flags_detail {
+class Settings;
+}
 
 // The value of an option such as `--quota 2GiB`. Units are KB, MB, GB and TB, or KiB to TiB, in any
 // letter case; K, M, G, T and Ki to Ti mean the binary units.
@@ -114,6 +117,8 @@ class Flags {
   [[nodiscard]] std::optional<int> parse(int argc, const char* const* argv);
 
  private:
+  friend class flags_detail::Settings;
+
   explicit Flags(std::shared_ptr<CLI::App> app) : app_(std::move(app)) {}
 
   std::shared_ptr<CLI::App> app_;

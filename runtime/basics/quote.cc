@@ -2,13 +2,33 @@
 
 #include <algorithm>
 
+#include <coracle/runtime/basics/printable_bytes.h>
+
 namespace coracle {
 namespace {
 
 constexpr bool is_continuation(unsigned byte) { return byte >= 0x80 && byte < 0xc0; }
 
-// Returns the length of the first character in bytes; 0 if it is not valid UTF-8 (Unicode, table
-// 3-7) or is a control character.
+// Returns whether all of the text was appended.
+bool append(std::string& out, std::string_view text, std::size_t bytes_max, bool in_quotes) {
+  constexpr char kDigits[] = "0123456789abcdef";
+  while (!text.empty() && out.size() <= bytes_max) {
+    const std::size_t size = printable_bytes(text);
+    if (size == 0) {
+      const auto byte = static_cast<unsigned char>(text.front());
+      out.append("\\x").append(1, kDigits[byte >> 4U]).append(1, kDigits[byte & 15U]);
+      text.remove_prefix(1);
+      continue;
+    }
+    if (in_quotes && (text.front() == '"' || text.front() == '\\')) out += '\\';
+    out += text.substr(0, size);
+    text.remove_prefix(size);
+  }
+  return text.empty();
+}
+
+}  // namespace
+
 std::size_t printable_bytes(std::string_view text) {
   const auto byte = [text](std::size_t at) -> unsigned {
     return at < text.size() ? static_cast<unsigned char>(text[at]) : 0;
@@ -33,26 +53,6 @@ std::size_t printable_bytes(std::string_view text) {
   }
   return size;
 }
-
-// Returns whether all of the text was appended.
-bool append(std::string& out, std::string_view text, std::size_t bytes_max, bool in_quotes) {
-  constexpr char kDigits[] = "0123456789abcdef";
-  while (!text.empty() && out.size() <= bytes_max) {
-    const std::size_t size = printable_bytes(text);
-    if (size == 0) {
-      const auto byte = static_cast<unsigned char>(text.front());
-      out.append("\\x").append(1, kDigits[byte >> 4U]).append(1, kDigits[byte & 15U]);
-      text.remove_prefix(1);
-      continue;
-    }
-    if (in_quotes && (text.front() == '"' || text.front() == '\\')) out += '\\';
-    out += text.substr(0, size);
-    text.remove_prefix(size);
-  }
-  return text.empty();
-}
-
-}  // namespace
 
 void append_printable(std::string& out, std::string_view text, std::size_t bytes_max) {
   append(out, text, bytes_max, /*in_quotes=*/false);

@@ -17,7 +17,8 @@ namespace {
 
 // Never blocks: the program must be able to abort even if nothing reads standard error.
 void say(std::string_view text) {
-  static_cast<void>(write_standard_error(text, std::chrono::seconds(1)));
+  const std::string lines = in_log_format("error", "check_failed", text);
+  static_cast<void>(write_standard_error(lines, std::chrono::seconds(1)));
 }
 
 }  // namespace

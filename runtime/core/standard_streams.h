@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <string>
 #include <string_view>
 
 #include <coracle/runtime/time.h>
@@ -35,5 +36,11 @@ void flush_prints();
 // for a reader, and changes no flags of the stream, because other processes may share it.
 //   Returns    how many bytes were written; all of them if nothing can ever read them.
 std::size_t write_standard_error(std::string_view text, Duration patience);
+
+// For what goes to standard error without being a log line, such as the last error of a program.
+//   Returns    `text`; if the log is JSON, a line with `text` as its message. Both end with a
+//   newline.
+[[nodiscard]] std::string in_log_format(std::string_view level, std::string_view event,
+                                        std::string_view text);
 
 }  // namespace coracle

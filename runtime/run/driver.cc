@@ -13,6 +13,7 @@
 
 #include <coracle/runtime/core/describe_fiber.h>
 #include <coracle/runtime/core/frame_pool.h>
+#include <coracle/runtime/core/standard_streams.h>
 #include <coracle/runtime/dump_tasks.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/run/log_output.h>
@@ -69,7 +70,7 @@ class ProcessSignals final : public SignalSink {
     if (number == SIGQUIT) {
       std::ostringstream tree;
       dump_tasks(tree);
-      const std::string_view lines = tree.view();
+      const std::string lines = in_log_format("info", "task_dump", tree.view());
       output_.write(lines.substr(0, lines.size() - 1));  // which adds the last newline
       return;
     }

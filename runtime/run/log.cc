@@ -2,6 +2,7 @@
 
 #include <spdlog/logger.h>
 
+#include <coracle/runtime/basics/json_log.h>
 #include <coracle/runtime/canceled.h>
 #include <coracle/runtime/core/back_end.h>
 #include <coracle/runtime/core/describe_fiber.h>
@@ -27,13 +28,32 @@ spdlog::level::level_enum to_spdlog(LogLevel level) {
 
 void append_task(std::string& text, const Fiber& fiber) {
   constexpr std::size_t kValueBytesMax = 128;
-  text.append("task=").append(task_label(fiber.name())).append(" ");
+  std::string label = task_label(fiber.name());
+  if (log_detail::is_json && !label.starts_with('"')) label = quote(label);  // it may have blanks
+  text.append("task=").append(label).append(" ");
   if (fiber.locals() == nullptr) return;
   for (const auto& [key, value] : *fiber.locals()) {
     if (key->shown_as == nullptr) continue;
     text.append(key->shown_as).append("=");
     text.append(quote(key->print(value.get()), kValueBytesMax)).append(" ");
   }
+}
+
+std::string line_as_text(Loop& loop, std::string_view level, std::string_view line) {
+  std::string text = loop.back_end().time_for_log();
+  text.append(" ").append(level).append(" ");
+  if (const Fiber* fiber = loop.running_fiber()) append_task(text, *fiber);
+  append_printable(text, line, kLineBytesMax);
+  shorten(text, kLineBytesMax);
+  return text;
+}
+
+std::string line_as_json(Loop& loop, std::string_view level, std::string_view line) {
+  std::string context;
+  if (const Fiber* fiber = loop.running_fiber()) append_task(context, *fiber);
+  std::string text(line.substr(0, kLineBytesMax + 1));
+  shorten(text, kLineBytesMax);
+  return log_detail::to_json({loop.back_end().time_for_log(), level, context, text});
 }
 
 }  // namespace
@@ -50,11 +70,8 @@ void write_log(LogLevel level, std::string_view line) {
   if (loop == nullptr) return;
   const spdlog::level::level_enum spdlog_level = to_spdlog(level);
   const spdlog::string_view_t name = spdlog::level::to_string_view(spdlog_level);
-  std::string text = loop->back_end().time_for_log();
-  text.append(" ").append(name.data(), name.size()).append(" ");
-  if (const Fiber* fiber = loop->running_fiber()) append_task(text, *fiber);
-  append_printable(text, line, kLineBytesMax);
-  shorten(text, kLineBytesMax);
+  const auto format = log_detail::is_json ? line_as_json : line_as_text;
+  const std::string text = format(*loop, {name.data(), name.size()}, line);
   loop->logger().log(spdlog_level, spdlog::string_view_t(text));
 }
 

@@ -19,6 +19,7 @@
 #include <utility>
 
 #include <coracle/runtime/basics/format_into.h>
+#include <coracle/runtime/basics/json_log.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/uv/hang_up.h>
 #include <coracle/runtime/uv/signal_stack.h>
@@ -199,11 +200,18 @@ void LastWords::log(std::string_view level, std::string_view text) {
   const auto day = std::chrono::floor<std::chrono::days>(time);
   const std::chrono::year_month_day date(day);
   const std::chrono::hh_mm_ss clock(time - day);
-  std::array<char, 1024> line{};
-  const std::string_view whole = format_into(
-      line, "{}-{:02}-{:02}T{:02}:{:02}:{:02}.{:06}Z {} {}\n", static_cast<int>(date.year()),
+  std::array<char, 32> digits{};
+  const std::string_view stamp = format_into(
+      digits, "{}-{:02}-{:02}T{:02}:{:02}:{:02}.{:06}Z", static_cast<int>(date.year()),
       static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()), clock.hours().count(),
-      clock.minutes().count(), clock.seconds().count(), clock.subseconds().count(), level, text);
+      clock.minutes().count(), clock.seconds().count(), clock.subseconds().count());
+  std::array<char, 2048> line{};
+  const std::span<char> room(line.data(), line.size() - 1);
+  const std::string_view written =
+      log_detail::is_json ? log_detail::to_json({.time = stamp, .level = level, .text = text}, room)
+                          : format_into(room, "{} {} {}", stamp, level, text);
+  line[written.size()] = '\n';
+  const std::string_view whole(line.data(), written.size() + 1);
   pollfd output{.fd = STDERR_FILENO, .events = POLLOUT, .revents = 0};
   if (poll(&output, 1, 1000) > 0) put(STDERR_FILENO, {whole});
 }

@@ -12,6 +12,7 @@
 #include <system_error>
 #include <thread>
 
+#include <coracle/runtime/basics/json_log.h>
 #include <coracle/runtime/core/forks.h>
 #include <coracle/runtime/core/standard_streams.h>
 #include <coracle/runtime/wall_time.h>
@@ -41,11 +42,14 @@ bool is_full() {
 
 void say_that_nobody_reads() {
   const auto now = std::chrono::system_clock::now().time_since_epoch();
+  const std::string time = print_wall_time(WallTime(std::chrono::duration_cast<Duration>(now)));
+  const std::string text =
+      "printing_waits reason=\"standard output is a pipe that is full, and nobody reads "
+      "it: the program stops when it prints more\"";
   const std::string line =
-      print_wall_time(WallTime(std::chrono::duration_cast<Duration>(now))) +
-      " warning printing_waits reason=\"standard output is a pipe that is full, and nobody reads "
-      "it: the program stops when it prints more\"\n";
-  write_standard_error(line, Duration::zero());
+      log_detail::is_json ? log_detail::to_json({.time = time, .level = "warning", .text = text})
+                          : time + " warning " + text;
+  write_standard_error(line + '\n', Duration::zero());
 }
 
 void watch_reader() {

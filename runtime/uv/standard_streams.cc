@@ -12,6 +12,9 @@
 #include <iostream>
 #include <string>
 
+#include <coracle/runtime/basics/json_log.h>
+#include <coracle/runtime/wall_time.h>
+
 namespace coracle {
 namespace {
 
@@ -69,6 +72,14 @@ std::ptrdiff_t write_without_waiting(int stream, std::string_view text) {
   ::close(own);
   errno = error;
   return count;
+}
+
+std::string in_log_format(std::string_view level, std::string_view event, std::string_view text) {
+  if (text.ends_with('\n')) text.remove_suffix(1);
+  if (!log_detail::is_json) return std::string(text) + '\n';
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  const std::string time = print_wall_time(WallTime(std::chrono::duration_cast<Duration>(now)));
+  return log_detail::to_json({.time = time, .level = level, .text = event, .message = text}) + '\n';
 }
 
 std::size_t write_standard_error(std::string_view text, Duration patience) {

@@ -3,12 +3,15 @@
 #include <gtest/gtest.h>
 
 #include <cstdlib>
+#include <fstream>
 #include <iostream>
 #include <sstream>
 #include <string>
 #include <vector>
 
 #include <coracle/runtime/duration_text.h>
+#include <coracle/runtime/flags/settings.h>
+#include "tests/runtime/temporary_directory.h"
 
 namespace coracle {
 namespace {
@@ -213,6 +216,88 @@ That is all.
   const CommandLine bad(program, {"bad"});
   EXPECT_GT(bad.exit_code, 2);
   EXPECT_EQ(bad.printed, "--id: 4 is not there\nRun with --help for more information.\n");
+}
+
+struct WithSettings : AllKinds {
+  using Variables = std::vector<std::pair<const char*, const char*>>;
+
+  explicit WithSettings(const std::string& text, const Variables& variables = {},
+                        std::vector<const char*> arguments = {}) {
+    const TemporaryDirectory directory;
+    const std::string path = directory / "file";
+    std::ofstream(path) << text;
+    flags_detail::Settings::add_to(flags, "--file", "Settings", unknown);
+    for (const auto& [variable, value] : variables) setenv(variable, value, 1);
+    arguments.insert(arguments.begin(), {"here", "--file", path.c_str()});
+    printed = CommandLine(flags, arguments).printed;
+    for (const auto& [variable, value] : variables) unsetenv(variable);
+  }
+
+  std::vector<std::string> unknown;
+  std::string printed;
+};
+
+TEST(Settings, FlagsWinOverVariablesAndVariablesOverTheFile) {
+  const WithSettings all("count = 1\nsize = 1\nrate = 1\nservers = file",
+                         {{"CORACLE_SETTING_COUNT", "2"},
+                          {"CORACLE_SETTING_SIZE", "2\r"},
+                          {"CORACLE_SETTING_RATE", ""},
+                          {"CORACLE_SETTING_SERVERS", "a,b"},
+                          {"FLAGS_TEST_SERVERS", "shared"},
+                          {"CORACLE_SETTING_TYPO", "1"}},
+                         {"--count", "3"});
+  EXPECT_EQ(all.printed, "");
+  EXPECT_EQ(all.count, 3);
+  EXPECT_EQ(all.size, 2U);
+  EXPECT_EQ(all.rate, 1);
+  EXPECT_EQ(all.servers, (std::vector<std::string>{"a", "b"}));
+  EXPECT_EQ(all.unknown, std::vector<std::string>{"CORACLE_SETTING_TYPO"});
+}
+
+TEST(Settings, ListsHaveSeveralForms) {
+  for (const std::string list :
+       {"[::]:1, b", "\"[::]:1,b\"", "['[::]:1', \"b\"] # two", "[ \"[::]:1\" , 'b' ]",
+        "[\n \"[::]:1\", # it's [one\n\n \"b\",\n]"}) {
+    const WithSettings all("servers = " + list + "\ncount = 5");
+    EXPECT_EQ(all.servers, (std::vector<std::string>{"[::]:1", "b"})) << list << all.printed;
+    EXPECT_EQ(all.count, 5);
+  }
+}
+
+TEST(Settings, TextsStayWhole) {
+  EXPECT_EQ(WithSettings("name = \"a #b, c\" # comment").name, "a #b, c");
+  EXPECT_EQ(WithSettings("name = it's a#b=c # comment").name, "it's a#b=c");
+  EXPECT_EQ(WithSettings("name = 'a\\n'").name, "a\\n");
+}
+
+TEST(Settings, ASwitchThatIsOffExcludesNothing) {
+  EXPECT_TRUE(WithSettings("plain = true").plain);
+  EXPECT_FALSE(WithSettings("plain = true", {}, {"--plain=false"}).plain);
+  EXPECT_FALSE(WithSettings("plain = true", {{"CORACLE_SETTING_PLAIN", "0"}}).plain);
+  EXPECT_EQ(WithSettings("plain = false\nname = a\nservers = a").printed, "");
+}
+
+TEST(Settings, MistakesNameTheirPlace) {
+  const std::vector<std::pair<std::string, std::string>> mistakes{
+      {"cuont = 1", "file: there is no setting \"cuont\""},
+      {"--count = 1", "; write count"},
+      {"count = 1\ncount = 2", "count is set twice"},
+      {"count = 0", "file: --count: must be at least 1"},
+      {"timeout = soon", "file: --timeout: `soon` is not"},
+      {"plain = perhaps", "perhaps"},
+      {"plain = true\nname = a", "--plain excludes --name"},
+      {"\ncount: 1", "file:2: is not of the form"},
+      {"[serve]", "file:1: the file must not have sections"},
+      {"name = \"a", "quotation mark is not closed"},
+      {R"(name = "a\n")", "in single quotes"},
+      {"servers = [a,\ncount = 1", "file:1: a `[` is not closed"},
+      {"file = other", "must not name another file"},
+      {"", "--servers is required"}};
+  for (const auto& [text, message] : mistakes)
+    EXPECT_PRED_FORMAT2(testing::IsSubstring, message, WithSettings(text).printed);
+  EXPECT_TRUE(
+      WithSettings("", {{"CORACLE_SETTING_RATE", "x"}}).printed.find("CORACLE_SETTING_RATE: ") !=
+      std::string::npos);
 }
 
 }  // namespace

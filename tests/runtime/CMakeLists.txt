@@ -16,6 +16,7 @@ coracle_test(runtime_tests
     basics/check_test.cc
     basics/error_test.cc
     basics/histogram_test.cc
+    basics/json_log_test.cc
     basics/log_throttle_test.cc
     basics/plain_text_test.cc
     basics/quote_test.cc
@@ -84,7 +85,7 @@ coracle_test(runtime_tests
     tasks/task_test.cc
     tasks/ticker_test.cc
     tasks/timeout_test.cc
-  USES runtime_sim rapidcheck)
+  USES runtime_sim rapidcheck json)
 target_compile_definitions(runtime_tests PRIVATE
   CORACLE_COMPILER="${CMAKE_CXX_COMPILER}" CORACLE_ROOT="${PROJECT_SOURCE_DIR}"
   CORACLE_INCLUDE="${PROJECT_BINARY_DIR}/include")
