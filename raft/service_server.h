@@ -53,6 +53,12 @@ struct ServerSetup {
   std::uint64_t memory_budget = net::HttpServerOptions().held_bytes_max;
   // Whose pages may use the API, such as `https://app.example`.
   std::vector<std::string> api_origins{};
+  // Further addresses of `listen`, `http` and `api`, such as `[::]:7101` beside `0.0.0.0:7101`.
+  // Those of `http` and `api` count only if that field is set. The addresses of a port share its
+  // limits.
+  std::vector<net::Address> extra_listen{};
+  std::vector<net::Address> extra_http{};
+  std::vector<net::Address> extra_api{};
 };
 
 // Program::on_start() gets it. It lives, with all its parts, until the server and its tasks have

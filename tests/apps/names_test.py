@@ -18,6 +18,7 @@ SKIPPED = 77
 HOSTS = """127.0.0.1 localhost
 ::1 server.test
 127.0.0.1 server.test
+127.0.1.1 own.test
 """
 # Far longer than this test may take, so anything that waits for the name server makes it fail.
 RESOLVER = "nameserver 127.0.0.9\noptions timeout:30 attempts:5\n"
@@ -70,6 +71,43 @@ class Names(unittest.TestCase):
         code, text = self.coracle("set", "y", "2", "--servers", "pod.example:7101,server.test:7101",
                                   "--timeout", "40s")
         self.assertEqual((code, text), (0, "y=2 (was absent)\n"))
+
+    def start(self, members, *flags):
+        """Returns the log of another server, up to its first address."""
+        data = self.enterContext(tempfile.TemporaryDirectory())
+        server = self.enterContext(subprocess.Popen(
+            [PROGRAM, "serve", "--id", "1", "--members", members, "--data", data, "--insecure",
+             *flags], stderr=subprocess.PIPE, encoding="utf-8"))
+        self.addCleanup(server.kill)
+        log = ""
+        for line in server.stderr:
+            log += line
+            if "event=listens " in line:
+                return log
+        self.fail(log)
+
+    def test_a_name_that_leads_to_loopback_is_reported(self):
+        self.assertIn('listens_on_loopback host="own.test" address=127.0.1.1:7102',
+                      self.start("1=own.test:7102"))
+        self.assertIn("listens_on_loopback", self.start("1=localhost:7103,2=10.0.0.2:7103"))
+        self.assertNotIn("loopback", self.start("1=own.test:7104", "--listen", "127.0.1.1:7104"))
+        self.assertNotIn("loopback", self.start("1=localhost:7105,2=127.0.0.2:7105"))
+
+    def test_a_wildcard_among_the_members_is_reported(self):
+        log = self.start("1=0.0.0.0:7106,2=[::]:7107,3=127.0.0.1:7108")
+        self.assertIn("wildcard_member_address member=1 address=0.0.0.0:7106", log)
+        self.assertIn("wildcard_member_address member=2 address=[::]:7107", log)
+        self.assertNotIn("member=3", log)
+
+    def test_one_port_serves_both_ip_versions(self):
+        try:
+            socket.create_server(("::1", 0), family=socket.AF_INET6).close()
+        except OSError:
+            self.skipTest("this machine has no IPv6")
+        self.start("1=server.test:7109", "--listen", "0.0.0.0:7109,[::]:7109")
+        for address in ("127.0.0.1:7109", "[::1]:7109"):
+            code, text = self.coracle("set", "x", "1", "--servers", address, "--timeout", "40s")
+            self.assertEqual(code, 0, text)
 
 
 if __name__ == "__main__":

@@ -111,9 +111,11 @@ def all_calls():
         except ValueError as error:
             raise ValueError(f"{path}: {error}") from error
         # A thread without a loop writes its line itself.
-        for level, line in re.findall(rf'\+\s*" (warning|error) (\w+ \w+=.*?"\s*{LITERALS})', text):
-            event, fields = parse(text_of('"' + line))
+        for line, level in re.findall(rf' text =\s*({LITERALS});[^;]*\.level = "(\w+)"', text):
+            event, fields = parse(text_of(line))
             yield event, level, fields
+        for level, event in re.findall(r'in_log_format\("(\w+)", "(\w+)"', text):
+            yield event, level, {"message"}
         for level, line in re.findall(rf'log_directly\(\s*"(\w+)",\s*({LITERALS})', text):
             event, fields = parse(text_of(line))
             yield event, level, fields

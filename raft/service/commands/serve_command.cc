@@ -1,9 +1,12 @@
+#include <algorithm>
 #include <csignal>
 #include <iostream>
 #include <limits>
+#include <list>
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/commands/members_flag.h>
@@ -11,6 +14,10 @@
 #include <coracle/raft/service_server.h>
 #include <coracle/raft/timing_flags.h>
 #include <coracle/raft/tls_flag.h>
+#include <coracle/runtime/basics/json_log.h>
+#include <coracle/runtime/core/scope_guard.h>
+#include <coracle/runtime/core/standard_streams.h>
+#include <coracle/runtime/flags/settings.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/run.h>
@@ -23,13 +30,15 @@ namespace {
 struct ServeFlags {
   raft::ServerSetup server;
   std::string members;
-  std::optional<std::string> listen;
-  std::optional<std::string> http;
-  std::optional<std::string> api;
+  std::vector<std::string> listen;
+  std::vector<std::string> http;
+  std::vector<std::string> api;
   std::optional<std::uint64_t> cluster;  // its number; clusters have chosen their own since
   std::optional<std::uint64_t> keep_release;
   std::uint64_t keep_behaviour = 0;
   std::string log = "info";
+  std::string log_format = "text";
+  std::vector<std::string> unknown_variables;
   std::uint64_t priority = raft::Options().priority;
   Duration apply_timeout{};
   Duration command_wait_max = raft::Options().command_wait_max;
@@ -41,12 +50,19 @@ struct ServeFlags {
   raft::TimingFlags timing;
 };
 
-net::Address http_address_of(const std::string& flag, const std::string& text) {
-  const std::optional<net::Address> address = net::Address::parse(text);
-  if (!address) {
-    throw FlagError(flag, "`" + text + "` is not of the form 127.0.0.1:8080");
+void read_port(const std::string& flag, const std::vector<std::string>& texts, const char* example,
+               std::optional<net::Address>& first, std::vector<net::Address>& extra) {
+  for (const std::string& text : texts) {
+    const std::optional<net::Address> address = net::Address::parse(text);
+    if (!address) throw FlagError(flag, "`" + text + "` is not of the form " + example);
+    if (address->port() != 0 && (address == first || std::ranges::count(extra, *address) > 0))
+      throw FlagError(flag, "has " + text + " twice");
+    if (first) {
+      extra.push_back(*address);
+    } else {
+      first = address;
+    }
   }
-  return *address;
 }
 
 void check_origin(std::string_view origin) {
@@ -64,14 +80,9 @@ void check_origin(std::string_view origin) {
 raft::ServerSetup setup_of(const ServeFlags& flags) {
   raft::ServerSetup server = flags.server;
   server.members = members_with(server.id, flags.members);
-  if (flags.listen) {
-    server.listen = net::Address::parse(*flags.listen);
-    if (!server.listen) {
-      throw FlagError("--listen", "`" + *flags.listen + "` is not of the form 0.0.0.0:7101");
-    }
-  }
-  if (flags.http) server.http = http_address_of("--http", *flags.http);
-  if (flags.api) server.api = http_address_of("--api", *flags.api);
+  read_port("--listen", flags.listen, "0.0.0.0:7101", server.listen, server.extra_listen);
+  read_port("--http", flags.http, "127.0.0.1:8080", server.http, server.extra_http);
+  read_port("--api", flags.api, "127.0.0.1:8080", server.api, server.extra_api);
   for (const std::string& origin : server.api_origins) check_origin(origin);
   server.options = flags.timing.options();
   server.options.joins = flags.joins;
@@ -97,20 +108,59 @@ LogLevel log_level_of(const ServeFlags& flags) {
   return flags.log == "warn" ? LogLevel::warn : LogLevel::info;
 }
 
-// Tools that renew certificates send SIGHUP, because other servers need that.
-Task<> ignore_hangups() {
-  Signals hangups({SIGHUP});
+// Supervisors, log rotation and tools that renew certificates send these to make other servers
+// reload. Here they must do no harm.
+//   Returns    those for which the service has no handler of its own.
+std::vector<int> reload_signals() {
+  std::vector<int> numbers;
+  for (const int number : {SIGHUP, SIGUSR1, SIGUSR2}) {
+    struct sigaction action{};
+    sigaction(number, nullptr, &action);
+    if (action.sa_handler == SIG_DFL || action.sa_handler == SIG_IGN) numbers.push_back(number);
+  }
+  return numbers;
+}
+
+// For the time before and after the loop watches them. Child processes would inherit SIG_IGN.
+void do_nothing_at(const std::vector<int>& signals) {
+  for (const int number : signals) std::signal(number, [](int) {});
+}
+
+Task<> log_ignored(Signals& watch) {
   for (;;) {
-    static_cast<void>(co_await hangups.next());
-    log_info("event=ignored_hangup note=\"new certificates are used without a signal\"");
+    const int number = co_await watch.next();
+    if (number == SIGHUP) {
+      log_info(
+          "event=ignored_hangup note=\"new certificates are used without a signal, and new "
+          "settings need a restart\"");
+    } else {
+      log_info("event=ignored_signal signal={}", number);
+    }
   }
 }
 
-Task<> despite_hangups(Task<> serving) {
-  co_await task_group([&](TaskGroup& group) -> Task<> {
-    group.spawn("hangups", ignore_hangups);
-    co_await std::move(serving);
+// The watches outlive their tasks: systemd can send SIGHUP right after SIGTERM.
+Task<> despite_signals(std::vector<int> signals, Task<> serving) {
+  std::list<Signals> watches;
+  const ScopeGuard at_end([&] {
+    watches.clear();  // which restores the default actions
+    do_nothing_at(signals);
   });
+  for (const int number : signals) watches.emplace_back(std::initializer_list<int>{number});
+  co_await task_group([&](TaskGroup& group) -> Task<> {
+    for (Signals& watch : watches) group.spawn("signal", log_ignored, std::ref(watch));
+    co_await std::move(serving);
+    group.cancel();
+  });
+}
+
+void warn_of_ignored_settings(const ServeFlags& flags) {
+  const auto warn = [](const std::string& text) {
+    std::cerr << in_log_format("warning", "ignored_setting", program_name() + ": " + text);
+  };
+  if (flags.cluster) warn("--cluster is ignored, because a cluster now chooses its own id");
+  for (const std::string& name : flags.unknown_variables)
+    warn(name + " is ignored, because `serve` has no such option");
 }
 
 // These came after 0.3, so a service may have a flag of its own with the same name.
@@ -131,6 +181,16 @@ void add_later_flags(Flags& command, ServeFlags& flags) {
       "sending. Beyond it they wait; beyond eight times as much they are refused");
   add("--idempotency-room", flags.idempotency_room,
       "Memory for idempotency keys and their replies. Beyond it, the oldest replies are dropped");
+  if (!command.has("--log-format")) {
+    command.add("--log-format", flags.log_format, "The format of log lines")
+        .one_of({"text", "json"});
+  }
+  flags_detail::Settings::add_to(
+      command, command.has("--config-file") ? "--coracle-config-file" : "--config-file",
+      "A file with options, as lines such as `data = /var/lib/data`. Each option also has a "
+      "variable, such as CORACLE_SETTING_DATA. Flags win over variables, and variables over the "
+      "file",
+      flags.unknown_variables);
 }
 
 }  // namespace
@@ -144,16 +204,21 @@ void add_serve(Flags& program, const raft::Program& service) {
            "All servers of the cluster, including this one, and the addresses where the others and "
            "clients reach them, for example 1=db1.example:7101,2=10.0.0.2:7101")
       .required();
-  command.add("--listen", flags->listen,
-              "Address to listen on, if it differs from this server's address in --members, for "
-              "example 0.0.0.0:7101");
-  command.add("--http", flags->http,
-              "Address for the web UI, which shows the cluster, and for /metrics for "
-              "Prometheus, /status, /tasks, /healthz and /readyz. Without it there are none");
-  command.add(
-      "--api", flags->api,
-      "Address for commands, queries and events over HTTP, with JSON; /openapi.json lists "
-      "them. With --tls, clients need a certificate, or a token if the service accepts tokens");
+  command
+      .add("--listen", flags->listen,
+           "Addresses to listen on, if they differ from this server's address in --members, for "
+           "example 0.0.0.0:7101,[::]:7101")
+      .one_word();
+  command
+      .add("--http", flags->http,
+           "Addresses for the web UI, which shows the cluster, and for /metrics for "
+           "Prometheus, /status, /tasks, /healthz and /readyz. Without it there are none")
+      .one_word();
+  command
+      .add("--api", flags->api,
+           "Addresses for commands, queries and events over HTTP, with JSON; /openapi.json lists "
+           "them. With --tls, clients need a certificate, or a token if the service accepts tokens")
+      .one_word();
   command.add("--api-host", flags->server.api_hosts,
               "Names that a proxy on this machine sends to --api as Host. Without --tls or "
               "--insecure, other names than localhost are refused");
@@ -211,16 +276,15 @@ void add_serve(Flags& program, const raft::Program& service) {
       "Exit code 78: the server must not run with this data or these flags; no restart helps. The\n"
       "error message says why; \"Lost disk\" in docs/operate/cluster.md says what to do."));
   command.on_chosen([flags, &service] {
-    if (flags->cluster) {
-      std::cerr << program_name()
-                << ": --cluster is ignored, because a cluster now chooses its own id\n";
-    }
+    const std::vector<int> signals = reload_signals();
+    do_nothing_at(signals);
+    log_detail::is_json = flags->log_format == "json";
+    warn_of_ignored_settings(*flags);
     RunOptions options;
     options.log_level = log_level_of(*flags);
     const raft::ServerSetup setup = setup_of(*flags);
     Task<> serving = serve_configured(service.definition(), setup, /*owns_process=*/true);
-    run(setup.encryption == nullptr ? std::move(serving) : despite_hangups(std::move(serving)),
-        options);
+    run(despite_signals(signals, std::move(serving)), options);
     return 0;
   });
 }

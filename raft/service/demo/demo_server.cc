@@ -7,6 +7,7 @@
 
 #include <coracle/raft/service/demo/pipe_lines.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/flags/settings.h>
 
 namespace coracle::service_detail {
 namespace {
@@ -37,6 +38,10 @@ void DemoServer::start(TaskGroup& group) {
   options.input = ChildStream::null;
   options.error = ChildStream::pipe;
   options.own_group = true;  // Ctrl-C goes only to the demo, which then stops its servers
+  // The settings in this shell are meant for a real server.
+  options.environment.emplace_back("CORACLE_TLS", "");
+  for (const std::string& name : flags_detail::Settings::variables())
+    options.environment.emplace_back(name, "");
   process_ = Process::spawn(options);
   state_ = State::up;
   killed_ = false;

@@ -1,5 +1,6 @@
 #include <coracle/raft/service/server/run_server.h>
 
+#include <algorithm>
 #include <chrono>
 #include <functional>
 #include <map>
@@ -30,6 +31,7 @@
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/event.h>
 #include <coracle/runtime/log.h>
+#include <coracle/runtime/quote.h>
 #include <coracle/runtime/shielded.h>
 #include <coracle/runtime/task_group.h>
 
@@ -46,6 +48,56 @@ Task<net::Address> address_of(net::HostPort own) {
                 own.host() + " (the name of this server: with --listen 0.0.0.0:" +
                     std::to_string(own.port()) + " it needs none)");
   }
+}
+
+std::vector<net::Address> port_addresses(const std::optional<net::Address>& first,
+                                         std::vector<net::Address> extra) {
+  if (!first) return {};
+  extra.insert(extra.begin(), *first);
+  return extra;
+}
+
+std::vector<net::Address> addresses_of_all_ports(const raft::ServerSetup& setup) {
+  std::vector<net::Address> all = port_addresses(setup.listen, setup.extra_listen);
+  for (const net::Address& each : port_addresses(setup.http, setup.extra_http)) all.push_back(each);
+  for (const net::Address& each : port_addresses(setup.api, setup.extra_api)) all.push_back(each);
+  return all;
+}
+
+bool names_loopback(const net::HostPort& place) {
+  if (const auto address = net::Address::parse_host(place.host(), 0)) return address->is_loopback();
+  return place.host() == "localhost" || place.host().ends_with(".localhost");
+}
+
+// Debian and Ubuntu map a machine's own name to 127.0.1.1. This and the next mistake are only
+// warnings, because a cluster on one machine works with them.
+void warn_of_loopback(const raft::ServerSetup& setup) {
+  const auto is_local = [](const auto& member) { return names_loopback(member.second); };
+  if (!setup.listen->is_loopback() || std::ranges::all_of(setup.members, is_local)) return;
+  log_warn(
+      "node={} event=listens_on_loopback host={} address={} advice=\"other machines cannot reach "
+      "this server: correct its host in --members or /etc/hosts, or add --listen 0.0.0.0:{}\"",
+      setup.id, quote(setup.members.at(setup.id).host()), setup.listen->to_string(),
+      setup.listen->port());
+}
+
+void warn_of_wildcards(const raft::ServerSetup& setup) {
+  for (const auto& [id, place] : setup.members) {
+    const std::optional<net::Address> address = net::Address::parse_host(place.host(), 0);
+    if (!address || address->bytes() != net::Address().bytes()) continue;
+    log_warn(
+        "node={} event=wildcard_member_address member={} address={} advice=\"whoever connects to "
+        "this address reaches their own machine: it belongs in --listen, and --members needs an "
+        "address that servers and clients can reach\"",
+        setup.id, id, place.to_string());
+  }
+}
+
+net::TcpListener listen_for_rpc(const raft::ServerSetup& setup) {
+  auto listener = net::TcpListener::listen_all(port_addresses(setup.listen, setup.extra_listen));
+  for (const net::Address& address : listener.local_addresses())
+    log_info("node={} event=listens address={}", setup.id, address.to_string());
+  return listener;
 }
 
 // The operator may count on going back.
@@ -135,7 +187,12 @@ Task<> serve_all(const Definition& service, const raft::ServerSetup& setup,
   co_await task_group([&](TaskGroup& group) -> Task<> {
     std::optional<net::TcpListener> api;
     raft::ServerSetup bound = setup;
-    if (setup.api) bound.api = api.emplace(net::TcpListener::listen(*setup.api)).local_address();
+    if (setup.api) {
+      api = net::TcpListener::listen_all(port_addresses(setup.api, setup.extra_api));
+      const std::vector<net::Address> addresses = api->local_addresses();
+      bound.api = addresses.front();
+      bound.extra_api.assign(addresses.begin() + 1, addresses.end());
+    }
     server.start(group, std::move(bound));
     group.spawn("observer", &ServerObserver::run, &observer, std::ref(server.node()));
     add_http_errors(server.api());  // after those of the service, which so come first
@@ -143,15 +200,16 @@ Task<> serve_all(const Definition& service, const raft::ServerSetup& setup,
     if (setup.encryption != nullptr)
       group.spawn("certificate", warn_of_expiry, std::cref(*setup.encryption));
     if (setup.http) {
-      http = net::TcpListener::listen(*setup.http);
-      log_info("node={} event=serves_pages address={}", setup.id,
-               http->local_address().to_string());
+      http = net::TcpListener::listen_all(port_addresses(setup.http, setup.extra_http));
+      for (const net::Address& address : http->local_addresses())
+        log_info("node={} event=serves_pages address={}", setup.id, address.to_string());
       pages.emplace(server.node(), server.metrics(),
                     StatusPagesSetup{setup.members, setup.encryption, setup.http_encryption});
       group.spawn("http", &StatusPages::serve, &*pages, std::ref(*http), options);
     }
     if (api) {
-      log_info("node={} event=serves_api address={}", setup.id, api->local_address().to_string());
+      for (const net::Address& address : api->local_addresses())
+        log_info("node={} event=serves_api address={}", setup.id, address.to_string());
       options.encryption = setup.encryption;
       if (setup.encryption != nullptr && service.verify_token)
         options.encryption = &setup.encryption->with_optional_certificates();
@@ -169,9 +227,7 @@ Task<> serve_all(const Definition& service, const raft::ServerSetup& setup,
 
 void hang_up_at_death(LastWords& last_words, const raft::ServerSetup& setup) {
   std::vector<std::uint16_t> ports;
-  for (const std::optional<net::Address>& address : {setup.listen, setup.api, setup.http}) {
-    if (address) ports.push_back(address->port());
-  }
+  for (const net::Address& address : addresses_of_all_ports(setup)) ports.push_back(address.port());
   std::vector<int> shared;
   for (const net::PassedSocket& socket : net::passed_sockets()) shared.push_back(socket.descriptor);
   last_words.hang_up_at_death(std::move(ports), shared);
@@ -221,15 +277,17 @@ Task<> run_server(const Definition& service, raft::ServerSetup setup, ServerHook
   raft::Addresses members;
   for (const auto& [id, address] : setup.members) members[id] = address.to_string();
 
-  if (!setup.listen) setup.listen = co_await address_of(setup.members.at(setup.id));
-  check_is_safe(setup, *setup.listen);
-  if (setup.http) check_is_safe(setup, *setup.http);
-  if (setup.api) check_is_safe(setup, *setup.api);
+  warn_of_wildcards(setup);
+  if (!setup.listen) {
+    setup.listen = co_await address_of(setup.members.at(setup.id));
+    if (setup.extra_listen.empty()) warn_of_loopback(setup);
+  }
+  for (const net::Address& address : addresses_of_all_ports(setup)) check_is_safe(setup, address);
   raft::DiskLogOptions log;
   for (const auto& change : service.configure_log) change(log);
   raft::DiskStorage storage = co_await raft::DiskStorage::open(setup.data, setup.id, log);
   const raft::RpcTransportOptions wire = transport_options(service, setup);
-  raft::RpcTransport rpc(net::TcpListener::listen(*setup.listen), wire);
+  raft::RpcTransport rpc(listen_for_rpc(setup), wire);
   ServerObserver observer(setup.id);
   raft::BreakableTransport transport(rpc, observer.messages());
   const std::unique_ptr<raft::StateMachine> own_machine = service.make_machine(setup.data);
