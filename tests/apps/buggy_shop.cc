@@ -87,6 +87,11 @@ int main(int argc, char** argv) {
   if (kBug == "thread") shop.run_on_thread();
   if (kBug == "own") {
     std::signal(SIGABRT, [](int) { _exit(6); });
+    std::signal(SIGUSR1, [](int) { _exit(8); });
+    shop.add_flags([](Flags& serve) {
+      static std::string unused;
+      for (const char* name : {"--config-file", "--log-format"}) serve.add(name, unused, "Its own");
+    });
     shop.add_commands([](Flags& program) {
       for (const char* name : {"verify", "replay", "elections", "measure"})
         program.add_command(name, "Its own").on_chosen([] { return 7; });

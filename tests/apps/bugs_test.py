@@ -311,6 +311,15 @@ class Replays(WithServers):
                 self.command(name, status=7)
 
 
+class OwnNames(WithServers):
+    def test_flags_and_signal_handlers_of_the_service_win(self):
+        with unittest.mock.patch.dict(os.environ, CORACLE_SETTING_CONFIG_FILE="none",
+                                      CORACLE_SETTING_LOG_FORMAT="xml"):
+            process = self.begin("own").processes[1]
+        process.send_signal(signal.SIGUSR1)
+        self.assertEqual(process.wait(PATIENCE), 8)
+
+
 class Differences(WithServers):
     def sell_and_expect(self, cents, upgrade=lambda: None):
         for each in (5, 100, 200):

@@ -15,6 +15,10 @@
 namespace coracle::service_detail {
 namespace {
 
+void report_last_error(const std::string& what) {
+  std::cerr << in_log_format("error", "exits_with_error", program_name() + ": " + what);
+}
+
 int parse_and_run(const raft::Program& whole, int argc, char** argv,
                   AddCommands add_simulations) try {
   const Definition& service = whole.definition();
@@ -51,12 +55,11 @@ int parse_and_run(const raft::Program& whole, int argc, char** argv,
       "reports as 130 or 143; `serve` and `demo` then end with 0.");
   return program.parse(argc, argv).value_or(0);
 } catch (const raft::MustNotRun& error) {
-  std::cerr << program_name() << ": cannot " << error.operation() << ' ' << named(error.subject())
-            << '\n';
+  report_last_error("cannot " + std::string(error.operation()) + ' ' + named(error.subject()));
   return EX_CONFIG;  // tells a supervisor not to restart it
 } catch (const std::exception& error) {
   const bool is_reported_later = prints_to_nobody();  // by finish_output()
-  if (!is_reported_later) std::cerr << program_name() << ": " << error.what() << '\n';
+  if (!is_reported_later) report_last_error(error.what());
   return 1;
 }
 
