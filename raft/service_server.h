@@ -14,6 +14,7 @@
 #include <coracle/net/http_server.h>
 #include <coracle/net/metrics.h>
 #include <coracle/net/rpc_server.h>
+#include <coracle/raft/auto_join.h>
 #include <coracle/raft/client_service.h>
 #include <coracle/raft/node.h>
 #include <coracle/raft/service.h>
@@ -59,6 +60,8 @@ struct ServerSetup {
   std::vector<net::Address> extra_listen{};
   std::vector<net::Address> extra_http{};
   std::vector<net::Address> extra_api{};
+  // With a new directory, it asks the other `members` to add it (auto_join.h). Sets Options::joins.
+  std::optional<JoinAs> auto_join{};
 };
 
 // Program::on_start() gets it. It lives, with all its parts, until the server and its tasks have
@@ -122,6 +125,16 @@ class ServiceServer {
     return finish<Reply>(method, begin_in_term(method, &request, leadership));
   }
 
+  // Carries out a query for caller(), as a local read (local_read.h).
+  //   Throws     Refused; what Node::read_local_state() throws; std::logic_error also for a
+  //   command. Borrows    `freshness` until it returns.
+  template <class Reply = void, class Request>
+  [[nodiscard]] Task<Reply> call_local(Request&& request, const ReadBounds& bounds = {},
+                                       Freshness* freshness = nullptr) {
+    const service_detail::Method& method = service_detail::method_for<Reply, Request>(service_);
+    return finish<Reply>(method, begin_local(method, &request, bounds, freshness));
+  }
+
   // ---- Mechanism ----
 
   ServiceServer(const service_detail::Definition& service, Node& node, StateMachine& machine,
@@ -145,7 +158,10 @@ class ServiceServer {
   }
   Task<SharedBytes> begin_in_term(const service_detail::Method& method, const void* request,
                                   Leadership leadership);
-  Task<SharedBytes> read(const service_detail::Method& method, SharedBytes request, Caller asker);
+  Task<SharedBytes> begin_local(const service_detail::Method& method, const void* request,
+                                const ReadBounds& bounds, Freshness* freshness);
+  Task<SharedBytes> read(const service_detail::Method& method, SharedBytes request, Caller asker,
+                         std::optional<ReadBounds> local = {}, Freshness* freshness = nullptr);
 
   const service_detail::Definition& service_;
   Node& node_;
@@ -179,6 +195,12 @@ class ServerOf final : public ServiceServer {
                       service_detail::HasApply<Data, std::remove_cvref_t<Request>>,
                   "call a query without a leadership");
     return ServiceServer::call<Chosen<Reply, Request>>(std::forward<Request>(request), leadership);
+  }
+  template <class Reply = service_detail::Deduced, class Request>
+  [[nodiscard]] auto call_local(Request&& request, const ReadBounds& bounds = {},
+                                Freshness* freshness = nullptr) {
+    return ServiceServer::call_local<Chosen<Reply, Request>>(std::forward<Request>(request), bounds,
+                                                             freshness);
   }
 
   // Mechanism.

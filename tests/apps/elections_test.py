@@ -11,7 +11,6 @@ import itertools
 import json
 import os
 import pathlib
-import re
 import signal
 import socket
 import ssl
@@ -25,100 +24,25 @@ import unittest
 
 import msgpack
 
+from network import PATIENCE, PORT, Network, enter_own_network, run, until
 from stalled_disk_test import SKIPPED, file_system_in
 
-PATIENCE = 60
-PORT = 7000
 INTERVAL_MS = 10
 TRIALS = 0
 
 
-def run(*command):
-    return subprocess.run([*map(str, command)], check=True, text=True, capture_output=True,
-                          timeout=PATIENCE).stdout
-
-
-def until(holds, what):
-    ends = time.monotonic() + PATIENCE
-    while not (found := holds()):
-        if time.monotonic() > ends:
-            raise TimeoutError(what)
-        time.sleep(0.05)
-    return found
-
-
-class Machines:
-    """Namespaces on one bridge. Server 1 has a disk that can stall."""
+class Machines(Network):
+    """All servers run. Server 1 has a disk that can stall."""
 
     def __init__(self, cleanup, count, flags=()):
-        self.ids, self.flags, self.processes, self.holders = range(1, count + 1), flags, {}, {}
-        self.folder = pathlib.Path(cleanup.enter_context(tempfile.TemporaryDirectory()))
+        super().__init__(CORACLE, cleanup, count, flags)
         self.outer = cleanup.enter_context(file_system_in(self.folder, 200))
         (self.folder / "1").symlink_to(cleanup.enter_context(file_system_in(self.outer, 100)))
-        run(CORACLE, "certificates", self.folder / "tls", "--server", "all", "--client", "operator")
-        self.tls = self.folder / "tls/operator"
-        run("ip", "link", "add", "bridge0", "type", "bridge")
-        cleanup.callback(run, "ip", "link", "delete", "bridge0")
-        run("ip", "address", "add", "10.0.0.254/24", "dev", "bridge0")
-        run("ip", "link", "set", "bridge0", "up")
-        cleanup.callback(self.end)
-        for server in self.ids:
-            self.add_machine(cleanup, server)
+        cleanup.callback(self.kill_servers)
+        cleanup.callback(subprocess.run, ["fsfreeze", "--unfreeze", self.outer],
+                         stderr=subprocess.DEVNULL)
         for server in self.ids:
             self.start(server)
-
-    def add_machine(self, cleanup, server):
-        holder = subprocess.Popen(["unshare", "--net", "sh", "-c", "echo; exec sleep 3600"],
-                                  stdout=subprocess.PIPE)
-        self.holders[server] = holder
-        with holder.stdout:
-            holder.stdout.readline()
-        run("ip", "link", "add", f"cable{server}", "type", "veth", "peer", "eth0", "netns",
-            holder.pid)
-        cleanup.callback(run, "ip", "link", "delete", f"cable{server}")
-        run("ip", "link", "set", f"cable{server}", "master", "bridge0", "up")
-        run(*self.on(server), "ip", "address", "add", f"10.0.0.{server}/24", "dev", "eth0")
-        for device in ("eth0", "lo"):
-            run(*self.on(server), "ip", "link", "set", device, "up")
-
-    def end(self):
-        subprocess.run(["fsfreeze", "--unfreeze", self.outer], stderr=subprocess.DEVNULL)
-        for process in (*self.processes.values(), *self.holders.values()):
-            process.kill()
-            process.wait()
-
-    def on(self, server):
-        return ["nsenter", "--net", "--target", str(self.holders[server].pid)]
-
-    def start(self, server, *flags):
-        members = ",".join(f"{each}=10.0.0.{each}:{PORT}" for each in self.ids)
-        with (self.folder / f"{server}.log").open("ab") as log:
-            self.processes[server] = subprocess.Popen(
-                [*self.on(server), CORACLE, "serve", "--id", str(server), "--members", members,
-                 "--data", self.folder / str(server) / "data", "--tls", self.folder / "tls/all",
-                 *self.flags, *flags], stdout=log, stderr=log)
-
-    def end_with(self, server, number):
-        self.processes[server].send_signal(number)
-        self.processes[server].wait(PATIENCE)
-
-    def command(self, *arguments, servers=None):
-        listed = ",".join(f"10.0.0.{each}:{PORT}" for each in servers or self.ids)
-        return [CORACLE, *map(str, arguments), "--servers", listed, "--tls", str(self.tls)]
-
-    def leaders(self, servers=None):
-        """The leader and the term that each of these servers names."""
-        ended = subprocess.run(self.command("status", servers=servers), text=True,
-                               capture_output=True)
-        return [(int(leader), int(term))
-                for term, leader in re.findall(r"term=(\d+) leader=(\d+)", ended.stdout)]
-
-    def settled(self, servers=None, after=0):
-        def agreed():
-            found = self.leaders(servers)
-            is_agreed = len(found) == len(servers or self.ids) and len(set(found)) == 1
-            return found[0] if is_agreed and found[0][1] > after else None
-        return until(agreed, "no leader that all follow")
 
     def account_of(self, term):
         accounts = json.loads(run(*self.command("elections", "--json", "-", "--timeout", "3s")))
@@ -305,13 +229,9 @@ if __name__ == "__main__":
     if len(sys.argv) < 2:
         sys.exit(__doc__)
     try:
-        if "OWN_NETWORK" not in os.environ:
-            run("unshare", "--mount", "--net", "ip", "link", "add", "type", "veth")
-            os.execvpe("unshare", ["unshare", "--mount", "--net", sys.executable, "-B", *sys.argv],
-                       {**os.environ, "OWN_NETWORK": "1"})
+        enter_own_network()
         with tempfile.TemporaryDirectory() as top, file_system_in(pathlib.Path(top), 10):
-            run("ip", "link", "add", "type", "bridge")
-            run("ip", "link", "delete", "bridge0")
+            pass
     except (OSError, subprocess.CalledProcessError):
         sys.exit(SKIPPED)
     CORACLE = os.path.abspath(sys.argv.pop(1))

@@ -87,6 +87,8 @@ TEST(Interrupted, CommandsEndByTheirSignal) {
            {"replace", "3", "--servers", at},
            {"transfer", "--servers", at},
            {"verify", "--servers", at},
+           {"promote", "4", "--servers", at},
+           {"members", "--health", "--servers", at},
            {"elections", "--servers", at, "--timeout", "1m"},
            {"measure", "--servers", at},
            {"get", "x", "--servers", at},

@@ -117,5 +117,6 @@ coracle_test(raft_service_tests
   USES raft net_sim)
 
 coracle_test(raft_program_tests SOURCES program/api_test.cc program/bugs_test.cc program/callers_test.cc
-  program/large_state_test.cc program/mistakes_test.cc program/overload_test.cc USES service)
+  program/large_state_test.cc program/mistakes_test.cc program/overload_test.cc
+  program/replicas_test.cc USES service)
 coracle_test(whole_server_tests PART apps SOURCES program/whole_server_test.cc USES service)

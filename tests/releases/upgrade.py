@@ -16,6 +16,8 @@ import os
 import pathlib
 import random
 import re
+import shlex
+import shutil
 import statistics
 import subprocess
 import sys
@@ -24,12 +26,13 @@ import time
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from cluster import PATIENCE, Cluster, MapClient
+from cluster import PATIENCE, Cluster, MapClient, free_ports
 from store_data import Session, Store
 
 # The first release cannot talk to later ones, so writes wait while the majority changes sides.
 TALKS_TO_NO_OTHER = {"0.0.0"}
 DOWNGRADE_NOT_TESTED = {"0.0.0", "0.1.0", "0.2.0"}
+LACKS_READ_REPLICAS = {"0.3.0", "0.4.0"}
 LONGEST_PAUSE_MS = 50  # in the median of all runs
 
 SERVERS = (1, 2, 3)
@@ -191,6 +194,47 @@ def downgrade(earlier: str, program: str) -> None:
             raise RuntimeError(f"a downgraded server has ended:\n{cluster.logs()}")
 
 
+def use_replicas(earlier: str, program: str) -> None:
+    """An earlier leader must keep a read replica as it is, and accept a voter that replaces itself.
+    It must refuse what it does not know. Raises RuntimeError otherwise."""
+    with (tempfile.TemporaryDirectory(prefix="coracle-replicas-") as directory,
+          Cluster(earlier, pathlib.Path(directory), SERVERS) as cluster):
+        def expect(pattern: str, server: int, *words: str) -> None:
+            ends = time.monotonic() + PATIENCE
+            command = [program, *words, "--servers", cluster.address(server)]
+            while not re.search(pattern, said := subprocess.getoutput(shlex.join(command))):
+                if time.monotonic() > ends:
+                    raise RuntimeError(f"`{words[0]}` says: {said}\n{cluster.logs()}")
+                time.sleep(0.1)
+
+        cluster.start(1, 2)
+        cluster.start(3, program=program)
+        expect("leader=3", 3, "transfer", "3")
+        [cluster.ports[4]] = free_ports(1)
+        cluster.start(4, program=program, flags=["--auto-join", "learner"])
+        expect("role=learner", 4, "members")
+        expect("leader=1", 3, "transfer", "1")
+        expect("upgrade it first", 4, "promote", "4")
+        expect("nothing was done", 1, "set", "x", "0", "--show-position")
+        expect(r"was absent\)\nposition=", 4, "set", "x", "1", "--show-position")
+        expect("older than", 1, "get", "x", "--local")
+        expect("^1$", 4, "get", "x", "--max-age", "0")
+        cluster.kill(3)
+        shutil.rmtree(cluster.directory / "3")
+        cluster.start(3, program=program, flags=["--auto-join", "voter"])
+        expect("(.*role=voter\n){3}.*role=learner", 3, "members")
+
+
+def can_use_replicas(version: str, earlier: str, program: str) -> bool:
+    try:
+        use_replicas(earlier, program)
+    except RuntimeError as error:
+        print(f"{version}: {error}")
+        return False
+    print(f"{version}: its leader keeps a read replica, and lets a voter replace itself")
+    return True
+
+
 def can_downgrade(version: str, earlier: str, program: str) -> bool:
     try:
         downgrade(earlier, program)
@@ -227,6 +271,8 @@ def main() -> None:
         checks.append(statistics.median(longest) <= LONGEST_PAUSE_MS)
     if version not in DOWNGRADE_NOT_TESTED:
         checks.append(can_downgrade(version, earlier, program))
+    if version in LACKS_READ_REPLICAS:
+        checks.append(can_use_replicas(version, earlier, program))
     print(f"{sum(checks)} passed, {len(checks) - sum(checks)} failed")
     sys.exit(not all(checks))
 

@@ -45,6 +45,7 @@ struct ServeFlags {
   SizeFlag memory_budget{server.memory_budget};
   SizeFlag idempotency_room{raft::Options().idempotency_bytes_max};
   bool joins = false;
+  std::string auto_join;
   bool breakable = false;
   raft::TlsFlag tls;
   raft::TimingFlags timing;
@@ -96,9 +97,12 @@ raft::ServerSetup setup_of(const ServeFlags& flags) {
   server.breakable = flags.breakable;
   server.encryption = flags.tls.encryption();
   server.http_encryption = flags.tls.encryption_for_anyone();
-  if (flags.joins && server.members.size() == 1) {
-    throw FlagError("--join", "--members must also name servers of the cluster that " +
-                                  std::to_string(server.id) + " will be added to");
+  if (!flags.auto_join.empty())
+    server.auto_join = flags.auto_join == "voter" ? raft::JoinAs::voter : raft::JoinAs::learner;
+  if ((flags.joins || server.auto_join) && server.members.size() == 1) {
+    throw FlagError(flags.joins ? "--join" : "--auto-join",
+                    "--members must also name servers of the cluster that " +
+                        std::to_string(server.id) + " will be added to");
   }
   return server;
 }
@@ -181,6 +185,14 @@ void add_later_flags(Flags& command, ServeFlags& flags) {
       "sending. Beyond it they wait; beyond eight times as much they are refused");
   add("--idempotency-room", flags.idempotency_room,
       "Memory for idempotency keys and their replies. Beyond it, the oldest replies are dropped");
+  if (!command.has("--auto-join")) {
+    command
+        .add(
+            "--auto-join", flags.auto_join,
+            "As --join, but the server itself asks to be added, with this role. If a silent member "
+            "has its id and its address, it replaces that member, and gets that member's role")
+        .one_of({"voter", "learner"});
+  }
   if (!command.has("--log-format")) {
     command.add("--log-format", flags.log_format, "The format of log lines")
         .one_of({"text", "json"});

@@ -50,6 +50,12 @@ Task<net::Address> address_of(net::HostPort own) {
   }
 }
 
+raft::Addresses member_addresses(const raft::ServerSetup& setup) {
+  raft::Addresses members;
+  for (const auto& [id, address] : setup.members) members[id] = address.to_string();
+  return members;
+}
+
 std::vector<net::Address> port_addresses(const std::optional<net::Address>& first,
                                          std::vector<net::Address> extra) {
   if (!first) return {};
@@ -218,6 +224,10 @@ Task<> serve_all(const Definition& service, const raft::ServerSetup& setup,
       group.spawn("api", serve_api, std::ref(server.api()), *std::move(api), options,
                   std::ref(stopping), std::ref(group));
     }
+    if (setup.auto_join) {
+      group.spawn("auto_join", raft::auto_join, std::ref(server.node()), member_addresses(setup),
+                  *setup.auto_join, setup.encryption);
+    }
     // It does not wait for a leader: the other servers may be started only after this one.
     net::notify_service_manager("READY=1");
     Task<> running = hooks.run_node ? hooks.run_node(server.node()) : server.node().run();
@@ -274,8 +284,8 @@ Task<> serve_configured(const Definition& service, raft::ServerSetup setup, bool
 Task<> run_server(const Definition& service, raft::ServerSetup setup, ServerHooks hooks) {
   if (const std::string fault = validate(setup.options); !fault.empty())
     throw raft::MustNotRun(setup.data, fault);
-  raft::Addresses members;
-  for (const auto& [id, address] : setup.members) members[id] = address.to_string();
+  const raft::Addresses members = member_addresses(setup);
+  if (setup.auto_join) setup.options.joins = true;
 
   warn_of_wildcards(setup);
   if (!setup.listen) {

@@ -117,6 +117,16 @@ Task<SharedBytes> ServiceServer::begin_in_term(const service_detail::Method& met
   return leadership.propose(service_.command_for(method, request, access_->check(method, request)));
 }
 
+Task<SharedBytes> ServiceServer::begin_local(const service_detail::Method& method,
+                                             const void* request, const ReadBounds& bounds,
+                                             Freshness* freshness) {
+  if (method.kind != service_detail::Method::Kind::query)
+    throw std::logic_error(method.name + " is a command: only a query can be a local read");
+  const Caller sender = access_->check(method, request);
+  return read(method, service_detail::Value(method.request, request).packed(), sender, bounds,
+              freshness);
+}
+
 SharedBytes ServiceServer::reply_in(const service_detail::Method& method, SharedBytes result) {
   if (method.kind == service_detail::Method::Kind::query) return result;
   return reply_for(method, std::move(result));
@@ -128,9 +138,11 @@ Task<Semaphore::Permit> ServiceServer::turn_for_long_read() {
 }
 
 Task<SharedBytes> ServiceServer::read(const service_detail::Method& method, SharedBytes request,
-                                      Caller asker) {
+                                      Caller asker, std::optional<ReadBounds> local,
+                                      Freshness* freshness) {
   const service_detail::Answered answered =
-      co_await answer_within(nullptr, service_, *this, method, request, &asker);
+      co_await answer_within(nullptr, service_, *this, method, request, &asker, local);
+  if (freshness != nullptr) *freshness = {.position = answered.position, .age = answered.age};
   co_return answered.reply;
 }
 

@@ -77,8 +77,9 @@ void let_pages_read(const raft::ServerSetup& setup, net::HttpServer& api) {
     response.set_header("Access-Control-Allow-Origin", request.header("Origin").value_or(""));
     response.set_header("Access-Control-Allow-Credentials", "true");
     // A browser ignores `*` if the request has a cookie or a certificate.
-    response.add_header("Access-Control-Expose-Headers",
-                        "Watch-Position, Retry-After, WWW-Authenticate, *");
+    response.add_header(
+        "Access-Control-Expose-Headers",
+        "Watch-Position, Retry-After, WWW-Authenticate, Write-Position, Read-Age, *");
   });
 }
 

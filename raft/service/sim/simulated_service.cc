@@ -102,7 +102,8 @@ Task<> SimulatedService::run_server(raft::sim::SimulatedServer& server, raft::Op
                                 .data = server.directory,
                                 .options = options,
                                 .encryption = plan_.subjects.empty() ? nullptr : &kNoEncryption,
-                                .insecure = true};
+                                .insecure = true,
+                                .auto_join = options.joins ? server.auto_join : std::nullopt};
   raft::sim::WireTap* wire = nullptr;
   bool is_to_blame = false;
   const ScopeGuard at_end([&] { accounts_.watch(server, nullptr); });
