@@ -145,11 +145,15 @@ Task<StoreReply> call_store(raft::Client& client, const service_detail::ReadFlag
   const raft::ServiceRequest request = request_for(command);
   const auto reply =
       co_await flags.call(client, *store.definition().find(*request.type), request.packed);
-  const Written written = command.kind == Write::get
-                              ? Written{true, unpacked<std::optional<std::string>>(reply.packed)}
-                              : unpacked<Written>(reply.packed);
-  co_return StoreReply{.result = {.done = written.done, .found = written.previous},
-                       .position_line = reply.position_line};
+  StoreReply answer{.position_line = reply.position_line};
+  if (command.kind == Write::get) {
+    answer.result.found = unpacked<std::optional<std::string>>(reply.packed);
+  } else {
+    const auto written = unpacked<Written>(reply.packed);
+    answer.result.done = written.done;
+    answer.result.found = written.previous;
+  }
+  co_return answer;
 }
 
 }  // namespace coracle::app
