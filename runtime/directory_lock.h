@@ -20,6 +20,11 @@ class DirectoryLock {
   //   Canceled   as for files (file.h).
   [[nodiscard]] static Task<DirectoryLock> acquire(std::string_view directory);
 
+  // For a process that only reads the directory: keeps out acquire(), but not other readers. Writes
+  // nothing, so the directory may be read-only. If it has no file LOCK, nothing is locked.
+  //   Throws, Canceled   like acquire().
+  [[nodiscard]] static Task<DirectoryLock> acquire_to_read(std::string_view directory);
+
   DirectoryLock(DirectoryLock&& other) noexcept;
   DirectoryLock& operator=(DirectoryLock&& other) noexcept;
   DirectoryLock(const DirectoryLock&) = delete;
@@ -30,7 +35,7 @@ class DirectoryLock {
 
  private:
   explicit DirectoryLock(int descriptor) : descriptor_(descriptor) {}
-  static Task<DirectoryLock> acquire_path(std::string path);
+  static Task<DirectoryLock> acquire_path(std::string path, bool only_reads);
   void release() noexcept;
 
   int descriptor_;

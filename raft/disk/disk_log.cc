@@ -155,8 +155,10 @@ Task<DiskLog> DiskLog::open_path(std::string above, HardStateRecord server, Disk
     LogScan nothing(server);
     if (!nothing.finish(server)) throw MustNotRun(files.directory(), nothing.refusal());
   }
-  co_await make_directory(files.directory());
-  co_await sync_directory(above);
+  if (cleans_up) {
+    co_await make_directory(files.directory());
+    co_await sync_directory(above);
+  }
   DiskLog log(std::move(files), server, options);
   if (options.quick_start) co_await log.summary_.emplace(log.files_.directory(), server).load();
   const bool is_recovered = co_await log.recover(cleans_up);
@@ -170,7 +172,7 @@ Task<DiskLog> DiskLog::open_path(std::string above, HardStateRecord server, Disk
 Task<bool> DiskLog::recover(bool cleans_up) {
   const SegmentNames names = co_await files_.list();
   // Only the current segment and the reserved one are ever written.
-  const std::size_t written = std::min<std::size_t>(names.segments.size(), 2);
+  const std::size_t written = cleans_up ? std::min<std::size_t>(names.segments.size(), 2) : 0;
   for (const std::string& name : std::span(names.segments).last(written))
     co_await LogWriter::take_over(files_.directory() + "/" + name);
   const std::uint64_t summarized = summary_ ? summary_->last() : 0;
@@ -202,9 +204,19 @@ Task<bool> DiskLog::recover(bool cleans_up) {
   const bool is_whole = scan.finish(server_);
   if (summarized > 0 && !(is_whole && has_its_segments(scan, names))) co_return false;
   if (!is_whole) throw MustNotRun(files_.directory(), scan.refusal());
-  for (const std::string& name : names.unfinished) {
-    if (cleans_up) co_await remove_file(files_.directory() + "/" + name);
+  if (!names.segments.empty()) adopt(scan);
+  repairs_.insert(repairs_.end(), cures.begin(), cures.end());
+  if (!cleans_up) {
+    if (names.segments.empty())
+      throw Error(ENOENT, "read", files_.directory() + " (it has no segments)");
+    current_ = scan.current();
+    file_ = co_await files_.read(current_);
+    if (!cures.empty()) cured_ = std::move(segment.bytes());
+    failed_ = true;
+    co_return true;
   }
+  for (const std::string& name : names.unfinished)
+    co_await remove_file(files_.directory() + "/" + name);
   if (names.segments.empty()) {
     // It has the oldest format, and is made again for the first configuration. So it is small.
     const std::shared_ptr<File> file =
@@ -212,15 +224,11 @@ Task<bool> DiskLog::recover(bool cleans_up) {
     co_await append_to(1, file);
   } else {
     co_await recover_current(scan, segment.bytes());
-    repairs_.insert(repairs_.end(), cures.begin(), cures.end());
   }
   co_return true;
 }
 
-// All segments before the current one were synced before it was begun. Its own records are written
-// again, because a file system may have kept them in a cache despite take_over(). Torn writes are
-// erased, so that they cannot be mistaken for records later.
-Task<> DiskLog::recover_current(const LogScan& found, std::span<std::byte> current) {
+void DiskLog::adopt(const LogScan& found) {
   headers_.assign(found.headers().begin(), found.headers().end());
   for (const SegmentHeader& header : headers_) format_ = std::max(format_, header.format);
   beginning_segment_ = found.beginning_segment();
@@ -233,6 +241,12 @@ Task<> DiskLog::recover_current(const LogScan& found, std::span<std::byte> curre
   found_committed_ = found.committed();
   change_ = found.change();
   repairs_ = found.repairs();
+}
+
+// All segments before the current one were synced before it was begun. Its own records are written
+// again, because a file system may have kept them in a cache despite take_over(). Torn writes are
+// erased, so that they cannot be mistaken for records later.
+Task<> DiskLog::recover_current(const LogScan& found, std::span<std::byte> current) {
   const std::shared_ptr<File> file = co_await files_.update(found.current());
   co_await append_to(found.current(), file, current.first(found.tail().end));
   std::fill(current.begin() + static_cast<std::ptrdiff_t>(end_), current.end(), std::byte{0});
@@ -499,6 +513,11 @@ Task<std::vector<Entry>> DiskLog::read(LogIndex first, LogIndex last, std::size_
   const EntryIndex::Range range = entries_.range(first, last, bytes_max);
   const EntryPlace begin = range.rows.front().place;
   const SegmentHeader segment = header_of(begin.segment);
+  if (begin.segment == current_ && !cured_.empty()) {
+    SegmentSlice whole{.offset = 0, .seed = segment.seed()};
+    whole.bytes = cured_;
+    co_return find_entries(whole, range, first, bytes_max).entries;
+  }
   std::shared_ptr<File> file = begin.segment == current_ ? file_ : nullptr;
   try {
     if (file == nullptr) file = co_await files_.read(segment.number);

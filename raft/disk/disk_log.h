@@ -48,7 +48,7 @@ class DiskLog {
   [[nodiscard]] static Task<DiskLog> open(std::string_view server_directory,
                                           const HardStateRecord& server,
                                           DiskLogOptions options = {});
-  // The same, but deletes no file: for a directory that is only copied.
+  // The same, but writes nothing: for a directory that is only copied. Every append fails.
   [[nodiscard]] static Task<DiskLog> open_to_copy(std::string_view server_directory,
                                                   const HardStateRecord& server);
 
@@ -114,6 +114,7 @@ class DiskLog {
   //   Returns    false if the summary does not fit the segments; then nothing has been changed.
   [[nodiscard]] Task<bool> recover(bool cleans_up);
   [[nodiscard]] bool can_summarize() const;
+  void adopt(const LogScan& found);
   [[nodiscard]] Task<> recover_current(const LogScan& found, std::span<std::byte> current);
   [[nodiscard]] Task<std::shared_ptr<File>> make_segment(std::uint64_t number, std::size_t size,
                                                          std::function<bool()> wants_zeros = {});
@@ -157,6 +158,7 @@ class DiskLog {
   std::shared_ptr<LogWriter> writer_;
   std::size_t usual_batch_bytes_ = 0;
   std::vector<std::byte> read_buffer_;  // unless a read is in progress
+  std::vector<std::byte> cured_;        // the current segment, if a correction was not written
   std::uint64_t database_reserve_ = 0;
   bool failed_ = false;
   bool waits_for_segment_ = false;

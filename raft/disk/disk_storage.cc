@@ -80,7 +80,7 @@ Task<DiskStorage> DiskStorage::open_founded(std::string_view directory, ServerId
 }
 
 Task<DiskStorage> DiskStorage::open_to_copy(std::string path, ServerId self) {
-  HardStateFile hard_state = co_await HardStateFile::open(path, self);
+  HardStateFile hard_state = co_await HardStateFile::open_to_copy(path, self);
   DiskLog log = co_await DiskLog::open_to_copy(path, hard_state.record());
   SnapshotFolder snapshots =
       co_await SnapshotFolder::open_to_copy(path, log.members().cluster, log.terms());

@@ -42,6 +42,15 @@ Task<bool> has_segments(std::string directory) {
       names, [](const std::string& name) { return segment_number(name).has_value(); });
 }
 
+Task<ReadHardState> read_or_refuse(File& file, std::string directory, ServerId self) {
+  std::vector<std::byte> bytes(kHardStateFileBytes + 1);  // one more, to notice a longer file
+  const std::size_t size = co_await file.read_at(bytes, 0);
+  bytes.resize(size);
+  ReadHardState found = read_hard_state(bytes, self);
+  if (!found.refusal.empty()) throw MustNotRun(directory, found.refusal);
+  co_return found;
+}
+
 }  // namespace
 
 Task<HardStateFile> HardStateFile::open(std::string_view directory, ServerId self,
@@ -69,6 +78,17 @@ Task<HardStateFile> HardStateFile::open_path(std::string path, ServerId self,
   co_return co_await make(std::move(lock), path, first);
 }
 
+Task<HardStateFile> HardStateFile::open_to_copy(std::string path, ServerId self) {
+  DirectoryLock lock = co_await DirectoryLock::acquire_to_read(path);
+  const bool exists = co_await file_exists(file_in(path));
+  if (!exists) throw MustNotRun(path, "hard_state is missing");
+  File file = co_await File::open(file_in(path), OpenMode::read);
+  const ReadHardState found = co_await read_or_refuse(file, path, self);
+  HardStateFile storage(path, std::move(lock), std::move(file), found.record);
+  storage.repairs_ = found.repairs;
+  co_return storage;
+}
+
 // Uses another name until the file is complete and synced, so that hard_state is never incomplete.
 Task<HardStateFile> HardStateFile::make(DirectoryLock lock, std::string path,
                                         HardStateRecord first) {
@@ -93,11 +113,7 @@ Task<File> HardStateFile::write_file(std::string directory, HardStateRecord reco
 Task<HardStateFile> HardStateFile::recover(DirectoryLock lock, std::string path, ServerId self) {
   File file = co_await File::open(file_in(path), OpenMode::update);
   co_await drop_from_cache(file);
-  std::vector<std::byte> bytes(kHardStateFileBytes + 1);  // one more, to notice a longer file
-  const std::size_t size = co_await file.read_at(bytes, 0);
-  bytes.resize(size);
-  const ReadHardState found = read_hard_state(bytes, self);
-  if (!found.refusal.empty()) throw MustNotRun(path, found.refusal);
+  const ReadHardState found = co_await read_or_refuse(file, path, self);
 
   HardStateFile storage(path, std::move(lock), std::move(file), found.record);
   storage.repairs_ = found.repairs;

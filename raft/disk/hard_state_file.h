@@ -68,6 +68,8 @@ class HardStateFile {
                             ChangeNumber log_change);
 
  private:
+  friend class DiskStorage;  // for open_to_copy()
+
   HardStateFile(std::string directory, DirectoryLock lock, File file, HardStateRecord newest)
       : directory_(std::move(directory)),
         lock_(std::move(lock)),
@@ -76,6 +78,8 @@ class HardStateFile {
 
   static Task<HardStateFile> open_path(std::string path, ServerId self,
                                        std::uint64_t new_directory);
+  // Writes nothing, and every save fails.
+  static Task<HardStateFile> open_to_copy(std::string path, ServerId self);
   static Task<HardStateFile> make(DirectoryLock lock, std::string path, HardStateRecord first);
   static Task<File> write_file(std::string directory, HardStateRecord record);
   static Task<HardStateFile> recover(DirectoryLock lock, std::string path, ServerId self);

@@ -49,11 +49,26 @@ Task<StoredLog> StoredLog::open(std::string directory, const VisitSegment* visit
   const ReadHardState before = co_await read_hard_state_in(directory, owner);
   const SegmentNames names = co_await files.list();
   LogScan scan(before.record);
-  for (const std::string& name : names.segments) {
-    const std::string content = co_await read_file(files.directory() + "/" + name, kAnySize);
-    const auto file = std::as_bytes(std::span(content));
-    if (visit != nullptr) (*visit)(name, file);
-    if (!scan.add(name, file)) refuse_to_read(files.directory(), scan.refusal());
+  std::vector<std::byte> cured;
+  std::string cured_name;
+  for (;;) {
+    std::vector<std::byte> torn;
+    for (const std::string& name : names.segments) {
+      const std::string content = co_await read_file(files.directory() + "/" + name, kAnySize);
+      std::span<const std::byte> file = std::as_bytes(std::span(content));
+      if (name == cured_name) file = cured;
+      if (visit != nullptr) (*visit)(name, file);
+      if (!scan.add(name, file)) refuse_to_read(files.directory(), scan.refusal());
+      if (visit == nullptr && scan.tail().torn() && torn.empty())
+        torn.assign(file.begin(), file.end());
+    }
+    const bool is_cured =
+        !torn.empty() &&
+        cure_flipped_bit(std::span(torn).subspan(scan.tail().end), scan.current_header().seed());
+    if (!is_cured) break;
+    cured = std::move(torn);
+    cured_name = segment_name(scan.current());
+    scan = LogScan(before.record);
   }
   ReadHardState after = co_await read_hard_state_in(directory, owner);
   after.record.log = before.record.log;
@@ -63,7 +78,9 @@ Task<StoredLog> StoredLog::open(std::string directory, const VisitSegment* visit
     fitting.change = fitting.hard_state.term = std::numeric_limits<std::uint64_t>::max();
   }
   if (!scan.finish(fitting)) refuse_to_read(files.directory(), scan.refusal());
-  co_return StoredLog(std::move(files), std::move(after.record), std::move(scan));
+  StoredLog log(std::move(files), std::move(after.record), std::move(scan));
+  if (cured_name == segment_name(log.scan_.current())) log.cured_ = std::move(cured);
+  co_return log;
 }
 
 Task<std::vector<std::string>> StoredLog::torn_writes() const {
@@ -89,6 +106,7 @@ Task<Entry> StoredLog::read(LogIndex index) {
     const bool exists = co_await read_again(path, header, segment_.bytes);
     if (!exists)
       throw Error(ENOENT, "read", path + " (its server has compacted the log meanwhile)");
+    if (number == scan_.current() && !cured_.empty()) segment_.bytes = cured_;
     segment_.seed = header.seed();
     loaded_ = number;
   }

@@ -40,7 +40,8 @@ class StoredLog {
   using VisitSegment = std::function<void(const std::string& name, std::span<const std::byte>)>;
 
   // Checks all segments. `visit`, unless it is null, sees each of them first; only then must they
-  // also fit hard_state, which may be older or newer in a copy of a running server.
+  // also fit hard_state, which may be older or newer in a copy of a running server. Without
+  // `visit`, a flipped bit at the end is corrected in memory, as a start would correct it. (D4)
   //   Throws     Error when the log is damaged, or the disk fails; see read_beside_server().
   [[nodiscard]] static Task<StoredLog> open(std::string directory,
                                             const VisitSegment* visit = nullptr);
@@ -67,7 +68,8 @@ class StoredLog {
   LogScan scan_;
   std::uint64_t loaded_ = 0;  // the number of the segment below
   SegmentSlice segment_;
-  LogIndex first_ = 0;  // of the entries below
+  std::vector<std::byte> cured_;  // the current segment, if a bit has been corrected
+  LogIndex first_ = 0;            // of the entries below
   std::vector<Entry> entries_;
 };
 

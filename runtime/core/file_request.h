@@ -27,7 +27,7 @@ enum class OpenMode : std::uint8_t {
 };
 
 // As the offset of a write: at the end of a file that was opened for appending. Of a read: whatever
-// a pipe has now; EAGAIN if that is nothing.
+// a pipe has now; EAGAIN if that is nothing. Of a lock: write no process id, and share the lock.
 inline constexpr std::uint64_t kNoOffset = std::numeric_limits<std::uint64_t>::max();
 
 // The operations of a disk, with their arguments, and FileResult::value in brackets.

@@ -78,7 +78,7 @@ FileResult DiskFiles::perform(const FileCall& call, int pid) {
     case FileAction::exists: return exists(*call.path);
     case FileAction::follow_links: return follow_links(*call.path, *call.text);
     case FileAction::disk_use: return disk_use(*call.path, call.space);
-    case FileAction::lock: return lock(*call.path, pid);
+    case FileAction::lock: return lock(*call.path, call.offset == kNoOffset, pid);
   }
   return FileResult::failed(ENOSYS);
 }
@@ -152,16 +152,21 @@ FileResult DiskFiles::open_below(const std::string& directory, const std::string
   return open(directory + "/" + path, OpenMode::read, pid);
 }
 
-FileResult DiskFiles::lock(const std::string& path, int pid) {
-  const FileResult opened = open(path, OpenMode::create, pid);
+FileResult DiskFiles::lock(const std::string& path, bool only_reads, int pid) {
+  const FileResult opened = open(path, only_reads ? OpenMode::read : OpenMode::create, pid);
   if (opened.error != 0) return opened;
   Descriptor& descriptor = descriptors_.at(static_cast<int>(opened.value));
   Node& node = *descriptor.node;
-  if (node.locked) {
-    const FileResult refused{.error = EBUSY, .value = holder(node)};
+  const auto is_reader = [&](const auto& other) {
+    return other.second.shares_lock && other.second.node == descriptor.node;
+  };
+  if (node.locked || (!only_reads && std::ranges::any_of(descriptors_, is_reader))) {
+    const FileResult refused{.error = EBUSY, .value = node.locked ? holder(node) : -1};
     close(static_cast<int>(opened.value));
     return refused;
   }
+  descriptor.shares_lock = only_reads;
+  if (only_reads) return opened;
   node.locked = true;
   descriptor.locks = true;
   // Errors are ignored, because the id is only for people to read: a full disk must not prevent

@@ -48,12 +48,13 @@ class DiskFiles {
     int pid = 0;
     bool writable = false;
     bool locks = false;  // holds the lock of its file
+    bool shares_lock = false;
   };
 
   // ---- By path: disk_files.cc ----
   FileResult open(const std::string& path, OpenMode mode, int pid);
   FileResult open_below(const std::string& directory, const std::string& path, int pid);
-  FileResult lock(const std::string& path, int pid);
+  FileResult lock(const std::string& path, bool only_reads, int pid);
   FileResult rename(const std::string& from, const std::string& to);
   FileResult remove(const std::string& path);
   FileResult remove_tree(const std::string& path, std::uint64_t left);

@@ -330,6 +330,19 @@ void write_holder(int descriptor) {
   static_cast<void>(write(descriptor, std::as_bytes(std::span(text)), 0));
 }
 
+bool share_lock(int descriptor) {
+  return retried([&] { return ::flock(descriptor, LOCK_SH | LOCK_NB); }) == 0;
+}
+
+// If readers hold the lock, the file names a process that has ended. Then the holder is -1.
+FileResult refuse_lock(int descriptor) {
+  FileResult refused = judge(-1);
+  if (refused.error == EWOULDBLOCK)
+    refused = {.error = EBUSY, .value = share_lock(descriptor) ? -1 : holder(descriptor)};
+  ::close(descriptor);
+  return refused;
+}
+
 FileResult lock(const std::string& path) {
   const int descriptor = open_descriptor(path, O_RDWR | O_CREAT);
   if (descriptor < 0) return judge(-1);
@@ -337,10 +350,13 @@ FileResult lock(const std::string& path) {
     write_holder(descriptor);
     return judge(descriptor);
   }
-  FileResult refused = judge(-1);
-  if (refused.error == EWOULDBLOCK) refused = {.error = EBUSY, .value = holder(descriptor)};
-  ::close(descriptor);
-  return refused;
+  return refuse_lock(descriptor);
+}
+
+FileResult lock_to_read(const std::string& path) {
+  const int descriptor = open_descriptor(path, O_RDONLY);
+  if (descriptor < 0 || share_lock(descriptor)) return judge(descriptor);
+  return refuse_lock(descriptor);
 }
 
 }  // namespace
@@ -369,7 +385,8 @@ FileResult perform_file(const FileCall& call) noexcept {
     case FileAction::exists: return exists(*call.path);
     case FileAction::follow_links: return follow_links(call);
     case FileAction::disk_use: return disk_use(*call.path, call.space);
-    case FileAction::lock: return lock(*call.path);
+    case FileAction::lock:
+      return call.offset == kNoOffset ? lock_to_read(*call.path) : lock(*call.path);
   }
   return {.error = ENOSYS, .value = 0};
 }
