@@ -10,6 +10,7 @@
 #include <variant>
 
 #include <coracle/raft/disk/database_reserve.h>
+#include <coracle/raft/disk/leftover_segments.h>
 #include <coracle/raft/disk/log_record.h>
 #include <coracle/raft/disk/segment_slice.h>
 #include <coracle/raft/must_not_run.h>
@@ -186,7 +187,9 @@ Task<bool> DiskLog::recover(bool cleans_up) {
       co_await segment.load(name);
       const bool is_valid = scan.add(name, segment.bytes());
       if (!is_valid && summarized > 0) co_return false;
-      if (!is_valid) throw MustNotRun(files_.directory(), scan.refusal());
+      if (is_valid) continue;
+      const std::string advice = co_await LeftoverSegments::advice(files_, names, name, server_);
+      throw MustNotRun(files_.directory(), scan.refusal() + advice);
     }
     if (summarized > 0 && scan.change() == summary_->scan().change()) co_return false;
     if (names.segments.empty()) break;

@@ -79,6 +79,7 @@ class LogScan {
 
  private:
   friend class LogSummary;  // stores the members below
+  friend class LeftoverSegments;
 
   // The highest number found in any record, and that record.
   struct Highest {

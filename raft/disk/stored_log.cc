@@ -4,6 +4,7 @@
 #include <chrono>
 #include <limits>
 
+#include <coracle/raft/disk/leftover_segments.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
 #include <coracle/runtime/sleep.h>
@@ -58,7 +59,11 @@ Task<StoredLog> StoredLog::open(std::string directory, const VisitSegment* visit
       std::span<const std::byte> file = std::as_bytes(std::span(content));
       if (name == cured_name) file = cured;
       if (visit != nullptr) (*visit)(name, file);
-      if (!scan.add(name, file)) refuse_to_read(files.directory(), scan.refusal());
+      if (!scan.add(name, file)) {
+        const std::string advice =
+            co_await LeftoverSegments::advice(files, names, name, before.record);
+        refuse_to_read(files.directory(), scan.refusal() + advice);
+      }
       if (visit == nullptr && scan.tail().torn() && torn.empty())
         torn.assign(file.begin(), file.end());
     }
