@@ -9,8 +9,11 @@
 // (M13)
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -28,8 +31,9 @@ inline constexpr std::uint64_t kTokenMargin = 1'000'000'000'000;
 // A server that gets the data, and the members of the new cluster.
 class NewServer {
  public:
-  // Without `members`, they are those of the old cluster. Without `self`, it is the server whose
-  // old directory is restored.
+  // All members will vote. Without `members`, they are `self` and those of the old cluster, except
+  // for learners that were not to become voters. Without `self`, it is the server whose old
+  // directory is restored.
   explicit NewServer(const std::string& directory) : NewServer(directory, kNobody) {}
   NewServer(const std::string& directory, ServerId self, Addresses members = {})
       : directory_(directory.substr(0, directory.find_last_not_of('/') + 1)),
@@ -88,6 +92,8 @@ struct Restored {
   bool was_upgraded = false;  // to cluster version 4, for a skipped entry
   std::vector<LogIndex>
       skipped{};  // those that were named, and the other attempts of their commands
+  // The old cluster's learners that were not to become voters. Those among `members` will vote.
+  Addresses old_learners{};
 };
 
 // Restores a snapshot file: a backup, or a file from the folder `snapshots` of a server.
@@ -98,9 +104,19 @@ struct Restored {
 //   Canceled   throws, like that.
 [[nodiscard]] Task<Restored> restore_backup(std::string file, NewServer server);
 
+// Reads the next bytes of a backup into this buffer.
+//   Returns    how many; 0 only at the end.
+using ReadBackup = std::function<Task<std::size_t>(std::span<std::byte>)>;
+
+// The same for a backup that can be read only once, as from a pipe. Errors call it `name`.
+//   Throws     also what `read` throws, and Error if other data follows the backup.
+//   Borrows    `read` until it returns.
+[[nodiscard]] Task<Restored> restore_stream(std::string name, const ReadBackup& read,
+                                            NewServer server);
+
 // Continues with everything that the directory of a stopped server has: its last snapshot, and all
-// entries after it, committed or not. The directory may come from any earlier release, and the
-// binary of that release can still use it afterwards.
+// entries after it, committed or not. The directory may come from any earlier release. Nothing is
+// written to it, so it may be read-only.
 //   Throws     also MustNotRun when the old directory is damaged, and Error when its server still
 //              runs, or when it is from the first release, and `members` are missing.
 [[nodiscard]] Task<Restored> restore_directory(std::string old_directory, NewServer server);

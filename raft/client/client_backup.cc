@@ -1,12 +1,13 @@
 #include <coracle/raft/client_backup.h>
 
 #include <cerrno>
+#include <utility>
 #include <vector>
 
 #include <coracle/net/rpc_client.h>
 #include <coracle/net/rpc_fault.h>
 #include <coracle/raft/client_service.h>
-#include <coracle/raft/disk/snapshot_file.h>
+#include <coracle/raft/disk/snapshot_decoder.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
@@ -19,34 +20,32 @@ namespace {
 
 struct Download {
   std::optional<BackupInfo> backup;  // nothing while the server streams it
-  std::string path;
-  std::string unfinished;
+  const WriteBackup& write;
+  SnapshotDecoder check;
   Duration timeout;
 };
 
 // A stream begins only when the server has taken an image, which can take long.
-Task<> receive(net::RpcClient& client, const Download& download) {
+Task<> receive(net::RpcClient& client, Download& download) {
   const BackupInfo backup = download.backup.value_or(BackupInfo{.bytes = UINT64_MAX});
-  File file = co_await File::open(download.unfinished, OpenMode::update);
   for (std::uint64_t offset = 0; offset < backup.bytes;) {
     const Duration timeout = download.backup || offset > 0 ? download.timeout : Duration::max();
     const auto piece = co_await with_timeout(timeout, client.call_reserved<std::vector<std::byte>>(
                                                           "read_backup", backup.snapshot, offset));
-    if (piece.empty() && !download.backup) break;
-    if (piece.empty()) throw Error(EBADMSG, "download", download.path + " (it ends too early)");
-    co_await file.write_at(piece, offset);
+    if (piece.empty()) break;
+    download.check.add(piece);
+    co_await download.write(piece);
     offset += piece.size();
   }
-  co_await file.datasync();
 }
 
-Task<> publish(const Download& download) {
-  co_await rename_file(download.unfinished, download.path);
+Task<> publish(std::string draft, std::string path) {
+  co_await rename_file(draft, path);
   try {
-    co_await sync_directory(parent_directory(download.path));
+    co_await sync_directory(parent_directory(path));
   } catch (const Error& error) {
     throw Error(error.code(), error.operation(),
-                error.subject() + " (" + download.path +
+                error.subject() + " (" + path +
                     " is the new backup now, but a power failure may undo that)");
   }
 }
@@ -73,7 +72,7 @@ Task<BackupInfo> take_backup(net::RpcClient& client) {
                   "data directory of a surviving server)");
 }
 
-Task<> save(net::RpcClient& client, Download& download) {
+Task<> receive_all(net::RpcClient& client, Download& download) {
   if (download.backup) {
     co_await receive(client, download);
   } else {
@@ -81,9 +80,7 @@ Task<> save(net::RpcClient& client, Download& download) {
                                         receive(client, download));
     download.backup = std::get<0>(both);
   }
-  const std::string damage = co_await find_damage(download.unfinished);
-  if (!damage.empty()) throw Error(EBADMSG, "download", damage);
-  co_await shielded(std::chrono::minutes(1), publish(download));  // all of it, or nothing
+  download.check.finish();  // only now, because the server's error says more
 }
 
 }  // namespace
@@ -91,12 +88,32 @@ Task<> save(net::RpcClient& client, Download& download) {
 Task<BackupInfo> download_backup(net::HostPort server, std::string path, Duration timeout,
                                  const net::Encryption* encryption) {
   path = co_await file_to_replace(path);
+  File draft = co_await make_draft_file(path);
+  std::uint64_t offset = 0;
+  const WriteBackup write = [&](std::span<const std::byte> piece) {
+    return draft.write_at(piece, std::exchange(offset, offset + piece.size()));
+  };
+  BackupInfo backup;
+  const auto save = [&]() -> Task<> {
+    backup = co_await stream_backup(server, write, timeout, encryption);
+    co_await draft.datasync();
+    co_await shielded(std::chrono::minutes(1), publish(draft.path(), path));  // all, or nothing
+  };
+  co_await finish_draft(draft.path(), save());
+  co_return backup;
+}
+
+Task<BackupInfo> stream_backup(net::HostPort server, const WriteBackup& write, Duration timeout,
+                               const net::Encryption* encryption) {
   net::RpcClientOptions options;
   options.connect_timeout = timeout;
   options.encryption = encryption;
   options.call_timeout = std::chrono::hours(24);  // to write a large snapshot can take long
   net::RpcClient client = co_await net::RpcClient::connect(server, options);
-  Download download{.backup = {}, .path = path, .unfinished = {}, .timeout = timeout};
+  Download download{.backup = {},
+                    .write = write,
+                    .check = SnapshotDecoder("the backup from " + server.to_string()),
+                    .timeout = timeout};
   std::exception_ptr not_stored;
   try {
     download.backup = co_await take_backup(client);
@@ -104,9 +121,8 @@ Task<BackupInfo> download_backup(net::HostPort server, std::string path, Duratio
     if (refusal.fault().code != net::kFailed) throw;
     not_stored = std::current_exception();  // its disk may be full
   }
-  download.unfinished = (co_await make_draft_file(path)).path();
   try {
-    co_await finish_draft(download.unfinished, save(client, download));
+    co_await receive_all(client, download);
   } catch (const net::RpcError& refusal) {
     const bool cannot_stream = not_stored && refusal.fault().code == net::kBadParams;  // 0.3
     if (cannot_stream) std::rethrow_exception(not_stored);

@@ -11,6 +11,7 @@
 #include <coracle/raft/disk/hard_state_file.h>
 #include <coracle/raft/disk/release_0_0.h>
 #include <coracle/raft/disk/skipped_commands.h>
+#include <coracle/raft/disk/snapshot_decoder.h>
 #include <coracle/raft/disk/snapshot_folder.h>
 #include <coracle/raft/disk_storage.h>
 #include <coracle/raft/log/skipped_entry.h>
@@ -26,29 +27,89 @@
 namespace coracle::raft {
 namespace {
 
-// The records of another snapshot, with a new configuration.
-class CopiedImage final : public StateImage {
- public:
-  CopiedImage(SnapshotFileReader file, SharedBytes configuration)
-      : file_(std::move(file)), configuration_(std::move(configuration)) {}
+[[noreturn]] void refuse_backup(const std::string& damage) {
+  throw Error(EBADMSG, "restore",
+              damage + ", so it is no complete backup: was it cut off, compressed or damaged?");
+}
 
-  Task<> write(SnapshotWriter& out) override {
-    SnapshotReader in(file_, file_.header().release.behaviour);
-    std::optional<SnapshotBegin> begin = co_await SnapshotBegin::read(in);
-    if (!begin) throw Error(EBADMSG, "read", "the configuration of the snapshot");
-    begin->configuration = configuration_;
-    if (begin->effects) token_offset_ = begin->effects->token_offset;
-    co_await begin->write(out);
-    while (const auto record = co_await in.read_encoded()) co_await out.write_encoded(*record);
+// A backup that is checked while it is read. Its blocks end only when the stream has ended well.
+class StreamedBackup final : public SnapshotSource {
+ public:
+  StreamedBackup(std::string name, const ReadBackup& read)
+      : decoder_(std::move(name)), read_(read) {}
+
+  Task<SnapshotHeader> read_header() {
+    for (;;) {
+      if (const std::optional<SnapshotHeader>& header = decoder_.header()) co_return *header;
+      co_await read_piece();
+    }
   }
 
-  // Returns    what earlier restores have added to the fencing tokens, once it is written.
-  [[nodiscard]] std::uint64_t token_offset() const { return token_offset_; }
+  Task<bool> read_block(std::vector<std::byte>& out) override {
+    while (data_.empty() && !has_ended_) co_await read_piece();
+    if (data_.empty()) co_return false;
+    out.insert(out.end(), data_.begin(), data_.end());
+    data_.clear();
+    co_return true;
+  }
 
  private:
-  std::uint64_t token_offset_ = 0;
-  SnapshotFileReader file_;
-  SharedBytes configuration_;
+  Task<> read_piece() {
+    const std::size_t count = co_await read_(piece_);
+    has_ended_ = count == 0;
+    try {
+      decoder_.add(std::span(piece_).first(count), &data_);
+      if (has_ended_) decoder_.finish();
+    } catch (const Error& error) {
+      if (error.code() != std::errc::bad_message) throw;
+      refuse_backup(error.subject());
+    }
+  }
+
+  SnapshotDecoder decoder_;
+  const ReadBackup& read_;
+  std::vector<std::byte> piece_ = std::vector<std::byte>(std::size_t{64} << 10);
+  std::vector<std::byte> data_;
+  bool has_ended_ = false;
+};
+
+// The records of another snapshot, with a new configuration. Reads its source once.
+class CopiedImage final : public StateImage {
+ public:
+  CopiedImage(SnapshotSource& source, const SnapshotHeader& header)
+      : header_(header), in_(source, header.release.behaviour) {}
+
+  // To be called first.
+  //   Returns    the configuration of the source.
+  Task<Membership> read_begin() {
+    std::optional<SnapshotBegin> begin = co_await SnapshotBegin::read(in_);
+    if (!begin) throw Error(EBADMSG, "read", "the configuration of the snapshot");
+    begin_ = std::move(*begin);
+    const Membership unknown{.release = header_.release};
+    co_return decode_membership(begin_.configuration).value_or(unknown);
+  }
+
+  void set_configuration(const Membership& members) { begin_.configuration = encode(members); }
+
+  Task<> write(SnapshotWriter& out) override {
+    co_await begin_.write(out);
+    for (;;) {
+      const auto record = co_await in_.read_encoded();
+      if (!record) break;
+      co_await out.write_encoded(*record);
+    }
+  }
+
+  [[nodiscard]] const SnapshotHeader& header() const { return header_; }
+  // Returns    what earlier restores have added to the fencing tokens.
+  [[nodiscard]] std::uint64_t token_offset() const {
+    return begin_.effects ? begin_.effects->token_offset : 0;
+  }
+
+ private:
+  SnapshotHeader header_;
+  SnapshotReader in_;
+  SnapshotBegin begin_;
 };
 
 // A slow disk may need so long for something that must not be canceled.
@@ -90,12 +151,12 @@ class Making {
   }
 
   // Stores a snapshot, and lets the log begin after it.
-  Task<> add_snapshot(SnapshotFileReader file) {
-    SnapshotHeader header = file.header();
+  Task<> add_snapshot(CopiedImage& image) {
+    SnapshotHeader header = image.header();
     header.id = rng().next();
     header.cluster = 0;
     SnapshotFolder folder = co_await SnapshotFolder::open(path(), 0, log_.terms());
-    CopiedImage image(std::move(file), encode(members_));
+    image.set_configuration(members_);
     co_await folder.save(header, image);
     token_offset_ = image.token_offset();
     co_await begin_log(header.position, header.log_time);
@@ -235,14 +296,14 @@ class Making {
   std::uint64_t token_offset_ = 0;
 };
 
-Task<Restored> make_from_backup(SnapshotFileReader backup, Membership old, NewServer server,
+Task<Restored> make_from_backup(CopiedImage& backup, Membership old, NewServer server,
                                 std::string draft) {
   const LogPosition position = backup.header().position;
   const SnapshotHeader header = backup.header();
   static_cast<void>(check_cut(position.index, position.index,
                               server.until().value_or(position.index), server.skipped()));
   Making making = co_await Making::begin(std::move(server), draft, position.term, old, header.id);
-  co_await making.add_snapshot(std::move(backup));
+  co_await making.add_snapshot(backup);
   co_return co_await making.finish(position, 0, header.log_time);
 }
 
@@ -274,7 +335,9 @@ Task<Restored> make_from_storage(DiskStorage& old, NewServer server, std::string
   std::int64_t log_time = 0;
   if (snapshot) {
     SnapshotFileReader file = co_await old.snapshots()->read(*snapshot);
-    co_await making.add_snapshot(std::move(file));
+    CopiedImage image(file, file.header());
+    co_await image.read_begin();
+    co_await making.add_snapshot(image);
     log_time = snapshot->header.log_time;
   } else {
     co_await making.begin_log({}, 0);
@@ -299,11 +362,24 @@ Task<Restored> make_from_storage(DiskStorage& old, NewServer server, std::string
   co_return made;
 }
 
-// Takes what was not given from the old server.
-NewServer complete(const NewServer& given, ServerId self, const Addresses& members,
+Addresses lasting_learners_in(const Membership& old) {
+  Addresses learners;
+  for (const Member& member : old.members) {
+    if (!member.votes && !member.joins) learners[member.id] = member.address;
+  }
+  return learners;
+}
+
+// Takes what was not given from the old server. Other learners are left out: they would become
+// voters, and the bootstrap would wait for them.
+NewServer complete(const NewServer& given, ServerId owner, const Membership& old,
                    const std::vector<LogIndex>& skipped) {
-  NewServer server(given.directory(), given.self() == kNobody ? self : given.self(),
-                   given.members().empty() ? members : given.members());
+  const ServerId self = given.self() == kNobody ? owner : given.self();
+  Addresses members = old.addresses();
+  for (const auto& [id, address] : lasting_learners_in(old)) {
+    if (id != self) members.erase(id);
+  }
+  NewServer server(given.directory(), self, given.members().empty() ? members : given.members());
   server.set_token_margin(given.token_margin());
   for (const LogIndex entry : skipped) server.skip(entry);
   if (const std::optional<LogIndex> until = given.until()) server.stop_at(*until);
@@ -318,30 +394,37 @@ NewServer complete(const NewServer& given, ServerId self, const Addresses& membe
   throw Error(EINVAL, "restore", server.directory() + " (" + why + ")");
 }
 
-Task<Membership> members_in(std::string backup) {
-  SnapshotFileReader file = co_await SnapshotFileReader::open(std::move(backup));
-  SnapshotReader in(file);
-  const std::optional<SnapshotBegin> begin = co_await SnapshotBegin::read(in);
-  const std::optional<Membership> members =
-      begin ? decode_membership(begin->configuration) : std::nullopt;
-  if (members) co_return *members;
-  Membership unknown;
-  unknown.release = file.header().release;
-  co_return unknown;
-}
-
-Task<Restored> finish(std::string draft, Task<Restored> making) {
+Task<Restored> finish(std::string draft, const Membership& old, Task<Restored> making) {
   Restored made;
   const auto make = [&]() -> Task<> { made = co_await std::move(making); };
   co_await finish_draft(std::move(draft), make());
+  made.old_learners = lasting_learners_in(old);
   co_return made;
+}
+
+// A draft cannot be renamed to a mount point, and that should be known before a stream is used up.
+// rename() refuses to leave a mount before it notices that there is nothing to rename.
+Task<bool> is_mount_point(std::string empty_directory) {
+  try {
+    co_await rename_file(empty_directory + "/no such file", empty_directory + "/../no such file");
+  } catch (const Error& error) {
+    co_return error.code() == std::errc::cross_device_link;
+  }
+  co_return false;
 }
 
 Task<> refuse_existing(const NewServer& server) {
   const bool exists = co_await file_exists(server.directory());
   if (!exists) co_return;
   const std::vector<std::string> names = co_await list_directory(server.directory());
-  if (names.empty()) co_return;
+  if (names.empty()) {
+    const bool is_mounted = co_await is_mount_point(server.directory());
+    if (!is_mounted && server.directory() != ".") co_return;
+    throw Error(
+        EBUSY, "make",
+        server.directory() + (is_mounted ? " (a mount point" : " (the working directory") +
+            " cannot be replaced: restore into a new directory below it, and use that as --data)");
+  }
   if (std::ranges::count(names, "lost+found") > 0) {
     throw Error(EEXIST, "make",
                 server.directory() +
@@ -351,6 +434,15 @@ Task<> refuse_existing(const NewServer& server) {
   throw Error(EEXIST, "make",
               server.directory() + " (it is not empty; keep it under another name, such as " +
                   server.directory() + ".old)");
+}
+
+Task<Restored> restore_source(SnapshotSource& source, SnapshotHeader header, NewServer server) {
+  CopiedImage backup(source, header);
+  const Membership old = co_await backup.read_begin();
+  server = complete(server, kNobody, old, server.skipped());
+  co_await refuse_existing(server);
+  const std::string draft = co_await make_draft_directory(server.directory());
+  co_return co_await finish(draft, old, make_from_backup(backup, old, std::move(server), draft));
 }
 
 }  // namespace
@@ -365,17 +457,15 @@ Membership NewServer::membership(const Release& release) const {
 
 Task<Restored> restore_backup(std::string file, NewServer server) {
   const std::string damage = co_await find_damage(file);
-  if (!damage.empty()) {
-    throw Error(EBADMSG, "restore",
-                damage + ", so it is no complete backup: was it cut off, compressed or damaged?");
-  }
-  const Membership old = co_await members_in(file);
-  server = complete(server, kNobody, old.addresses(), server.skipped());
+  if (!damage.empty()) refuse_backup(damage);
   SnapshotFileReader backup = co_await SnapshotFileReader::open(file);
-  co_await refuse_existing(server);
-  const std::string draft = co_await make_draft_directory(server.directory());
-  co_return co_await finish(draft,
-                            make_from_backup(std::move(backup), old, std::move(server), draft));
+  co_return co_await restore_source(backup, backup.header(), std::move(server));
+}
+
+Task<Restored> restore_stream(std::string name, const ReadBackup& read, NewServer server) {
+  StreamedBackup backup(std::move(name), read);
+  const SnapshotHeader header = co_await backup.read_header();
+  co_return co_await restore_source(backup, header, std::move(server));
 }
 
 Task<Restored> restore_directory(std::string old_directory, NewServer server) {
@@ -388,11 +478,12 @@ Task<Restored> restore_directory(std::string old_directory, NewServer server) {
     const LogIndex until = server.until().value_or(log.scan().terms().last_index());
     skipped = co_await entries_to_skip(log, *old.snapshots(), server.skipped(), until);
   }
-  server = complete(server, owner,
-                    found.is_restored() ? found.founders() : found.latest().addresses(), skipped);
+  const Membership& members =
+      found.is_restored() ? found.at(old.recovered().log.beginning().index) : found.latest();
+  server = complete(server, owner, members, skipped);
   co_await refuse_existing(server);
   const std::string draft = co_await make_draft_directory(server.directory());
-  co_return co_await finish(draft, make_from_storage(old, std::move(server), draft));
+  co_return co_await finish(draft, members, make_from_storage(old, std::move(server), draft));
 }
 
 }  // namespace coracle::raft

@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <utility>
 
+#include <coracle/raft/disk/snapshot_decoder.h>
 #include <coracle/raft/log/little_endian.h>
 #include <coracle/runtime/core/copy_bytes.h>
 #include <coracle/runtime/error.h>
@@ -44,6 +45,10 @@ std::uint64_t checksum_of(std::span<const std::byte> block, std::uint64_t id,
                           std::uint64_t number) {
   const auto checked = block.subspan(kBlockData);
   return XXH3_64bits_withSeed(checked.data(), checked.size(), id ^ number);
+}
+
+std::string invalid_block(const std::string& path, std::uint64_t offset) {
+  return path + " (byte " + std::to_string(offset) + " is not a valid block)";
 }
 
 }  // namespace
@@ -106,8 +111,7 @@ Task<SnapshotFileReader> SnapshotFileReader::open(std::string path) {
 
 Task<bool> SnapshotFileReader::read_block(std::vector<std::byte>& out) {
   if (is_over_) co_return false;
-  const std::string place =
-      file_.path() + " (byte " + std::to_string(offset_) + " is not a valid block)";
+  const std::string place = invalid_block(file_.path(), offset_);
   block_.resize(kBlockHeaderBytes);
   std::size_t read = co_await file_.read_at(block_, offset_);
   if (read < block_.size()) throw Error(EBADMSG, "read", place);
@@ -138,6 +142,46 @@ Task<std::string> find_damage(std::string path) {
     co_return error.subject();
   }
   co_return std::string();
+}
+
+// ---- Reading a stream ----
+
+void SnapshotDecoder::add(std::span<const std::byte> piece, std::vector<std::byte>* out) {
+  pending_.insert(pending_.end(), piece.begin(), piece.end());
+  std::size_t taken = 0;
+  while (const std::size_t bytes = take(std::span(pending_).subspan(taken), out)) {
+    taken += bytes;
+    offset_ += bytes;
+  }
+  pending_.erase(pending_.begin(), pending_.begin() + static_cast<std::ptrdiff_t>(taken));
+}
+
+std::size_t SnapshotDecoder::take(std::span<const std::byte> bytes, std::vector<std::byte>* out) {
+  if (!header_) {
+    if (bytes.size() < kSnapshotHeaderBytes) return 0;
+    header_ = read_header(bytes, name_);
+    return kSnapshotHeaderBytes;
+  }
+  if (is_over_ && !bytes.empty()) {
+    throw Error(EBADMSG, "read",
+                name_ + " (other data follows its end, at byte " + std::to_string(offset_) + ")");
+  }
+  if (bytes.size() < kBlockHeaderBytes) return 0;
+  const std::size_t size = kBlockHeaderBytes + get_little_endian<std::uint32_t>(bytes, kBlockData);
+  if (bytes.size() < size) return 0;
+  const auto block = bytes.first(size);
+  if (get_little_endian<std::uint64_t>(block, 0) != checksum_of(block, header_->id, blocks_++))
+    throw Error(EBADMSG, "read", invalid_block(name_, offset_));
+  is_over_ = get_little_endian<std::uint32_t>(block, kBlockIsLast) == 1;
+  if (out != nullptr) out->insert(out->end(), block.begin() + kBlockHeaderBytes, block.end());
+  return size;
+}
+
+void SnapshotDecoder::finish() const {
+  if (is_over_) return;
+  throw Error(EBADMSG, "read",
+              name_ + " (it ends too early, after " + std::to_string(offset_ + pending_.size()) +
+                  " bytes)");
 }
 
 }  // namespace coracle::raft

@@ -248,8 +248,6 @@ class Jobs(WithService):
         self.assertIn('take {"worker":""}', self.command(*call, "expire", status=105))
         first = self.ask("/take", {}, key="k")
         self.command("backup", self.folder / "backup", "--servers", self.servers)
-        self.assertIn("standard output",
-                      self.command("backup", "-", "--servers", self.servers, status=105))
         self.cluster.stop(1)
         (self.folder / "1").rename(self.folder / "old")
         (self.folder / "volume/lost+found").mkdir(parents=True)

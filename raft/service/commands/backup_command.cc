@@ -1,10 +1,11 @@
-// `coracle backup`: saves the state of a running cluster to a file.
+// `coracle backup`: saves the state of a running cluster to a file or a pipe.
 #include <spdlog/fmt/fmt.h>
 
 #include <algorithm>
 #include <cstdio>
 #include <exception>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,7 @@
 #include <coracle/raft/service/view/server_status.h>
 #include <coracle/raft/tls_flag.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/files/named_stream.h>
 
 namespace coracle::service_detail {
 namespace {
@@ -26,6 +28,12 @@ struct BackupFlags {
   raft::ServerListFlags servers{"--server"};
   Duration timeout = std::chrono::seconds(10);
   raft::TlsFlag tls;
+};
+
+// Where a backup goes that is not saved to a file.
+struct BackupPipe {
+  std::optional<PipeWriter> writer;
+  bool has_begun = false;  // then no other server can continue
 };
 
 void say_skipped(const net::HostPort& server, const Error& error) {
@@ -42,11 +50,21 @@ Task<bool> is_ready_for_backup(const BackupFlags& flags, const net::HostPort& se
   co_return false;
 }
 
-Task<> back_up_from(const BackupFlags& flags, const net::HostPort& server) {
-  const raft::BackupInfo backup =
-      co_await raft::download_backup(server, flags.file, flags.timeout, flags.tls.encryption());
-  fmt::print("{}: {} bytes, with all entries up to {}\n", flags.file, backup.bytes,
-             backup.last_index);
+Task<> back_up_from(const BackupFlags& flags, const net::HostPort& server, BackupPipe& pipe) {
+  raft::BackupInfo backup;
+  if (pipe.writer) {
+    PipeWriter& writer = *pipe.writer;
+    const raft::WriteBackup write = [&](std::span<const std::byte> piece) -> Task<> {
+      pipe.has_begun = true;
+      co_await writer.write(piece);
+    };
+    backup = co_await raft::stream_backup(server, write, flags.timeout, flags.tls.encryption());
+  } else {
+    backup =
+        co_await raft::download_backup(server, flags.file, flags.timeout, flags.tls.encryption());
+  }
+  fmt::print(pipe.writer ? stderr : stdout, "{}: {} bytes, with all entries up to {}\n",
+             flags.file == "-" ? "standard output" : flags.file, backup.bytes, backup.last_index);
 }
 
 // A server that was too slow for the first comparison may still be quick enough for a backup.
@@ -66,8 +84,8 @@ Task<> check_if_late(const BackupFlags& flags, std::span<const net::HostPort> se
 // after a failed one. Any other failure, such as a full disk here, ends the command: each attempt
 // costs a server a snapshot.
 Task<> back_up(const BackupFlags& flags) {
-  if (flags.file == "-")
-    throw FlagError("file", "a backup cannot go to standard output; a file of that name is ./-");
+  BackupPipe pipe;  // opened first, so that its reader sees the end after any failure
+  if (names_stream(flags.file)) pipe.writer = co_await open_output_stream(flags.file);
   const std::vector<net::HostPort> servers = flags.servers.addresses();
   ServerStatuses answers(servers.size());
   if (servers.size() > 1) {
@@ -86,19 +104,21 @@ Task<> back_up(const BackupFlags& flags) {
     co_await check_if_late(flags, servers, i, answers);
     std::exception_ptr failure;
     try {
-      co_await back_up_from(flags, servers[i]);
+      co_await back_up_from(flags, servers[i], pipe);
       co_return;
     } catch (const net::RpcError& refusal) {
+      if (pipe.has_begun) throw;
       say_skipped(servers[i], refusal);
       continue;
     } catch (const Error&) {
+      if (pipe.has_begun) throw;
       failure = std::current_exception();
     }
     const bool is_still_ready = co_await is_ready_for_backup(flags, servers[i]);
     if (is_still_ready) std::rethrow_exception(failure);
   }
   co_await check_if_late(flags, servers, servers.size() - 1, answers);
-  co_await back_up_from(flags, servers.back());  // if it is not ready, the backup says why
+  co_await back_up_from(flags, servers.back(), pipe);  // if it is not ready, this says why
 }
 
 }  // namespace
@@ -106,7 +126,7 @@ Task<> back_up(const BackupFlags& flags) {
 void add_backup(Flags& program) {
   Flags command = program.add_command("backup", "Saves the state of a running cluster to a file");
   const auto flags = std::make_shared<BackupFlags>();
-  command.add("file", flags->file, "File to write").required();
+  command.add("file", flags->file, "File or pipe to write; - for standard output").required();
   flags->servers.add_to(command,
                         "Servers of the cluster; the first that is ready makes the backup");
   command.add("--timeout", flags->timeout, "How long to wait for each answer");
@@ -115,6 +135,7 @@ void add_backup(Flags& program) {
       "The backup includes every write that was acknowledged before this command started. The\n"
       "cluster keeps working meanwhile. `coracle restore` starts a new cluster from it.\n"
       "It fails if the servers belong to different clusters.\n"
+      "With a pipe, all messages go to standard error; after a failure, discard what it got.\n"
       "Exit codes: 0 done; 1 not done, and FILE is as before, unless the error says otherwise."));
   run_when_chosen(command, flags, back_up);
 }

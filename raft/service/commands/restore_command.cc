@@ -14,6 +14,7 @@
 #include <coracle/raft/service/program_name.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
+#include <coracle/runtime/files/named_stream.h>
 #include <coracle/runtime/wall_time.h>
 
 namespace coracle::service_detail {
@@ -63,6 +64,19 @@ void print_what_is_lost(const RestoreFlags& flags, const raft::Restored& made) {
     fmt::print("The data has cluster version 4 now: binaries of Coracle 0.3 cannot read it.\n");
 }
 
+void print_old_learners(const raft::Restored& made) {
+  for (const auto& [id, address] : made.old_learners) {
+    if (made.members.contains(id)) {
+      fmt::print("Server {} was a learner, and is a voter of the new cluster.\n", id);
+    } else {
+      fmt::print(
+          "Server {0} was a learner, and is left out. Once the cluster works, start it with --join "
+          "and an empty directory, and run `{1} add {0} {2} --learner`.\n",
+          id, program_name(), address);
+    }
+  }
+}
+
 void print_what_was_made(const RestoreFlags& flags, const raft::Restored& made) {
   std::vector<std::uint64_t> all;
   std::vector<std::uint64_t> others;
@@ -86,6 +100,7 @@ void print_what_was_made(const RestoreFlags& flags, const raft::Restored& made) 
       made.fencing_token < flags.token_margin) {
     fmt::print("Fencing tokens were not raised: the data is from before cluster version 3.\n");
   }
+  print_old_learners(made);
   if (others.empty()) {
     return fmt::print(
         "Next: start server {}. It is the only member, so clients can write at once.\n", made.self);
@@ -117,6 +132,20 @@ Task<bool> is_servers_directory(std::string from) {
   throw FlagError("--from", from + " is not the data directory of a server" + advice);
 }
 
+Task<raft::Restored> restore_from(std::string source, raft::NewServer server) {
+  if (names_stream(source)) {
+    PipeReader pipe = co_await open_input_stream(source);
+    const raft::ReadBackup read = [&](std::span<std::byte> buffer) -> Task<std::size_t> {
+      co_return co_await pipe.read(buffer);
+    };
+    if (source == "-") source = "standard input";
+    co_return co_await raft::restore_stream(source, read, std::move(server));
+  }
+  const bool is_directory = co_await is_servers_directory(source);
+  if (is_directory) co_return co_await raft::restore_directory(source, std::move(server));
+  co_return co_await raft::restore_backup(source, std::move(server));
+}
+
 Task<> restore(const RestoreFlags& flags) {
   raft::Addresses members;
   if (!flags.members.empty()) {
@@ -128,13 +157,7 @@ Task<> restore(const RestoreFlags& flags) {
   server.set_token_margin(flags.token_margin);
   for (const raft::LogIndex entry : flags.skipped) server.skip(entry);
   if (flags.until) server.stop_at(*flags.until);
-  const bool is_directory = co_await is_servers_directory(flags.from);
-  raft::Restored made;
-  if (is_directory) {
-    made = co_await raft::restore_directory(flags.from, std::move(server));
-  } else {
-    made = co_await raft::restore_backup(flags.from, std::move(server));
-  }
+  const raft::Restored made = co_await restore_from(flags.from, std::move(server));
   print_what_was_made(flags, made);
 }
 
@@ -149,7 +172,8 @@ void add_restore(Flags& program) {
       .required();
   command
       .add("--from", flags->from,
-           named("A file that `coracle backup` wrote, or the data directory of a stopped server"))
+           named("What `coracle backup` wrote (a file, a pipe, or - for standard input), or the "
+                 "data directory of a stopped server, which is only read"))
       .required();
   command.add("--id", flags->id,
               "Which server this is to be. Only needed for a backup: else it stays the same");
