@@ -404,6 +404,27 @@ Task<> a_lock_is_held_once(std::string directory) {
   EXPECT_EQ(co_await error_of(DirectoryLock::acquire(directory)), 0);
 }
 
+Task<> readers_share_a_lock(std::string directory) {
+  EXPECT_EQ(co_await error_of(DirectoryLock::acquire_to_read(directory)), 0);
+  EXPECT_FALSE(co_await file_exists(directory + "/LOCK"));
+  {
+    const DirectoryLock writer = co_await DirectoryLock::acquire(directory);
+    EXPECT_EQ(co_await error_of(DirectoryLock::acquire_to_read(directory)), EBUSY);
+  }
+  {
+    const DirectoryLock reader = co_await DirectoryLock::acquire_to_read(directory);
+    EXPECT_EQ(co_await error_of(DirectoryLock::acquire_to_read(directory)), 0);
+    std::string said;
+    try {
+      co_await DirectoryLock::acquire(directory);
+    } catch (const Error& error) {
+      said = error.what();
+    }
+    EXPECT_NE(said.find("a process that reads"), std::string::npos) << said;
+  }
+  EXPECT_EQ(co_await error_of(DirectoryLock::acquire(directory)), 0);
+}
+
 constexpr FileBehavior kFileBehaviors[] = {
     {"HolesReadAsZeros", holes_read_as_zeros},
     {"ReadsEndWithTheFile", reads_end_with_the_file},
@@ -430,6 +451,7 @@ constexpr FileBehavior kFileBehaviors[] = {
     {"NothingAboveIsOpenedBelow", nothing_above_is_opened_below},
     {"AChangeHasAnotherTime", a_change_has_another_time},
     {"ALockIsHeldOnce", a_lock_is_held_once},
+    {"ReadersShareALock", readers_share_a_lock},
 };
 
 }  // namespace

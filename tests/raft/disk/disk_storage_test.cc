@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <vector>
@@ -274,6 +275,47 @@ TEST(DiskStorageTest, APartThatIsGoneIsMissed) {
       }
       const std::vector<std::string> after = co_await list_directory(directory);
       EXPECT_EQ(before, after);
+    });
+  }
+}
+
+// Each of the segments 1 to 5 has the entry of its number, and segment 6 says where the log begins.
+TEST(DiskStorageTest, NamesLeftoversOnlyIfTheOtherSegmentsAreComplete) {
+  struct Case {
+    LogIndex beginning;
+    std::vector<std::uint64_t> gone;
+    std::string advice;
+  };
+  const std::string up_to = "delete the segments from " + segment_name(1) + " up to and including ";
+  const std::vector<Case> cases{{2, {2}, "delete " + segment_name(1)},
+                                {4, {3}, up_to + segment_name(2)},
+                                {4, {2, 4}, up_to + segment_name(3)},
+                                {2, {3}, ""},
+                                {4, {5, 7}, ""},
+                                {4, {2, 7}, ""}};
+  for (const Case& each : cases) {
+    run_with_directory([&each](std::string directory) -> Task<> {
+      {
+        const Membership members = founded_by({{kSelf, "a:1"}});
+        const DiskLogOptions one_batch{.segment_bytes = kSegmentHeaderBytes + 1};
+        DiskStorage storage = co_await DiskStorage::open(directory, kSelf, one_batch);
+        std::vector<Change> batch{
+            vote(1, 1), {.number = 2, .what = Beginning{.configuration = encode(members)}}};
+        for (LogIndex index = 1; index <= 5; ++index, batch.clear()) {
+          batch.push_back(append(2 + index, index, 1));
+          co_await storage.write(batch);
+        }
+        const Beginning later{.position = {1, each.beginning}, .configuration = encode(members)};
+        batch = {{.number = 8, .what = later}, vote(9, 2), append(10, 6, 2)};
+        if (each.gone.front() != 5) batch.push_back(vote(11, 3));  // hard_state proves segment 7
+        co_await storage.write(batch);
+      }
+      for (const std::uint64_t number : each.gone)
+        co_await remove_file(directory + "/log/" + segment_name(number));
+      const std::string why = co_await why_refused<DiskStorage>(directory, kSelf);
+      EXPECT_NE(why.find("comes without segment"), std::string::npos) << why;
+      const std::size_t at = std::min(why.find("delete"), why.size());
+      EXPECT_EQ(why.substr(at, why.find(')', at) - at), each.advice) << why;
     });
   }
 }

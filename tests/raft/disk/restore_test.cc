@@ -3,11 +3,13 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <functional>
 #include <string>
 #include <vector>
 
+#include <coracle/raft/disk/stored_log.h>
 #include <coracle/raft/disk_storage.h>
 #include <coracle/raft/machine/snapshot_begin.h>
 #include <coracle/raft/snapshot.h>
@@ -308,6 +310,81 @@ TEST(Restore, NamesADamagedBackup) {
   EXPECT_NE(a.failure.find(file + " (byte 4096 is not a valid block)"), std::string::npos)
       << a.failure;
   EXPECT_FALSE(a.has_new_directory());
+}
+
+Task<> restore_in_pieces(std::string backup, std::size_t piece_bytes) {
+  std::span<const std::byte> rest = std::as_bytes(std::span(backup));
+  const ReadBackup read = [&](std::span<std::byte> buffer) -> Task<std::size_t> {
+    const std::size_t count = std::min({piece_bytes, rest.size(), buffer.size()});
+    std::ranges::copy(rest.first(count), buffer.begin());
+    rest = rest.subspan(count);
+    co_return count;
+  };
+  co_await restore_stream("pipe", read, restored_server());
+}
+
+TEST(Restore, AcceptsOnlyAWholeStream) {
+  OneHost a;
+  const std::string good =
+      a.host.disk().read_file("/srv/old/snapshots/" + snapshot_name(6)).value();
+  std::vector<std::string> bad{"", good + "x"};
+  for (std::size_t at = kSnapshotHeaderBytes - 1; at < good.size(); ++at) {
+    bad.push_back(good.substr(0, at));
+    bad.emplace_back(good)[at] ^= 1;
+  }
+  for (const std::string& backup : bad) {
+    a.run([&] { return restore_in_pieces(backup, good.size()); });
+    ASSERT_NE(a.failure.find("no complete backup"), std::string::npos) << a.failure;
+    ASSERT_EQ(a.host.disk().list("/srv"), std::vector<std::string>{"old"});
+  }
+  a.run([&] { return restore_in_pieces(good, 1); });
+  a.run([]() -> Task<> { co_await check_new_directory(5); });
+  EXPECT_EQ(a.failure, "");
+}
+
+// D4: the last record may have been acknowledged.
+TEST(Restore, CorrectsAFlippedBitWithoutWritingToItsSource) {
+  OneHost a;
+  const std::string file = "/srv/old/log/" + segment_name(1);
+  a.host.disk().flip_bit(file, a.host.disk().read_file(file).value().rfind('9'), 0);
+  a.host.disk().observe([](std::uint64_t, const FileCall& call) {
+    if (!call.path->starts_with(kOldDirectory)) return;
+    const std::vector<FileAction> harmless{FileAction::open,           FileAction::read,
+                                           FileAction::size,           FileAction::exists,
+                                           FileAction::list_directory, FileAction::lock};
+    EXPECT_EQ(std::ranges::count(harmless, call.action), 1) << to_string(call.action);
+    EXPECT_EQ(call.mode, OpenMode::read) << *call.path;
+  });
+  a.run([]() -> Task<> {
+    co_await restore_log();
+    const LogIndex last = co_await check_new_directory(5);
+    EXPECT_EQ(last, 9U);
+    StoredLog log = co_await StoredLog::open(std::string(kOldDirectory));
+    const Entry entry = co_await log.read(log.scan().terms().last_index());
+    EXPECT_EQ(entry, numbered_entry(9)) << "as `replay` and `--skip` see it";
+  });
+  EXPECT_EQ(a.failure, "");
+}
+
+TEST(Restore, LeavesOutLastingLearnersUnlessTheyAreRestoredOrNamed) {
+  OneHost a;
+  a.run([]() -> Task<> {
+    Membership old = founded_by({{1, "a:1"}, {2, "b:1"}, {3, "c:1"}, {4, "d:1"}});
+    for (Member& member : old.members) member.votes = member.id == 1;
+    old.members[1].joins = true;
+    co_await DiskStorage::open_founded("/learner", 3, old);
+    const std::vector<std::pair<NewServer, Addresses>> cases{
+        {NewServer("/itself"), old.without(4).addresses()},
+        {NewServer("/voter", 1), old.without(3).without(4).addresses()},
+        {NewServer("/named", 3, old.addresses()), old.addresses()}};
+    for (const auto& each : cases) {
+      const Restored made = co_await restore_directory("/learner", each.first);
+      EXPECT_EQ(made.old_learners, (Addresses{{3, "c:1"}, {4, "d:1"}}));
+      const DiskStorage restored = co_await DiskStorage::open(each.first.directory(), made.self);
+      EXPECT_EQ(restored.recovered().configurations.founders(), each.second);
+    }
+  });
+  EXPECT_EQ(a.failure, "");
 }
 
 }  // namespace
