@@ -114,6 +114,7 @@ coracle_library(raft
     disk/database_reserve.cc
     disk/hard_state.cc
     disk/hard_state_file.cc
+    disk/leftover_segments.cc
     disk/release_0_0.cc
     disk/restore.cc
     disk/segment_files.cc
@@ -404,6 +405,7 @@ coracle_library(program
     local_cluster.h
     long_read.h
     program.h
+    read_flags.h
     servers_flags.h
     caller.h
     service.h

@@ -7,8 +7,8 @@
 
 #include <cstdint>
 
-#include <coracle/net/encryption.h>
 #include <coracle/raft/membership.h>
+#include <coracle/raft/transport.h>
 #include <coracle/runtime/task.h>
 
 namespace coracle::raft {

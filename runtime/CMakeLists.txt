@@ -56,6 +56,7 @@ coracle_library(runtime
     uv/last_words.cc
     uv/output_pipe.cc
     uv/overseer.cc
+    uv/named_stream.cc
     uv/perform_file.cc
     uv/process_tree.cc
     uv/memory_limit.cc

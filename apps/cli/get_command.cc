@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include <coracle/raft/read_flags.h>
 #include <coracle/raft/servers_flags.h>
 #include "apps/cli/commands.h"
 #include "apps/cli/map/map_client.h"
@@ -16,26 +17,27 @@ namespace {
 
 struct GetFlags : raft::ServersFlags {
   std::string key;
-  service_detail::ReadFlags read;
+  raft::ReadFlags read;
 };
 
 Task<int> get(const GetFlags& flags) {
-  const auto cluster = std::make_shared<raft::Client>(flags.addresses(), flags.options());
-  StoreReply reply;
-  if (flags.read.has_any()) {
-    const raft::MapCommand command{.kind = raft::MapCommand::Kind::get, .key = flags.key};
-    reply = co_await call_store(*cluster, flags.read, command);
+  const std::optional<raft::ReadBounds> bounds = flags.read.bounds();
+  std::optional<std::string> found;
+  raft::Freshness seen;
+  if (bounds || flags.read.shows_position()) {
+    const auto store = make_store();
+    StoreClient client(store, flags.addresses(), flags.options());
+    found = co_await get_with_position(client, flags.key, bounds, seen);
   } else {
-    MapClient client(cluster);
-    reply.result.found = co_await client.get(flags.key);
+    MapClient client(flags.addresses(), flags.options());
+    found = co_await client.get(flags.key);
   }
-  const std::optional<std::string>& found = reply.result.found;
   if (found) {
     fmt::print("{}\n", *found);
   } else {
     fmt::print(stderr, "there is no key {}\n", map_text(flags.key));
   }
-  fmt::print("{}", reply.position_line);
+  fmt::print("{}", flags.read.position_line(seen));
   co_return found ? 0 : 1;
 }
 

@@ -38,14 +38,16 @@ int report(const raft::MapCommand& command, const raft::MapResult& result) {
 }  // namespace
 
 Task<int> write_key(const WriteFlags& flags, raft::MapCommand command) {
-  const auto cluster = std::make_shared<raft::Client>(flags.addresses(), flags.options());
-  MapClient client(cluster);
-  StoreReply reply;
+  const auto store = make_store();
+  const auto cluster = std::make_shared<StoreClient>(store, flags.addresses(), flags.options());
+  MapClient client(std::static_pointer_cast<raft::Client>(cluster));
+  raft::MapResult result;
+  raft::Freshness seen;
   try {
-    if (flags.position.has_any()) {
-      reply = co_await call_store(*cluster, flags.position, command);
+    if (flags.position.shows_position()) {
+      result = co_await write_with_position(*cluster, command, seen.position);
     } else {
-      reply.result = co_await client.apply(command);
+      result = co_await client.apply(command);
     }
   } catch (const raft::OutcomeUnknown& unknown) {
     fmt::print(stderr, "coracle: {}\n", unknown.what());
@@ -56,8 +58,8 @@ Task<int> write_key(const WriteFlags& flags, raft::MapCommand command) {
                "coracle: interrupted: the write may have taken effect, or may still do so\n");
     co_return kUnknown;
   }
-  const int exit_code = report(command, reply.result);
-  fmt::print("{}", reply.position_line);
+  const int exit_code = report(command, result);
+  fmt::print("{}", flags.position.position_line(seen));
   co_await shielded(kCleanupTimeout, client.close());  // an interrupt no longer changes the result
   co_return exit_code;
 }

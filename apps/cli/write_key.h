@@ -3,15 +3,15 @@
 
 #include <string_view>
 
+#include <coracle/raft/read_flags.h>
 #include <coracle/raft/replicated_map.h>
 #include <coracle/raft/servers_flags.h>
-#include <coracle/raft/service/commands/read_flags.h>
 #include <coracle/runtime/task.h>
 
 namespace coracle::app {
 
 struct WriteFlags : raft::ServersFlags {
-  service_detail::ReadFlags position;
+  raft::ReadFlags position;
 };
 
 // For the help of these commands.

@@ -88,24 +88,23 @@ void extend_server(raft::ServiceServer& server, std::uint64_t quota) {
   });
 }
 
-raft::ServiceRequest request_for(const raft::MapCommand& command) {
+Task<Written> send_write(StoreClient& client, const raft::MapCommand& command,
+                         raft::WatchPosition& position) {
+  const auto send = [&](const auto& request) { return client.call<Written>(request, &position); };
   const auto ttl = std::chrono::ceil<std::chrono::milliseconds>(command.time_to_live);
-  const Get get{.key = command.key};
   const Set set{.key = command.key, .value = command.value, .ttl_ms = ttl};
   switch (command.kind) {
-    case Write::put: return set;
-    case Write::append: return Append{set};
+    case Write::append: return send(Append{set});
     case Write::compare_and_set:
-      return CompareAndSet{command.key, command.value, command.expected, ttl};
-    case Write::remove: return Delete{get};
-    case Write::get: break;
+      return send(CompareAndSet{set.key, set.value, command.expected, ttl});
+    case Write::remove: return send(Delete{{.key = command.key}});
+    default: return send(set);
   }
-  return get;
 }
 
 }  // namespace
 
-raft::Program make_store() {
+raft::Service<raft::ReplicatedMap> make_store() {
   using raft::ReplicatedMap;
   raft::Service<ReplicatedMap> store("coracle");
   store
@@ -138,22 +137,20 @@ raft::Program make_store() {
   return store;
 }
 
-Task<StoreReply> call_store(raft::Client& client, const service_detail::ReadFlags& flags,
-                            raft::MapCommand command) {
-  using service_detail::unpacked;
-  const raft::Program store = make_store();
-  const raft::ServiceRequest request = request_for(command);
-  const auto reply =
-      co_await flags.call(client, *store.definition().find(*request.type), request.packed);
-  StoreReply answer{.position_line = reply.position_line};
-  if (command.kind == Write::get) {
-    answer.result.found = unpacked<std::optional<std::string>>(reply.packed);
-  } else {
-    const auto written = unpacked<Written>(reply.packed);
-    answer.result.done = written.done;
-    answer.result.found = written.previous;
-  }
-  co_return answer;
+Task<std::optional<std::string>> get_with_position(StoreClient& client, std::string key,
+                                                   std::optional<raft::ReadBounds> bounds,
+                                                   raft::Freshness& seen) {
+  const Get get{.key = std::move(key)};
+  if (bounds) return client.call_local<std::optional<std::string>>(get, *bounds, &seen);
+  return client.call<std::optional<std::string>>(get, &seen.position);
+}
+
+Task<raft::MapResult> write_with_position(StoreClient& client, raft::MapCommand command,
+                                          raft::WatchPosition& position) {
+  Written written = co_await send_write(client, command, position);
+  raft::MapResult result{.done = written.done};
+  result.found = std::move(written.previous);
+  co_return result;
 }
 
 }  // namespace coracle::app

@@ -3,21 +3,22 @@
 
 #include <coracle/raft/program.h>
 #include <coracle/raft/replicated_map.h>
-#include <coracle/raft/service/commands/read_flags.h>
+#include <coracle/raft/service_client.h>
 
 namespace coracle::app {
 
-[[nodiscard]] raft::Program make_store();
+[[nodiscard]] raft::Service<raft::ReplicatedMap> make_store();
 
-struct StoreReply {
-  raft::MapResult result{};
-  std::string position_line{};
-};
-// Reads or writes a key through the typed methods of the store, which have local reads and
-// positions.
-//   Throws, Borrows   as ReadFlags::call().
-[[nodiscard]] Task<StoreReply> call_store(raft::Client& client,
-                                          const service_detail::ReadFlags& flags,
-                                          raft::MapCommand command);
+// Has the typed methods of the store, which know local reads and positions.
+using StoreClient = raft::ServiceClient<raft::ReplicatedMap>;
+
+// Read a key, locally if there are bounds; and write one.
+//   Throws, Canceled, Borrows   as ServiceClient::call() and call_local().
+[[nodiscard]] Task<std::optional<std::string>> get_with_position(
+    StoreClient& client, std::string key, std::optional<raft::ReadBounds> bounds,
+    raft::Freshness& seen);
+[[nodiscard]] Task<raft::MapResult> write_with_position(StoreClient& client,
+                                                        raft::MapCommand command,
+                                                        raft::WatchPosition& position);
 
 }  // namespace coracle::app

@@ -7,9 +7,9 @@
 
 #include <coracle/net/json.h>
 #include <coracle/raft/proposal_errors.h>
+#include <coracle/raft/read_flags.h>
 #include <coracle/raft/servers_flags.h>
 #include <coracle/raft/service/commands/commands.h>
-#include <coracle/raft/service/commands/read_flags.h>
 #include <coracle/raft/service/program_name.h>
 #include <coracle/raft/service_client.h>
 #include <coracle/runtime/quote.h>
@@ -24,7 +24,7 @@ constexpr int kWasRefused = 3;
 struct CallFlags : raft::ServersFlags {
   std::string method;
   std::string request = "{}";
-  ReadFlags read;
+  raft::ReadFlags read;
 };
 
 // Returns    a line for each, with the defaults of its fields.
@@ -40,15 +40,29 @@ std::string list_methods(const Definition& service) {
   return text;
 }
 
+Task<> call_and_print(const Definition& service, raft::Client& client, const CallFlags& flags) {
+  const ParsedCall call = parse_call(service, flags.method, flags.request);
+  const Method& method = *call.method;
+  raft::Freshness seen;
+  raft::SharedBytes reply;
+  if (const std::optional<raft::ReadBounds> bounds = flags.read.bounds()) {
+    if (method.kind != Method::Kind::query)
+      throw FlagError("--local", method.name + " is a command: only a query can be a local read");
+    reply = co_await call_packed_locally(client, method, call.request, *bounds, &seen);
+  } else {
+    raft::WatchPosition* const position = flags.read.shows_position() ? &seen.position : nullptr;
+    reply = co_await call_packed(client, method, call.request, position);
+  }
+  fmt::print("{}\n{}", to_text(reply, method.reply.shape()), flags.read.position_line(seen));
+}
+
 Task<int> call_once(const Definition& service, const CallFlags& flags) {
   raft::ClientOptions options = flags.options();
   options.limits.message_bytes_max = std::size_t{1} << 30;  // the servers' limits decide
   raft::Client client(flags.addresses(), options);
   int exit_code = 0;
   try {
-    const ParsedCall call = parse_call(service, flags.method, flags.request);
-    const ReadFlags::Reply reply = co_await flags.read.call(client, *call.method, call.request);
-    fmt::print("{}\n{}", to_text(reply.packed, call.method->reply.shape()), reply.position_line);
+    co_await call_and_print(service, client, flags);
   } catch (const raft::Refused& refused) {
     std::string why;
     append_printable(why, refused.what(), 2000);

@@ -23,7 +23,7 @@ struct Sum { bool secret = false; }; CORACLE_FIELDS(Sum, secret)
 struct Tally {
   int sum = 0;
 
-  int apply(Add) { return ++sum; }
+  int apply(Add, Step&) { return ++sum; }
   [[nodiscard]] int query(Sum) const { return sum; }
 };
 CORACLE_FIELDS(Tally, sum)
@@ -132,15 +132,15 @@ class Replicas : public testing::Test {
 };
 
 TEST_F(Replicas, AnswerLocalReadsOverHttp) {
-  EXPECT_EQ(ask_replica("/add"), "200 1");
+  EXPECT_EQ(ask_replica("/add"), "200 1\n");
   const std::string written = last_header("Write-Position");
-  EXPECT_EQ(ask_replica("/sum", "Read-Min-Position", written), "200 1");
+  EXPECT_EQ(ask_replica("/sum", "Read-Min-Position", written), "200 1\n");
   EXPECT_EQ(last_header("Watch-Position"), written);
   cut_off_replica();
-  EXPECT_EQ(ask_replica("/sum", "read-consistency", "Local"), "200 1");
+  EXPECT_EQ(ask_replica("/sum", "read-consistency", "Local"), "200 1\n");
   EXPECT_GE(parse_duration(last_header("Read-Age")), 5s);
   EXPECT_LE(parse_duration(last_header("Read-Age")), 5200ms);
-  EXPECT_EQ(ask_replica("/sum", "Read-Max-Age", "1m"), "200 1");
+  EXPECT_EQ(ask_replica("/sum", "Read-Max-Age", "1m"), "200 1\n");
   EXPECT_SAYS(ask_replica("/sum", "Read-Max-Age", "5s"), R"(503 {"error":"local_read_refused")");
   EXPECT_SAYS(ask_replica("/sum", "Read-Min-Position", "7-1-0"),
               R"(410 {"error":"foreign_position")");
@@ -197,13 +197,15 @@ TEST_F(Replicas, RefuseAClientWhichThenAsksItsNextServer) {
   EXPECT_THROW(std::rethrow_exception(client_.failure()), ForeignPosition);
 }
 
+// M16.
 TEST_F(Replicas, ForwardAnOperatorsCallsOnce) {
   reach_only_replica();
   network_.link(*hosts_[4], *hosts_[1], {.latency = {700ms, 700ms}});  // beyond attempt_timeout
   world_.run_for(10s);
   bool has_passed = false;
   EXPECT_EQ(
-      with({4}, [&](auto& client) -> Task<> { has_passed = (co_await client.verify()).passed(); }),
+      with({4},
+           [&](Client& client) -> Task<> { has_passed = (co_await client.verify()).passed(); }),
       "");
   EXPECT_TRUE(has_passed);
   network_.link(*hosts_[4], *hosts_[1], {});
