@@ -5,6 +5,7 @@
 #include <vector>
 
 #include <coracle/raft/client.h>
+#include <coracle/raft/client/operator_methods.h>
 #include <coracle/raft/server_status.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/combinators.h>
@@ -18,15 +19,33 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// A leader before 0.5 cannot replace a member in one step. Once a silent voter is removed, the next
-// attempt adds this server.
-Task<> remove_silent_voter(Client& cluster, ServerId self) {
+struct Applicant {
+  ServerId id;
+  std::string address;
+  JoinAs role;
+  const net::Encryption* encryption;
+};
+
+// A leader before 0.5 cannot replace a member in one step. So this server makes the leader's
+// checks, and has the old voter removed. The next attempt adds this server.
+Task<> remove_silent_voter(Client& cluster, const Applicant& self) {
+  const ServerStatus found = co_await client_detail::status_at(self.address, self.encryption);
   const ServerStatus leader = co_await cluster.read<ServerStatus>("coracle.status");
-  const auto former = std::ranges::find(leader.members, self, &MemberStatus::id);
-  if (former != leader.members.end() && former->silent >= 5s) co_await cluster.remove_server(self);
+  const Binary binary{.knows = found.known_release,
+                      .state_machine = found.state_machine,
+                      .state_machine_kind = found.state_machine_kind};
+  std::string refusal =
+      why_cannot_join(binary, leader.release, leader.state_machine, leader.state_machine_kind);
+  if (found.id != self.id || found.term != 0) refusal = "is another one";
+  if (!refusal.empty())
+    throw Error(EINVAL, "join", "(the server at " + self.address + " " + refusal + ")");
+  const auto former = std::ranges::find(leader.members, self.id, &MemberStatus::id);
+  if (former != leader.members.end() && former->silent >= 5s)
+    co_await cluster.remove_server(self.id);
 }
 
-Task<> ask_to_join(Client& cluster, ServerId self, const std::string& address, JoinAs role) {
+Task<> ask_to_join(Client& cluster, const Applicant& applicant) {
+  const auto& [self, address, role, encryption] = applicant;
   const std::vector<MemberInfo> members = co_await cluster.members();
   const auto former = std::ranges::find(members, self, &MemberInfo::id);
   if (former == members.end()) {
@@ -45,17 +64,16 @@ Task<> ask_to_join(Client& cluster, ServerId self, const std::string& address, J
     const bool are_voters = former->role != "learner" && role == JoinAs::voter;
     if (refusal.fault().code != net::kUnknownMethod || !are_voters) throw;
   }
-  co_await remove_silent_voter(cluster, self);
+  co_await remove_silent_voter(cluster, applicant);
 }
 
-Task<> keep_asking_to_join(Client& cluster, ServerId self, const std::string& address,
-                           JoinAs role) {
+Task<> keep_asking_to_join(Client& cluster, const Applicant& self) {
   for (LogThrottle failures;;) {
     try {
-      co_await ask_to_join(cluster, self, address, role);
+      co_await ask_to_join(cluster, self);
     } catch (const Error& error) {
       if (const std::uint64_t count = failures.count()) {
-        log_warn("node={} event=cannot_join_yet count={} reason={}", self, count,
+        log_warn("node={} event=cannot_join_yet count={} reason={}", self.id, count,
                  quote(error.what(), 1000));
       }
     }
@@ -83,8 +101,8 @@ Task<> auto_join(Node& node, Addresses members, JoinAs role, const net::Encrypti
   }
   Client cluster(others, {.encryption = encryption});
   log_info("node={} event=asks_to_join as={}", self, role == JoinAs::voter ? "voter" : "learner");
-  co_await when_any(keep_asking_to_join(cluster, self, members.at(self), role),
-                    await_configuration(state));
+  const Applicant applicant{self, members.at(self), role, encryption};
+  co_await when_any(keep_asking_to_join(cluster, applicant), await_configuration(state));
 }
 
 }  // namespace coracle::raft

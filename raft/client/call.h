@@ -35,6 +35,7 @@ class Call {
   // Sends it once, and keeps its result.
   [[nodiscard]] virtual Task<> send(net::RpcClient& server, const SessionCommand& once) = 0;
   [[nodiscard]] virtual bool is_read() const { return false; }
+  [[nodiscard]] virtual bool is_local_read() const { return false; }
   [[nodiscard]] virtual bool is_typed() const { return false; }
   // Returns    whether the server waits for other servers, and answers by itself if they fail.
   [[nodiscard]] virtual bool is_forwarded() const { return false; }

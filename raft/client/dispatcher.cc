@@ -78,7 +78,7 @@ Task<bool> Dispatcher::send(Operation& operation, Attempt& attempt,
   ++server.in_flight;
   has_sent_write_ = has_sent_write_ || operation.writes();
   if (options_.on_attempt) options_.on_attempt(server.address, operation.writes());
-  if (is_due_to_learn(server)) {
+  if (!call.is_local_read() && is_due_to_learn(server)) {  // which takes a round trip to the leader
     co_await when_all(call.send(*client, once), learn_from(client, server.cluster_id()));
   } else {
     co_await call.send(*client, once);

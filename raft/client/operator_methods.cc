@@ -105,11 +105,12 @@ Task<> admit_at(Node& node, ServerId id, std::string address) {
 
 // ---- The status of other servers ----
 
-Task<ServerStatus> status_at(std::string address, const net::Encryption* encryption) {
-  co_return co_await with_timeout(kMemberStatusTimeout, [&]() -> Task<ServerStatus> {
-    net::RpcClient other = co_await dial_member(address, encryption);
-    co_return co_await other.call<ServerStatus>("coracle.status");
-  });
+// A caller's rights are for this cluster only.
+Task<ServerStatus> find_server(AskedServer self, std::string address) {
+  ServerStatus status = co_await status_at(address, self.encryption);
+  if (status.cluster != 0 && status.cluster != self.node.state().identity().cluster)
+    throw Error(EINVAL, "ask", address + " (a server of another cluster answers there)");
+  co_return status;
 }
 
 Task<> complete_report(MemberReport& report, const AskedServer& self) {
@@ -117,9 +118,8 @@ Task<> complete_report(MemberReport& report, const AskedServer& self) {
   const ServerId id = report.member.id;
   try {
     ServerStatus status = status_of(self.node);
-    if (id != status.id) status = co_await status_at(state.address_of(id), self.encryption);
-    const bool is_foreign = status.cluster != 0 && status.cluster != state.identity().cluster;
-    if (status.id != id || is_foreign) {
+    if (id != status.id) status = co_await find_server(self, state.address_of(id));
+    if (status.id != id) {
       report.trouble = "another server answers at its address";
     } else {
       report.status = std::move(status);
@@ -144,6 +144,13 @@ Task<std::vector<MemberReport>> report_members(AskedServer self) {
 
 }  // namespace
 
+Task<ServerStatus> status_at(std::string address, const net::Encryption* encryption) {
+  co_return co_await with_timeout(std::chrono::seconds(2), [&]() -> Task<ServerStatus> {
+    net::RpcClient other = co_await dial_member(address, encryption);
+    co_return co_await other.call<ServerStatus>("coracle.status");
+  });
+}
+
 void add_operator_methods(net::RpcServer& server, Node& node, const net::Encryption* encryption) {
   const AskedServer self{.node = node, .encryption = encryption};
   add_for_leader<ServerId, ServerId>(server, self,
@@ -162,8 +169,8 @@ void add_operator_methods(net::RpcServer& server, Node& node, const net::Encrypt
       server, self, {.name = "verify"}, [](Node& leader, Duration patience) {
         return leader.verify(std::clamp<Duration>(patience, {}, std::chrono::hours(24)));
       });
-  server.handle_reserved({.name = "find_server"}, [encryption](std::string address) {
-    return status_at(std::move(address), encryption);
+  server.handle_reserved({.name = "find_server"}, [self](std::string address) {
+    return find_server(self, std::move(address));
   });
   server.handle_reserved({.name = "member_statuses"}, [self] { return report_members(self); });
 }

@@ -22,8 +22,8 @@ struct MemberReport {
   static auto fields(auto& self) { return std::tie(self.member, self.status, self.trouble); }
 };
 
-// How long a server waits for the status of another one.
-inline constexpr Duration kMemberStatusTimeout = std::chrono::seconds(2);
+//   Throws     Error if no server answers there within two seconds.
+[[nodiscard]] Task<ServerStatus> status_at(std::string address, const net::Encryption* encryption);
 
 //   Borrows    `node` and `encryption` as long as `server` serves.
 void add_operator_methods(net::RpcServer& server, Node& node, const net::Encryption* encryption);

@@ -365,7 +365,7 @@ Task<Restored> make_from_storage(DiskStorage& old, NewServer server, std::string
 Addresses lasting_learners_in(const Membership& old) {
   Addresses learners;
   for (const Member& member : old.members) {
-    if (!member.votes && !member.joins) learners[member.id] = member.address;
+    if (member.is_read_replica()) learners[member.id] = member.address;
   }
   return learners;
 }

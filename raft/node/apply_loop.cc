@@ -37,6 +37,7 @@ Task<> ApplyLoop::run() {
   if (!checkpoint) co_await restore();
   const LogIndex stored = checkpoint.value_or(0);  // the database has the entries up to here
   if (checkpoint && last_included() > 0) has_data_ = true;
+  if (stored > 0) has_own_entry_ = true;
   for (;;) {
     if (journal_) journal_->check_log();
     const LogIndex applied = state_.applied_index();
@@ -85,6 +86,16 @@ LogIndex ApplyLoop::last_included() const {
   return std::max(state_.applied_index(), journal_ ? journal_->stored_.index : 0);
 }
 
+// The members that have bootstrapped the cluster were added by no entry.
+bool ApplyLoop::adds_this_server(std::span<const Entry> entries) const {
+  const Membership& first = state_.configurations().at(state_.log().beginning().index);
+  if (first.version == 0 || first.cluster == 0) return true;
+  return std::ranges::any_of(entries, [&](const Entry& entry) {
+    return entry.kind == EntryKind::configuration &&
+           decode_membership(entry.data).value_or(Membership()).version >= first.version;
+  });
+}
+
 Task<> ApplyLoop::restore() {
   const Mutex::Guard turn = co_await changing_.lock();
   if (journal_) {
@@ -96,7 +107,7 @@ Task<> ApplyLoop::restore() {
   if (!snapshot) co_return;
   if (journal_) co_await journal_->clear();  // ends the transaction, before anybody reads
   state_.restored(snapshot->header.position, snapshot->bytes);
-  has_data_ = true;
+  has_data_ = has_own_entry_ = true;
   node_.applied.notify_all();
   const LogIndex index = state_.applied_index();
   watches_.restart({.begin = {.index = std::min(node_.applier.last_event(), index)}, .end = index});
@@ -152,6 +163,7 @@ Task<std::size_t> ApplyLoop::apply_next(std::span<const Entry> entries) {
   entries = entries.first(applied.size());
   const bool has_run = std::ranges::any_of(applied, &Applied::has_run);
   has_data_ = has_data_ || has_run;
+  has_own_entry_ = has_own_entry_ || adds_this_server(entries);
   const TimePoint applied_at = now();
   if (journal_) co_await journal_->commit(first, entries, applied);
   const TimePoint ended = journal_ ? now() : applied_at;

@@ -39,6 +39,10 @@ class ApplyLoop {
   // Returns    the last entry that the state machine includes. After a start, a database may be
   //            ahead of the applied index.
   [[nodiscard]] LogIndex last_included() const;
+  // Returns    whether the state has any data, and has got as far as the entry that added this
+  //            server. A snapshot or a checkpoint is taken to have both. (R19)
+  [[nodiscard]] bool is_filled() const { return has_data_ && has_own_entry_; }
+  [[nodiscard]] bool adds_this_server(std::span<const Entry> entries) const;
   [[nodiscard]] Task<> restore();
   [[nodiscard]] Task<> apply_committed();
   [[nodiscard]] Task<std::size_t> apply_next(std::span<const Entry> entries);
@@ -55,6 +59,7 @@ class ApplyLoop {
   TimePoint apply_waits_since_ = kNever;  // for `changing_`
   bool has_ended_ = false;                // perhaps in the middle of a change
   bool has_data_ = false;  // the state comes from a command, a snapshot or a database
+  bool has_own_entry_ = false;
 };
 
 }  // namespace coracle::raft

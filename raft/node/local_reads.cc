@@ -54,7 +54,7 @@ Task<Freshness> LocalReads::read(std::function<Task<>()> read, ReadBounds bounds
 // The only voter gets no replies to heartbeats, but its read barrier needs no message.
 bool LocalReads::needs_leader(const ReadBounds& bounds, const Freshness& state) const {
   const bool leads_alone = state_.role() == Role::leader && state_.configuration().majority() == 1;
-  return leads_alone || is_too_old(bounds, state) || (!state.age && !apply_loop_.has_data_);
+  return leads_alone || is_too_old(bounds, state) || (!state.age && !apply_loop_.is_filled());
 }
 
 Task<> LocalReads::catch_up(ReadBounds bounds, TimePoint arrived) {
@@ -96,8 +96,8 @@ Freshness LocalReads::check_state(const ReadBounds& bounds, TimePoint arrived) {
   const LogIndex known = std::max(committed_at_start_, age_.first_commit_heard());
   if (!has_answered_ && applied < known)
     refuse(fmt::format("is catching up after its start, at entry {} of {}", applied, known));
-  if (!state.age && !apply_loop_.has_data_)
-    refuse("has an empty state, which no leader has confirmed");
+  if (!state.age && !apply_loop_.is_filled())
+    refuse("has an empty or half-filled state, which no leader has confirmed");
   if (is_too_early(bounds, state)) {
     refuse(fmt::format("is at the position {}, before {}", state.position.to_string(),
                        bounds.min_position.to_string()));

@@ -86,7 +86,7 @@ Task<> MemberChanges::promote(ServerId id) {
     node_.demand_leadership(kPromote);
     Member member = member_for(kPromote, id);
     if (!member.is_read_replica()) co_return co_await await_caught_up(id, member.address, 0);
-    if (is_silent(id))
+    if (!state_.liveness().seems_alive(id, state_.liveness().quorum_timeout(), now()))
       throw Error(EAGAIN, kPromote, "(server " + std::to_string(id) + " does not answer)");
     if (state_.may_change_members()) {
       member.joins = true;

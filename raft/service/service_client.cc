@@ -39,6 +39,7 @@ class LocalQuery final : public raft::client_detail::Call {
     }
   }
   [[nodiscard]] bool is_read() const override { return true; }
+  [[nodiscard]] bool is_local_read() const override { return true; }
 
   Encoded reply;
   raft::Freshness freshness;

@@ -124,7 +124,8 @@ class Members(unittest.TestCase):
             self.await_log(4, "awaits_addition")
             self.assertIn("role=" + role + " health=empty",
                           self.command("members", "--health", on=[2]))
-            self.assertEqual(self.roles("replace", 4, on=[2])[3], role)
+            for _ in range(2 if role == "learner" else 1):  # as after an interruption
+                self.assertEqual(self.roles("replace", 4, on=[2])[3], role)
             self.assertEqual(self.roles("promote", 4, on=[2])[3], "voter")
         self.assertIn("states=same", self.command("verify", on=[2]))
         self.assertEqual(self.command("transfer", 3, on=[2]), "leader=3\n")
@@ -144,6 +145,21 @@ class Members(unittest.TestCase):
         self.command("members", "--timeout", "1s", on=[3], status=1)
         until(lambda: re.findall(r"health=(\w+)", self.command("members", "--health", on=[2, 3]))
               == ["silent", "silent", "up", "behind"], "another health")
+
+    def test_a_replica_survives_a_disaster(self):
+        self.command("set", "x", "1")
+        self.network.start(4, "--auto-join", "learner")
+        self.await_roles(4, "voter", "voter", "voter", "learner")
+        folder = self.network.folder
+        self.command("backup", folder / "backup", on=[4])
+        self.assertIn(f"add 4 10.0.0.4:{PORT} --learner", run(
+            CORACLE, "restore", folder / "trial", "--from", folder / "backup", "--id", 1))
+        self.network.kill_servers()
+        (folder / "4/data").rename(folder / "old")
+        run(CORACLE, "restore", folder / "4/data", "--from", folder / "old",
+            "--members", f"4=10.0.0.4:{PORT}")
+        self.network.start(4, listed=[4])
+        self.assertEqual(self.command("set", "x", "2", on=[4]), "x=2 (was 1)\n")
 
     def test_a_clients_certificate_replaces_nobody(self):
         self.lose_machine(3)

@@ -66,7 +66,8 @@ def python_of_the_page():
 
 class Tables(unittest.TestCase):
     def test_methods(self):
-        reserved = in_sources(r'(?:\badd\(|\.name = )"(\w+)"', "raft/client/client_service.cc")
+        reserved = in_sources(r'(?:\badd\(|\.name = )"(\w+)"', "raft/client/client_service.cc",
+                              "raft/client/operator_methods.cc")
         store = in_sources(r'\.handle\(\s*"(\w+)"', "apps/cli/map/*.cc")
         store += in_sources(r'\.name = "(\w+)"', "raft/service/server/run_server.cc")
         self.assertEqual(set(rows("method")), {f"coracle.{name}" for name in reserved} | set(store))

@@ -221,6 +221,10 @@ def use_replicas(earlier: str, program: str) -> None:
         expect("^1$", 4, "get", "x", "--max-age", "0")
         cluster.kill(3)
         shutil.rmtree(cluster.directory / "3")
+        elsewhere = f"127.0.0.1:{free_ports(1)[0]}"  # a copy of its flags, on another machine
+        cluster.start(3, program=program, flags=["--auto-join", "voter", "--listen", elsewhere])
+        expect(r"member=3 .*silent_for=([89]|\d\d)\d\d\dms", 1, "status")
+        cluster.kill(3)
         cluster.start(3, program=program, flags=["--auto-join", "voter"])
         expect("(.*role=voter\n){3}.*role=learner", 3, "members")
 

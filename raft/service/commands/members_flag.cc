@@ -69,4 +69,14 @@ net::HostPort host_port_of(const std::string& flag, const std::string& text) {
   return *place;
 }
 
+bool names_loopback(const net::HostPort& place) {
+  if (const auto address = net::Address::parse_host(place.host(), 0)) return address->is_loopback();
+  return place.host() == "localhost" || place.host().ends_with(".localhost");
+}
+
+bool names_wildcard(const net::HostPort& place) {
+  const std::optional<net::Address> address = net::Address::parse_host(place.host(), 0);
+  return address && address->bytes() == net::Address().bytes();
+}
+
 }  // namespace coracle::service_detail

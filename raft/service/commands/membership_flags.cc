@@ -15,20 +15,9 @@
 namespace coracle::service_detail {
 namespace {
 
-std::optional<net::Address> numeric_host_of(const std::string& address) {
-  const std::optional<net::HostPort> parsed = net::HostPort::parse(address);
-  if (parsed && parsed->host() == "localhost") return net::Address::loopback(parsed->port());
-  return net::Address::parse(address);
-}
-
-bool names_no_machine(const std::string& address) {
-  const std::optional<net::Address> host = numeric_host_of(address);
-  return host && host->bytes() == net::Address().bytes();
-}
-
 bool stays_on_machine(const std::string& address) {
-  const std::optional<net::Address> host = numeric_host_of(address);
-  return names_no_machine(address) || (host && host->is_loopback());
+  const std::optional<net::HostPort> place = net::HostPort::parse(address);
+  return place && (names_loopback(*place) || names_wildcard(*place));
 }
 
 // Returns    the status of the server with the id of the flags, if a listed server finds it.
@@ -73,6 +62,10 @@ std::string describe_member(const raft::MemberInfo& member) {
 
 Task<> show_members(const MemberFlags& flags) {
   raft::Client client = flags.client();
+  co_await show_members(client);
+}
+
+Task<> show_members(raft::Client& client) {
   const std::vector<raft::MemberInfo> members = co_await client.members();
   for (const raft::MemberInfo& member : members) {
     fmt::print("{}\n", describe_member(member));
@@ -119,7 +112,7 @@ Task<ServerStatus> meet_server(const MemberFlags& flags, const std::string& addr
   const std::uint64_t id = flags.id;
   constexpr Duration kPause = std::chrono::milliseconds(100);
   const net::HostPort server = host_port_of("address", address);
-  if (names_no_machine(address)) {
+  if (names_wildcard(server)) {
     fmt::print(stderr,
                "Warning: {} is an address to listen on, and leads each server to its own machine. "
                "Give the address at which the others reach server {}.\n",

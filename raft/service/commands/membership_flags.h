@@ -35,6 +35,7 @@ struct MemberFlags : raft::ServersFlags {
 [[nodiscard]] std::string describe_member(const raft::MemberInfo& member);
 // Prints the members, one a line.
 [[nodiscard]] Task<> show_members(const MemberFlags& flags);
+[[nodiscard]] Task<> show_members(raft::Client& client);
 
 // Warns of each of the members before this command that could bootstrap a second cluster by itself.
 //   Borrows    both until it returns.

@@ -26,7 +26,9 @@ void add_promote(Flags& program) {
   run_when_chosen(command, flags, promote_learner);
   command.explain(
       "It votes once it has caught up. The cluster needs a majority for that: without one, see\n"
-      "docs/operate/restore.md. The command may be repeated.");
+      "docs/operate/restore.md. The command may be repeated. If it fails after `members` shows "
+      "the\n"
+      "server as joining, the server still becomes a voter.");
 }
 
 }  // namespace coracle::service_detail

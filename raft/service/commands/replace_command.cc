@@ -44,10 +44,12 @@ Task<> replace_server(const MemberFlags& flags) {
   raft::Client client = flags.client();
   std::string address = flags.address;
   std::string role;
+  std::string recorded;
   const std::vector<raft::MemberInfo> members = co_await client.members();
   for (const raft::MemberInfo& member : members) {
     if (member.id != flags.id) continue;
     role = member.role;
+    recorded = member.address;
     if (address.empty()) address = member.address;
   }
   if (address.empty()) {
@@ -55,7 +57,7 @@ Task<> replace_server(const MemberFlags& flags) {
                     fmt::format("{} is not a member, so its address is needed", flags.id));
   }
   const ServerStatus status = co_await meet_server(flags, address);
-  if ((role == "voter" || role == "learner") && !is_new(status)) {
+  if ((role == "voter" || (role == "learner" && address != recorded)) && !is_new(status)) {
     throw Error(EEXIST, "replace",
                 fmt::format("server {} (the one at {} is a member already, and not new; nothing "
                             "has been changed)",
@@ -75,7 +77,7 @@ Task<> replace_server(const MemberFlags& flags) {
                address);
     throw;
   }
-  co_await show_members(flags);
+  co_await show_members(client);  // it knows the leader, also if the only listed server is gone
   co_await warn_of_lone_founders(flags, members);
 }
 

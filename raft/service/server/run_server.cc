@@ -16,6 +16,7 @@
 #include <coracle/raft/rpc_transport.h>
 #include <coracle/raft/service/call_guard.h>
 #include <coracle/raft/service/commands/commands.h>
+#include <coracle/raft/service/commands/members_flag.h>
 #include <coracle/raft/service/program_name.h>
 #include <coracle/raft/service/server/access_control.h>
 #include <coracle/raft/service/server/interfaces.h>
@@ -70,11 +71,6 @@ std::vector<net::Address> addresses_of_all_ports(const raft::ServerSetup& setup)
   return all;
 }
 
-bool names_loopback(const net::HostPort& place) {
-  if (const auto address = net::Address::parse_host(place.host(), 0)) return address->is_loopback();
-  return place.host() == "localhost" || place.host().ends_with(".localhost");
-}
-
 // Debian and Ubuntu map a machine's own name to 127.0.1.1. This and the next mistake are only
 // warnings, because a cluster on one machine works with them.
 void warn_of_loopback(const raft::ServerSetup& setup) {
@@ -89,8 +85,7 @@ void warn_of_loopback(const raft::ServerSetup& setup) {
 
 void warn_of_wildcards(const raft::ServerSetup& setup) {
   for (const auto& [id, place] : setup.members) {
-    const std::optional<net::Address> address = net::Address::parse_host(place.host(), 0);
-    if (!address || address->bytes() != net::Address().bytes()) continue;
+    if (!names_wildcard(place)) continue;
     log_warn(
         "node={} event=wildcard_member_address member={} address={} advice=\"whoever connects to "
         "this address reaches their own machine: it belongs in --listen, and --members needs an "

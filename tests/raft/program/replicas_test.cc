@@ -197,6 +197,36 @@ TEST_F(Replicas, RefuseAClientWhichThenAsksItsNextServer) {
   EXPECT_THROW(std::rethrow_exception(client_.failure()), ForeignPosition);
 }
 
+TEST_F(Replicas, NeverMakeAClientOfLocalReadsWaitForTheLeader) {
+  cut_off_replica();
+  const auto read = [](ServiceClient<Tally>& client) -> Task<> {
+    co_await client.call_local(Sum());
+    co_await sleep_for(1min);
+    co_await client.call_local(Sum());
+  };
+  calls_.clear();
+  EXPECT_EQ(with({4}, read), "");
+  EXPECT_EQ(calls_["coracle.members"], 0);
+}
+
+TEST_F(Replicas, ShowNoServerOfAnotherCluster) {
+  const ServerSetup setup{
+      .id = 5, .members = {{5, address(5)}}, .data = "/data", .encryption = &tls_};
+  hosts_[5]->start([this, setup] { return tally_.serve(setup); });
+  world_.run_for(1s);
+  const auto find = [](Client& client) {
+    return client.read<void>("coracle.find_server", "s5:7000");
+  };
+  EXPECT_SAYS(with({4}, find), "another cluster");
+}
+
+TEST_F(Replicas, AreNotPromotedJustAfterTheyHaveDied) {
+  hosts_[4]->crash();
+  world_.run_for(1s);
+  EXPECT_SAYS(with({1}, [](auto& client) { return client.promote_learner(4); }), "does not answer");
+  EXPECT_EQ(members(), "voter voter voter learner ");
+}
+
 // M16.
 TEST_F(Replicas, ForwardAnOperatorsCallsOnce) {
   reach_only_replica();
@@ -250,7 +280,6 @@ TEST_F(Replicas, AreReplacedAtAnotherAddressOnlyByAnOperatorAndOnceTheyAreSilent
   world_.run_for(1min);
   EXPECT_EQ(members(), "voter voter voter learner ");
   EXPECT_SAYS(logged_, "`replace 4 " + spare);
-  EXPECT_SAYS(with({1}, [](auto& client) { return client.promote_learner(4); }), "does not answer");
   for (int repeated = 0; repeated < 2; ++repeated) EXPECT_EQ(with({1}, replace), "");
   EXPECT_EQ(members(), "voter voter voter learner@elsewhere ");
 }
