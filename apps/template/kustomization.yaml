@@ -5,6 +5,7 @@ resources: [build/deploy/counter/kubernetes/counter.yaml]
 images:
   - {name: counter, newName: registry.example/counter, newTag: "1"}
 replicas:
+  # A new cluster with 1 waits for: kubectl exec counter-0 -- touch /data/alone
   - {name: counter, count: 3}
 patches:
   # Further flags of `counter serve`, one in each operation.

@@ -13,7 +13,7 @@ set(jobs_files ${CMAKE_CURRENT_BINARY_DIR}/deploy/jobs)
 add_test(NAME deploy:pods
   COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/pods_test.py $<TARGET_FILE:coracle>
     ${jobs_files})
-set_tests_properties(deploy:pods PROPERTIES TIMEOUT 600)
+set_tests_properties(deploy:pods PROPERTIES TIMEOUT 900)
 
 # The command that runs a share of the seeds.
 add_test(NAME deploy:seeds

@@ -43,6 +43,27 @@ class PodsTest(unittest.TestCase):
     def lose_volume(self, number):
         shutil.rmtree(self.pods.volume(number))
 
+    def touch(self, number, name):
+        os.makedirs(self.pods.volume(number), exist_ok=True)
+        with open(os.path.join(self.pods.volume(number), name), "w", encoding="ascii"):
+            pass
+
+    def pipe(self, *arguments, given=None):
+        return subprocess.run([PROGRAM, *arguments], input=given, stdout=subprocess.PIPE,
+                              env=self.pods.environment(0), check=True).stdout
+
+    def await_hint(self, times):
+        """Waits until the first pod has decided so often not to bootstrap alone."""
+        self.pods.await_true(lambda: self.pods.log(0).count("-- touch ") == times, "it waits")
+        self.assertFalse(self.pods.is_ready(0))
+
+    def begin_alone(self):
+        self.pods.start(0)
+        self.await_hint(1)
+        self.touch(0, "alone")
+        self.pods.await_true(lambda: "joins" in os.listdir(self.pods.volume(0)), "it has begun")
+        self.pods.coracle("set", "x", "1")
+
     def test_first_start_and_restarts(self):
         """No pod is ready before all have met. Later, each continues with its volume."""
         self.pods.start(0)
@@ -135,6 +156,74 @@ class PodsTest(unittest.TestCase):
         self.assertIn("--listen [::]:7101 --http [::]:7180", self.pods.log(0))
 
     def test_grows_from_one_pod(self):
+        """With the same manifest. An empty first pod then waits, even if all others are down."""
+        self.begin_alone()
+        self.assertEqual(self.pods.begin_to_stop(0).wait(pods.PATIENCE_SECONDS), 0)
+        self.assertEqual(self.pods.stop(0), 0)
+        self.found_cluster(0, 1, 2)
+        self.pods.await_true(lambda: self.pods.members() == [0, 1, 2], "all vote")
+        self.assertNotIn("could_bootstrap_alone", self.pods.log(0))
+        self.pods.await_ready(1, 2)
+        for number in range(3):
+            self.pods.kill(number)
+        self.lose_volume(0)
+        self.pods.start(0)
+        self.await_hint(2)
+        self.found_cluster(1, 2)
+        self.pods.await_ready(0)
+        self.assertEqual(self.pods.coracle("get", "x", "--servers", self.pods.address(0)), "1\n")
+
+    def test_alone_by_mistake(self):
+        """The file does nothing if the pod has data, or reaches a cluster."""
+        self.found_cluster(0, 1, 2)
+        self.pods.coracle("set", "x", "1")
+        for is_lost in (False, True):
+            self.pods.kill(0)
+            if is_lost:
+                self.lose_volume(0)
+            self.touch(0, "alone")
+            self.found_cluster(0)
+            self.assertEqual(self.pods.coracle("get", "x", "--servers", self.pods.address(0)),
+                             "1\n")
+
+    def test_backup_of_one_pod_is_restored(self):
+        self.begin_alone()
+        backup = self.pipe("backup", "-")
+        self.pods.stop(0)
+        self.lose_volume(0)
+        self.touch(0, "joins")
+        self.pipe("restore", os.path.join(self.pods.volume(0), "server"), "--from", "-",
+                  "--id", "1", "--members", f"1={self.pods.address(0)}", given=backup)
+        self.found_cluster(0)
+        self.found_cluster(1, 2)
+        self.assertEqual(self.pods.coracle("get", "x", "--servers", self.pods.address(2)), "1\n")
+
+    def test_read_replica(self):
+        """A pod that replaces a replica is one. It waits for no voter, and no voter for it."""
+        self.found_cluster(0, 1, 2)
+        members = f"1={self.pods.address(0)},4={self.pods.address(3)}"
+        self.pods.processes[3] = subprocess.Popen(
+            [PROGRAM, "serve", "--id", "4", "--members", members, "--auto-join", "learner",
+             "--data", self.pods.volume(3) + "-lost"],
+            env=self.pods.environment(3), stderr=subprocess.DEVNULL, start_new_session=True)
+        self.pods.await_true(lambda: "role=learner" in self.pods.coracle("members"), "it is added")
+        self.pods.kill(3)
+        self.assertEqual(self.pods.begin_to_stop(2).wait(pods.PATIENCE_SECONDS), 0)
+        self.found_cluster(3)
+        self.assertIn("role=learner", self.pods.coracle("members"))
+        self.pods.kill(0)
+        self.assertEqual(self.pods.begin_to_stop(3).wait(pods.PATIENCE_SECONDS), 0)
+
+    def test_list_of_one_is_given_up(self):
+        """Before the cluster grows, as "One replica" in docs/operate/deploy.md says."""
+        self.pods.start(0, CORACLE_SERVERS=self.pods.address(0))
+        self.pods.coracle("set", "x", "1")
+        self.touch(0, "joins")
+        self.assertEqual(self.pods.stop(0), 0)
+        self.found_cluster(0)
+        self.assertEqual(self.pods.coracle("get", "x"), "1\n")
+
+    def test_grows_from_a_list_of_one(self):
         """Once CORACLE_SERVERS names all pods, the first one cannot begin an empty cluster."""
         for number in range(3):
             self.pods.start(number, CORACLE_SERVERS=self.pods.address(0))
@@ -168,7 +257,7 @@ class PodsTest(unittest.TestCase):
         self.pods.stop(1)
         self.pods.start(1)
         self.pods.await_ready(1)
-        self.assertEqual(self.pods.log(1).count("asking the cluster to accept"), 1)
+        self.assertEqual(self.pods.log(1).count("event=asks_to_join"), 1)
 
     def test_majority_of_volumes_lost(self):
         """Pods with new volumes never form an empty cluster, although they are the majority."""
@@ -182,7 +271,7 @@ class PodsTest(unittest.TestCase):
         self.pods.await_true(lambda: "missing=1 " in self.pods.log(1), "1 has met 2", 1)
         self.pods.start(0)
         for number in (1, 2):
-            self.pods.await_true(lambda pod=number: "asking the cluster" in self.pods.log(pod),
+            self.pods.await_true(lambda pod=number: "asks_to_join" in self.pods.log(pod),
                                  f"{number} knows that there was a cluster", number)
         self.assertFalse(any(self.pods.is_ready(number) for number in range(3)))
 
@@ -200,19 +289,17 @@ class PodsTest(unittest.TestCase):
         """The steps of "Restore a backup" in docs/operate/deploy.md."""
         self.found_cluster(0, 1, 2)
         self.pods.coracle("set", "x", "1")
-        backup = os.path.join(self.pods.directory.name, "monday.snapshot")
-        self.pods.coracle("backup", backup, "--server", self.pods.address(0))
+        backup = self.pipe("backup", "-")
         self.pods.coracle("set", "x", "2")
         for number in range(3):
-            with open(os.path.join(self.pods.volume(number), "paused"), "w", encoding="ascii"):
-                pass
+            self.touch(number, "paused")
             self.pods.stop(number)
             self.pods.start(number)
         members = ",".join(f"{number + 1}={self.pods.address(number)}" for number in range(3))
         for number in range(3):
             shutil.rmtree(os.path.join(self.pods.volume(number), "server"))
-        self.pods.coracle("restore", os.path.join(self.pods.volume(0), "server"), "--from", backup,
-                          "--id", "1", "--members", members)
+        self.pipe("restore", os.path.join(self.pods.volume(0), "server"), "--from", "-",
+                  "--id", "1", "--members", members, given=backup)
         for number in range(3):
             os.remove(os.path.join(self.pods.volume(number), "paused"))
         self.pods.await_ready(0, 1, 2)
@@ -239,7 +326,7 @@ class PodsTest(unittest.TestCase):
             self.pods.start(number)
             self.pods.await_ready(number)
             self.pods.await_true(lambda pod=number: pod in self.pods.members(), "it votes", number)
-            self.assertIn("awaits_addition", self.pods.log(number))
+            self.assertIn("asks_to_join", self.pods.log(number))
         self.assertEqual(self.pods.members(), [0, 1, 2, 3, 4])
 
 

@@ -29,7 +29,7 @@ spec:
   ports:
     - {name: rpc, port: 7101}
 ---
-# Lets maintenance of the machines stop only one server at a time.
+# Lets maintenance of the machines stop only one server at a time. A cluster of one is down meanwhile.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -47,6 +47,7 @@ metadata:
   labels: {app.kubernetes.io/name: coracle}
 spec:
   serviceName: coracle
+  # A new cluster with 1 waits for: kubectl exec coracle-0 -- touch /data/alone
   replicas: 3
   selector:
     matchLabels: {app.kubernetes.io/name: coracle}
@@ -94,9 +95,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - {name: ADDRESS, value: "$(POD).coracle:7101"}
             - {name: VOLUME, value: /data}
-            # The servers of the first start. To grow the cluster, change only `replicas`. If you
-            # began with one, list three here once they are ready: else an empty volume makes the
-            # first pod bootstrap a second cluster.
+            # The servers of the first start. For more or fewer servers, change only `replicas`.
             - name: CORACLE_SERVERS
               value: coracle-0.coracle:7101,coracle-1.coracle:7101,coracle-2.coracle:7101
             - {name: CORACLE_TLS, value: /tls}
