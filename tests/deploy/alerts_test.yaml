@@ -356,3 +356,152 @@ tests:
         exp_samples:
           - {labels: '{alertname="CoracleReplicasDiffer"}', value: 1}
           - {labels: '{alertname="CoracleServiceThrows"}', value: 1}
+
+  - name: a read replica, and a voter of 0.4
+    interval: 1m
+    input_series:
+      - {series: 'up{job="coracle", instance="db1"}', values: "1x20"}
+      - {series: 'up{job="coracle", instance="db2"}', values: "1x20"}
+      - {series: 'up{job="coracle", instance="db3"}', values: "1x20"}
+      - {series: 'up{job="coracle", instance="db4"}', values: "1x20"}
+      - {series: 'coracle_raft_members{job="coracle", instance="db1"}', values: "4x20"}
+      - {series: 'coracle_raft_voters{job="coracle", instance="db1"}', values: "3x20"}
+      - {series: 'coracle_raft_members{job="coracle", instance="db4"}', values: "4x20"}
+      - {series: 'coracle_raft_voters{job="coracle", instance="db4"}', values: "3x20"}
+      - {series: 'coracle_raft_read_replicas{job="coracle", instance="db4"}', values: "1x20"}
+      - {series: 'coracle_raft_is_read_replica{job="coracle", instance="db4"}', values: "1x20"}
+    promql_expr_test:
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples: []
+
+  - name: a server that does not catch up, beside a read replica
+    interval: 1m
+    input_series:
+      - {series: 'up{job="coracle", instance="db1"}', values: "1x20"}
+      - {series: 'up{job="coracle", instance="db2"}', values: "1x20"}
+      - {series: 'up{job="coracle", instance="db3"}', values: "1x20"}
+      - {series: 'up{job="coracle", instance="db4"}', values: "1x20"}
+      - {series: 'up{job="coracle", instance="db5"}', values: "1x20"}
+      - {series: 'coracle_raft_members{job="coracle", instance="db1"}', values: "5x20"}
+      - {series: 'coracle_raft_voters{job="coracle", instance="db1"}', values: "3x20"}
+      - {series: 'coracle_raft_read_replicas{job="coracle", instance="db1"}', values: "1x20"}
+      - {series: 'coracle_raft_is_read_replica{job="coracle", instance="db1"}', values: "0x20"}
+    promql_expr_test:
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="CoracleServerDoesNotVote"}', value: 1}
+
+  - name: an empty server does not hide what servers of 0.4 know
+    interval: 1m
+    input_series:
+      - {series: 'up{job="coracle", instance="db1"}', values: "1x20"}
+      - {series: 'up{job="coracle", instance="db2"}', values: "1x20"}
+      - {series: 'up{job="coracle", instance="db3"}', values: "1x20"}
+      - {series: 'up{job="coracle", instance="db4"}', values: "1x20"}
+      - {series: 'coracle_raft_members{job="coracle", instance="db1"}', values: "4x20"}
+      - {series: 'coracle_raft_voters{job="coracle", instance="db1"}', values: "3x20"}
+      - {series: 'coracle_raft_members{job="coracle", instance="db4"}', values: "0x20"}
+      - {series: 'coracle_raft_voters{job="coracle", instance="db4"}', values: "0x20"}
+      - {series: 'coracle_raft_read_replicas{job="coracle", instance="db4"}', values: "0x20"}
+      - {series: 'coracle_raft_is_read_replica{job="coracle", instance="db4"}', values: "0x20"}
+    promql_expr_test:
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="CoracleServerDoesNotVote"}', value: 1}
+
+  - name: live read replicas do not hide a lost majority
+    interval: 1m
+    input_series:
+      - {series: 'up{job="coracle", instance="db1"}', values: "1x20"}
+      - {series: 'up{job="coracle", instance="db2"}', values: "0x20"}
+      - {series: 'up{job="coracle", instance="db3"}', values: "0x20"}
+      - {series: 'up{job="coracle", instance="db4"}', values: "1x20"}
+      - {series: 'up{job="coracle", instance="db5"}', values: "1x20"}
+      - {series: 'coracle_raft_members{job="coracle", instance="db1"}', values: "5x20"}
+      - {series: 'coracle_raft_voters{job="coracle", instance="db1"}', values: "3x20"}
+      - {series: 'coracle_raft_members{job="coracle", instance="db4"}', values: "5x20"}
+      - {series: 'coracle_raft_voters{job="coracle", instance="db4"}', values: "3x20"}
+      - {series: 'coracle_raft_read_replicas{job="coracle", instance="db4"}', values: "2x20"}
+      - {series: 'coracle_raft_is_read_replica{job="coracle", instance="db4"}', values: "1x20"}
+      - {series: 'coracle_raft_members{job="coracle", instance="db5"}', values: "5x20"}
+      - {series: 'coracle_raft_voters{job="coracle", instance="db5"}', values: "3x20"}
+      - {series: 'coracle_raft_read_replicas{job="coracle", instance="db5"}', values: "2x20"}
+      - {series: 'coracle_raft_is_read_replica{job="coracle", instance="db5"}', values: "1x20"}
+    promql_expr_test:
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="CoracleMajorityDown"}', value: 1}
+          - {labels: '{alertname="CoracleServerDown"}', value: 1}
+
+  - name: only the pod of a read replica is left
+    interval: 1m
+    input_series:
+      - {series: 'up{job="coracle", instance="db4"}', values: "1x20"}
+      - {series: 'coracle_raft_members{job="coracle", instance="db4"}', values: "4x20"}
+      - {series: 'coracle_raft_voters{job="coracle", instance="db4"}', values: "3x20"}
+      - {series: 'coracle_raft_read_replicas{job="coracle", instance="db4"}', values: "1x20"}
+      - {series: 'coracle_raft_is_read_replica{job="coracle", instance="db4"}', values: "1x20"}
+    promql_expr_test:
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="CoracleMajorityDown"}', value: 1}
+          - {labels: '{alertname="CoracleServerMissing"}', value: 1}
+
+  - name: a dead read replica does not feign a lost majority
+    interval: 1m
+    input_series:
+      - {series: 'up{job="coracle", instance="db1"}', values: "1x20"}
+      - {series: 'up{job="coracle", instance="db2"}', values: "1x20"}
+      - {series: 'up{job="coracle", instance="db3"}', values: "0x20"}
+      - {series: 'up{job="coracle", instance="db4"}', values: "0x20"}
+      - {series: 'coracle_raft_members{job="coracle", instance="db1"}', values: "4x20"}
+      - {series: 'coracle_raft_voters{job="coracle", instance="db1"}', values: "3x20"}
+      - {series: 'coracle_raft_read_replicas{job="coracle", instance="db1"}', values: "1x20"}
+      - {series: 'coracle_raft_is_read_replica{job="coracle", instance="db1"}', values: "0x20"}
+    promql_expr_test:
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="CoracleServerDown"}', value: 1}
+
+  - name: nor does it among servers of 0.4, whose metrics do not tell it from a new server
+    interval: 1m
+    input_series:
+      - {series: 'up{job="coracle", instance="db1"}', values: "1x20"}
+      - {series: 'up{job="coracle", instance="db2"}', values: "1x20"}
+      - {series: 'up{job="coracle", instance="db3"}', values: "0x20"}
+      - {series: 'up{job="coracle", instance="db4"}', values: "0x20"}
+      - {series: 'coracle_raft_members{job="coracle", instance="db1"}', values: "4x20"}
+      - {series: 'coracle_raft_voters{job="coracle", instance="db1"}', values: "3x20"}
+    promql_expr_test:
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="CoracleServerDown"}', value: 1}
+          - {labels: '{alertname="CoracleServerDoesNotVote"}', value: 1}
+
+  - name: a read replica of 0.4 looks like a voter, but the outage is noticed
+    interval: 1m
+    input_series:
+      - {series: 'up{job="coracle", instance="db1"}', values: "1x20"}
+      - {series: 'up{job="coracle", instance="db2"}', values: "0x20"}
+      - {series: 'up{job="coracle", instance="db3"}', values: "0x20"}
+      - {series: 'up{job="coracle", instance="db4"}', values: "1x20"}
+      - {series: 'coracle_raft_members{job="coracle", instance="db1"}', values: "4x20"}
+      - {series: 'coracle_raft_voters{job="coracle", instance="db1"}', values: "3x20"}
+      - {series: 'coracle_raft_read_replicas{job="coracle", instance="db1"}', values: "1x20"}
+      - {series: 'coracle_raft_is_read_replica{job="coracle", instance="db1"}', values: "0x20"}
+      - {series: 'coracle_raft_members{job="coracle", instance="db4"}', values: "4x20"}
+      - {series: 'coracle_raft_voters{job="coracle", instance="db4"}', values: "3x20"}
+      - {series: 'coracle_raft_role{job="coracle", instance="db1", role="leader"}', values: "0x20"}
+    promql_expr_test:
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="CoracleServerDown"}', value: 1}
+          - {labels: '{alertname="CoracleNoLeader"}', value: 1}

@@ -30,19 +30,27 @@ groups:
             CoracleNoServers. The alert ends when the cluster is back, or after a day.
 
       # Pods that have gone are no targets any more, but the others still count them as voters.
+      # A read replica that is down cannot say what it is, so the others tell how many targets do
+      # not vote. Each `or` supplies a value where servers are down, or run a version before 0.5.
       - alert: CoracleMajorityDown
         expr: >-
-          sum by (job) (up{job=~"coracle.*"}) <= count by (job) (up{job=~"coracle.*"}) / 2
-          or sum by (job) (up{job=~"coracle.*"}) <= max by (job) (coracle_raft_voters) / 2
+          sum by (job) (
+            0 * up{job=~"coracle.*"} and on (job, instance) coracle_raft_is_read_replica == 1
+            or up{job=~"coracle.*"})
+          <= (
+            max by (job) (coracle_raft_voters) > count by (job) (up)
+              - max by (job) (coracle_raft_members - coracle_raft_voters)
+            or count by (job) (up) - max by (job) (coracle_raft_members - coracle_raft_voters)
+            or count by (job) (up)) / 2
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }}: only {{ $value }} servers run, which is not a majority"
+          summary: "{{ $labels.job }}: only {{ $value }} voters run, which is not a majority"
           description: >-
-            The cluster answers no reads and no writes. Nothing that was acknowledged is lost while
-            the disks are intact. Start the missing servers; their logs say why they ended. If most
-            disks are lost, see docs/operate/restore.md, and start no server with an empty directory
-            before.
+            The cluster answers no writes, and only local reads. Read replicas do not count. Nothing
+            that was acknowledged is lost while the disks are intact. Start the missing voters;
+            their logs say why they ended. If most disks are lost, see docs/operate/restore.md, and
+            start no server with an empty directory before.
 
       - alert: CoracleNoLeader
         expr: max by (job) (coracle_raft_role{role="leader"}) == 0
@@ -51,9 +59,10 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: no server leads"
           description: >-
-            Servers run, but cannot elect a leader, so writes and reads wait. An election usually
-            takes less than a second. Can the servers reach each other? Their logs name peers that
-            are `unreachable`. Do all have valid certificates, and the same --members? A new cluster
+            Servers run, but cannot elect a leader, so writes and linearizable reads wait. An
+            election usually takes less than a second. Does a majority of the voters run (`coracle
+            members --health`)? Can they reach each other? Their logs name peers that are
+            `unreachable`. Do all have valid certificates, and the same --members? A new cluster
             waits until all its servers have started (`awaits_members`).
 
       - alert: CoracleSafetyViolated
@@ -88,7 +97,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no disk space for new commands"
           description: >-
-            If this server leads, or a majority has the same problem, all writes fail with
+            If this server leads, or most voters have the same problem, all writes fail with
             `disk_full`. Free some space, or enlarge the file system: the server notices by itself.
             If only the leader is affected, let another server lead: `coracle transfer`.
 
@@ -112,7 +121,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer"
           description: >-
-            The others continue, but a cluster of three does not survive another failure. Does the
+            If it is one of three voters, the cluster does not survive another failure. If it is a
+            read replica, its clients are affected, and no upgrade is finalized. Does the
             process run? If it ended with status 78, its last log line says what to do, and a
             restart does not help. If it runs, can Prometheus reach its --http address?
 
@@ -134,8 +144,9 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not hear from the leader"
           description: >-
-            The others have a leader. This server answers no reads, and does not count if another
-            one fails. Compare its log with the leader's: one of the two calls the other
+            The others have a leader. This server answers only local reads, from data that grows
+            stale. If it is a voter, it does not count when another voter fails.
+            Compare its log with the leader's: one of the two calls the other
             `unreachable`, or gives the reason why it refuses it. If it has `awaits_addition` or
             `not_a_member`, add it: `coracle add` or `coracle replace`.
 
@@ -152,15 +163,19 @@ groups:
             new disk, that is normal for a while. If it does not catch up, compare its disk, its
             network and its CPU with those of the others.
 
+      # Servers before 0.5 do not count read replicas, so they are asked only if no other member is.
       - alert: CoracleServerDoesNotVote
-        expr: max by (job) (coracle_raft_members) != max by (job) (coracle_raft_voters)
+        expr: >-
+          (max by (job) ((coracle_raft_members > 0) - coracle_raft_voters - coracle_raft_read_replicas)
+          or max by (job) (coracle_raft_members - coracle_raft_voters)) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }} has members that do not vote yet"
           description: >-
             A server that was added or replaced votes as soon as it has caught up. `coracle members`
-            shows which one has not. Does it run? See its log, and CoracleServerLags.
+            shows which one has not. Does it run? See its log, and CoracleServerLags. A read
+            replica (`role=learner`) causes this alert only if no member runs 0.5 or later.
 
       # A leader with an earlier program does not have coracle_raft_release_waits_for, but any newer
       # server notices that it knows more than the cluster.
@@ -200,9 +215,9 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: each sync takes {{ $value | humanizeDuration }}"
           description: >-
-            Each write waits for a sync on a majority, and a leader whose disk stores nothing for
-            0.3 s gives up. Use an SSD of its own for the data, and look for other programs that
-            write to it.
+            Each write waits for a sync on a majority of the voters, and a leader whose disk stores
+            nothing for 0.3 s gives up. A read replica only falls behind. Use an SSD of its own for
+            the data, and look for other programs that write to it.
 
       - alert: CoracleBusyLoop
         expr: >-
