@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 
+import { isTorn } from '../../raft/service/page/logs.js';
 import { Cluster, newestFirst } from '../../raft/service/page/model.js';
 
 function clusterOf(...records) {
@@ -18,6 +19,22 @@ test('later records of a server only have what has changed', () => {
   assert.equal(cluster.servers.get(2).role, 'follower');
   assert.equal(cluster.servers.get(2).term, 4);
   assert.equal(cluster.servers.get(2).commit, 5);
+});
+
+test('a read replica counts in no majority and in no election, until it is promoted', () => {
+  const cluster = clusterOf({ is: 'start', live: true },
+    server(1, 1, { role: 'leader', voters: [1, 2, 3], read_replicas: [4], last: 5, commit: 5 }), server(1, 2), server(1, 3),
+    server(500, 4, { leader: 1, timeout: 200, deadline: 200, last: 5 }), { is: 'gap', t: 500, leader: 1, elapsed: 1 });
+  assert.equal(cluster.missedSince(), Infinity);
+  assert.equal(cluster.gaps.servers, 3);
+  assert.equal(isTorn(cluster), true);
+  cluster.apply(server(501, 1, { voters: [1, 2, 3, 4], read_replicas: [] }));
+  assert.equal(cluster.missedSince(), 100);
+});
+
+test('a server that has never answered says nothing about roles', () => {
+  const cluster = clusterOf(server(1, 1, { state: 'down' }), server(1, 2, { voters: [1], read_replicas: [2] }));
+  assert.equal(cluster.isReplica({ id: 2 }), true);
 });
 
 test('the leader is the one with the latest term', () => {

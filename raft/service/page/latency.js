@@ -61,13 +61,13 @@ export class Latency {
   }
 
   draw(cluster) {
-    const seen = [cluster.gaps, cluster.commits, cluster.timing, cluster.members().length];
+    const seen = [cluster.gaps, cluster.commits, cluster.timing, cluster.voters().length];
     if (this.seen?.every((value, i) => value === seen[i])) return;
     this.seen = seen;
     this.drawLast(cluster);
     const groups = GROUPS.map((group) => ({ ...group, times: timesOf(cluster, group) }));
     const paper = paperFigures(rangeOf(cluster.timing));
-    const model = expectedMean(cluster.timing, cluster.members().length);
+    const model = expectedMean(cluster.timing, cluster.voters().length);
     this.drawTable(groups, paper, model, rangeOf(cluster.timing));
     this.redraw = () => this.drawDistribution(groups, paper, model, cluster.gaps);
     this.redraw();

@@ -24,7 +24,7 @@ export function isTorn(cluster) {
   if (!leader || !(cluster.about.live || cluster.about.sampled)) return false;
   const members = cluster.members();
   const commit = Math.max(...members.map((server) => server.commit));
-  return 2 * members.filter(({ last, durable }) => (durable ?? last) >= commit).length <= leader.voters.length ||
+  return 2 * cluster.voters().filter(({ last, durable }) => (durable ?? last) >= commit).length <= leader.voters.length ||
     members.some(({ last, log }) => last > leader.last && log.at(-1)?.[1] === leader.term);
 }
 

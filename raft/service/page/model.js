@@ -32,7 +32,7 @@ function forgetOldest(items) {
 }
 
 const PICTURE = { state: 'up', role: 'follower', term: 0, vote: 0, leader: 0, commit: 0, applied: 0,
-  first: 1, last: 0, snapshot: 0, log: [], timeout: 0, deadline: 0, voters: [],
+  first: 1, last: 0, snapshot: 0, log: [], timeout: 0, deadline: 0, voters: [], read_replicas: [],
   release: 0, knows: 0, accepts: 0, waits_for: [], commands: [], holds: '' };
 
 // A live server is asked several times per second: in between, we do not know whether a heartbeat
@@ -96,7 +96,7 @@ export class Cluster {
   missedSince() {
     let since = Infinity;
     for (const server of this.servers.values()) {
-      since = Math.min(since, missesLeaderSince(server, this));
+      if (!this.isReplica(server)) since = Math.min(since, missesLeaderSince(server, this));
     }
     return since;
   }
@@ -108,6 +108,21 @@ export class Cluster {
   members() {
     return [...this.servers.values()].filter((server) => server.state !== 'removed')
       .sort((a, b) => a.id - b.id);
+  }
+
+  // The server that knows the roles best. One that is down may never have told its own.
+  informed() {
+    const members = this.members().filter(({ voters }) => voters.length > 0);
+    return this.leader() ?? members.reduce((a, b) => (b.commit > a.commit ? b : a), members[0]);
+  }
+
+  voters() {
+    const ids = this.informed()?.voters ?? [];
+    return this.members().filter(({ id }) => ids.length === 0 || ids.includes(id));
+  }
+
+  isReplica({ id }) {
+    return this.informed()?.read_replicas.includes(id) ?? false;
   }
 
   // `open`, `slow` or `cut`, in this direction.
@@ -150,7 +165,7 @@ export class Cluster {
   }
 
   addGap(record) {
-    const servers = this.members().length;
+    const servers = this.voters().length;
     this.gaps = added({ ...record, servers }, this.gaps);
     forgetOldest(this.gaps);
     const news = this.about.remembered ? 'The cluster has a leader' : `All follow ${nameOf(this, record.leader)}`;

@@ -4,12 +4,6 @@ import { fullName, list, nameOf, namesOf, shortName } from './words.js';
 
 const NUMBERS = ['no', 'one', 'two', 'three', 'four', 'five'];
 
-function votersOf(cluster) {
-  const members = cluster.members();
-  const informed = cluster.leader() ?? members.reduce((a, b) => (b.commit > a.commit ? b : a), members[0]);
-  return informed?.voters.length ? members.filter(({ id }) => informed.voters.includes(id)) : members;
-}
-
 const isCut = (cluster, a, b) => cluster.link(a.id, b.id).state === 'cut' || cluster.link(b.id, a.id).state === 'cut';
 
 // The command of the demo that lets a server take part again.
@@ -33,7 +27,7 @@ function adviceFor(cluster, voters, majority) {
 
 // Returns a sentence, and whether it stays true until somebody acts; nothing while a leader can commit.
 export function whyNoLeader(cluster) {
-  const voters = votersOf(cluster);
+  const voters = cluster.voters();
   const leader = cluster.leader();
   const majority = Math.floor(voters.length / 2) + 1;
   const reached = voters.filter((server) => leader && !cureFor(server) && !isCut(cluster, leader, server));
@@ -50,7 +44,8 @@ export function whyNoLeader(cluster) {
   const knowsLinks = !cluster.about.live || cluster.about.controls;
   const cure = adviceFor(cluster, voters, majority);
   const advice = cure && !knowsLinks && missing.length > 0 ? `find out why there is no answer from ${namesOf(cluster, missing)}` : cure;
-  const needs = majority === 1 ? 'a server' : `${NUMBERS[majority] ?? majority} connected servers`;
+  const noun = cluster.members().some((server) => cluster.isReplica(server)) ? 'voter' : 'server';
+  const needs = majority === 1 ? `a ${noun}` : `${NUMBERS[majority] ?? majority} connected ${noun}s`;
   if (advice) return { text: `${leader ? 'A commit' : 'A leader'} needs ${needs}: ${advice}.`, lasts: true };
   if (leader) return { text: `${fullName(leader)} reaches no majority, so it cannot commit.` };
   const isFast = (a, b) => !cureFor(a) && !cureFor(b) && !isCut(cluster, a, b) && !(2 * cluster.link(a.id, b.id).delay >= cluster.timing.shortest);

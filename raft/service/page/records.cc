@@ -31,6 +31,7 @@ std::vector<Json::Field> changes(const ServerPicture* before, const ServerPictur
   compare("timeout", &ServerPicture::timeout);
   compare("deadline", &ServerPicture::deadline);
   compare("voters", &ServerPicture::voters);
+  compare("read_replicas", &ServerPicture::read_replicas);
   compare("release", &ServerPicture::release);
   compare("knows", &ServerPicture::knows);
   compare("accepts", &ServerPicture::accepts);

@@ -51,6 +51,7 @@ struct ServerPicture {
   raft::LogIndex durable = 0;
   std::vector<std::string> commands{};
   std::string holds{};
+  std::vector<raft::ServerId> read_replicas{};
 
   // Copies what a server says about itself: a raft::Status, or a ServerStatus (apps/cli).
   void take(const auto& status) {

@@ -14,6 +14,7 @@ export function roleOf(cluster, server) {
 
 function voteOf(cluster, server, separator) {
   if (server.state === 'unknown') return '';
+  if (cluster.isReplica(server)) return 'read replica';
   const vote = cluster.servers.get(server.vote);
   if (!vote || !separator) return `term ${server.term}`;
   return `term ${server.term}${separator}voted ${shortName(vote)}`;
@@ -169,7 +170,7 @@ export class Ring {
   // While heartbeats arrive they restart the timeout over and over: then the arc is full, and calm.
   drawArc(cluster, server, time) {
     const arc = this.arcs.get(server.id);
-    const counts = server.state === 'up' && server.role !== 'leader' && server.timeout > 0;
+    const counts = server.state === 'up' && server.role !== 'leader' && server.timeout > 0 && !cluster.isReplica(server);
     set(arc, 'class', counts ? 'arc' : 'arc none');
     if (!counts) return false;
     const left = Math.max(0, server.deadline - time);

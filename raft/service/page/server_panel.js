@@ -10,6 +10,7 @@ function actionsFor(cluster, server) {
   const leads = server.role === 'leader';
   const transfer = leads ? 'Hand over' : 'Make it lead';
   const actions = { kill: leads ? 'Kill the leader' : 'Kill', pause: 'Pause', stop: 'Stop', transfer, remove: 'Remove' };
+  if (cluster.isReplica(server)) delete actions.transfer;
   const isSlow = cluster.members().some(({ id }) => stateOfLink(cluster, server.id, id) === 'slow');
   if (cluster.members().length > 1) actions[isSlow ? 'heal-all' : 'slow-all'] = isSlow ? 'Fast network' : 'Slow network';
   const stalls = server.stalls ?? [];
@@ -23,6 +24,7 @@ function describe(cluster, server) {
   const vote = cluster.servers.get(server.vote);
   const voted = !server.vote ? 'Has not voted'
     : server.vote === server.id ? 'Voted for itself' : `Voted for ${vote ? shortName(vote) : server.vote}`;
+  const votes = cluster.isReplica(server) ? 'A read replica: it counts in no majority' : `${voted} in term ${server.term}`;
   const log = server.last ? `Its log ends with entry ${count(server.last)}` : 'Its log is empty';
   const committed = !server.commit ? ''
     : server.commit === server.last ? ', which is committed' : `; ${count(server.commit)} is committed`;
@@ -31,7 +33,7 @@ function describe(cluster, server) {
   const stalls = (server.state === 'up' ? server.stalls ?? [] : [])
     .map((part) => ` Its ${part === 'apply' ? 'apply()' : 'disk'} is stalled.`).join('');
   const holds = server.state !== 'down' && server.holds.length > 16 ? ` Its state: ${server.holds}` : '';  // too long for its log's row
-  return `${voted} in term ${server.term}. ${log}${committed}.${snapshot}${knows}${stalls}${holds}`;
+  return `${votes}. ${log}${committed}.${snapshot}${knows}${stalls}${holds}`;
 }
 
 // `open`, or what is wrong with it in at least one direction.

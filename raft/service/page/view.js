@@ -72,14 +72,16 @@ export class View {
   }
 
   drawHeader(cluster, leader) {
-    const members = cluster.members();
-    const up = members.filter((server) => server.state === 'up').length;
+    const replicas = cluster.members().filter((server) => cluster.isReplica(server));
+    const upOf = (some, noun) => `${some.filter((server) => server.state === 'up').length} of ${plural(some.length, noun)} up`;
+    const up = replicas.length === 0 ? upOf(cluster.members(), 'server')
+      : `${upOf(cluster.voters(), 'voter')} · ${upOf(replicas, 'read replica')}`;
     const state = leader ? `${fullName(leader)} leads term ${leader.term}` : 'No leader';
     const title = cluster.about.title ?? 'Coracle';
     const tab = cluster.about.live ? `${state} · ${title}` : title;
     if (document.title !== tab) document.title = tab;
     setText(byId('title'), title);
-    setText(byId('summary'), `${state} · ${up} of ${plural(members.length, 'server')} up`);
+    setText(byId('summary'), `${state} · ${up}`);
     set(byId('summary'), 'class', leader ? 'led' : '');
     const { shortest, longest, heartbeat } = cluster.timing;
     const held = whyNotNext(cluster);

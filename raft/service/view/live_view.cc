@@ -30,12 +30,13 @@ constexpr Duration kTreeTimeout = std::chrono::seconds(2);
 // How many microseconds the clocks of two machines may drift apart between two answers.
 constexpr std::int64_t kDriftMax = 50;
 
-std::vector<ServerId> voters_of(const std::vector<raft::MemberInfo>& members) {
-  std::vector<ServerId> voters;
+std::vector<ServerId> ids_with_role(const std::vector<raft::MemberInfo>& members,
+                                    std::string_view role) {
+  std::vector<ServerId> ids;
   for (const raft::MemberInfo& member : members) {
-    if (member.role == "voter") voters.push_back(member.id);
+    if (member.role == role) ids.push_back(member.id);
   }
-  return voters;
+  return ids;
 }
 
 }  // namespace
@@ -175,7 +176,8 @@ void LiveView::take(Server& server, const Observation& seen) {
   picture.timeout = in_milliseconds(seen.timeout);
   const bool may_stand = status.role != "leader" && seen.timeout > Duration::zero();
   picture.deadline = may_stand ? at + in_milliseconds(seen.until_election) : 0;
-  picture.voters = voters_of(seen.members);
+  picture.voters = ids_with_role(seen.members, "voter");
+  picture.read_replicas = ids_with_role(seen.members, "learner");
   picture.accepts = seen.accepts.number;
   picture.stalls = seen.stalls;
   picture.durable = seen.durable.value_or(picture.commit);
@@ -187,7 +189,7 @@ void LiveView::take(Server& server, const Observation& seen) {
 
 // Only the leader's word counts: others may not have heard of the latest change.
 void LiveView::take_members(const std::vector<raft::MemberInfo>& members) {
-  open_gap_.set_voters(voters_of(members));
+  open_gap_.set_voters(ids_with_role(members, "voter"));
   for (const auto& [id, server] : servers_) {
     const bool is_member = std::ranges::count(members, id, &raft::MemberInfo::id) > 0;
     if (!std::exchange(server->is_member, is_member) || is_member) continue;

@@ -8,14 +8,14 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 
 import { coracle } from './demo.mjs';
-import { see, seeLeader, visit } from './visit.mjs';
+import { choose, see, seeLeader, visit } from './visit.mjs';
 
 // Three servers. Each has its own loopback address, so that the ports are free.
 // `more(id)` returns further flags of a server.
 function startServers(folder, more = () => []) {
   const address = (id) => `127.${100 + (process.pid >> 8) % 90}.${process.pid % 256}.${id}`;
-  const members = [1, 2, 3].map((id) => `${id}=${address(id)}:7101`).join();
-  const start = (id) => spawn(process.env.CORACLE, ['serve', '--id', id, '--members', members, '--data',
+  const members = (own) => [...new Set([1, 2, 3, own])].map((id) => `${id}=${address(id)}:7101`).join();
+  const start = (id) => spawn(process.env.CORACLE, ['serve', '--id', id, '--members', members(id), '--data',
     join(folder, String(id)), '--http', `${address(id)}:8080`, '--log', 'warn', ...more(id)], { stdio: 'inherit' });
   const servers = [1, 2, 3].map(start);
   return { servers, start, links: [1, 2, 3].map((id) => `http://${address(id)}:8080/`) };
@@ -66,6 +66,32 @@ test('the page says whom the next release waits for', async () => {
       await see(page, '#release[hidden]');
       await see(page, '#caption, #timeline li[data-about=members]',
         'From the next entry on, server 1 works by the rules of release 4.');
+    });
+  } finally {
+    await Promise.all(servers.map(end));
+    rmSync(folder, { recursive: true });
+  }
+});
+
+test('the page counts a read replica apart, dead or alive', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'coracle-page-'));
+  const { servers, start, links } = startServers(folder, (id) => (id === 4 ? ['--auto-join', 'learner'] : []));
+  servers.push(start(4));
+  try {
+    await untilServed(links[0]);
+    await visit(links[0], async (page) => {
+      await see(page, '#summary', '3 of 3 voters up · 1 of 1 read replica up');
+      await choose(page, 4);
+      await see(page, '#server p', 'A read replica: it counts in no majority.');
+      await end(servers[3]);
+      await see(page, '#summary', '3 of 3 voters up · 0 of 1 read replica up');
+      await see(page, '.server[data-server="4"][data-state=down]', 'read replica');
+
+      servers[3] = start(4);
+      await Promise.all([servers[1], servers[2]].map(end));
+      await see(page, '#summary', 'No leader · 1 of 3 voters up · 1 of 1 read replica up');
+      await see(page, '#reason', 'needs two connected voters');
+      await page.waitForFunction(() => document.querySelectorAll('.arc:not(.none)').length === 1);
     });
   } finally {
     await Promise.all(servers.map(end));
