@@ -49,6 +49,13 @@ Task<> ask_to_join(Client& cluster, const Applicant& applicant) {
   const std::vector<MemberInfo> members = co_await cluster.members();
   const auto former = std::ranges::find(members, self, &MemberInfo::id);
   if (former == members.end()) {
+    // That member would stay, and count as a voter that is down.
+    if (const auto other = std::ranges::find(members, address, &MemberInfo::address);
+        other != members.end()) {
+      throw Error(EADDRINUSE, "join",
+                  fmt::format("(server {} is a member at {}: take its id, or remove it)", other->id,
+                              address));
+    }
     if (role == JoinAs::learner) co_return co_await cluster.add_learner(self, address);
     co_return co_await cluster.add_server(self, address);
   }

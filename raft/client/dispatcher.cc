@@ -16,6 +16,8 @@ using namespace std::chrono_literals;
 constexpr Duration kLearnEvery = 5s;
 constexpr Duration kLearnWithin = 100ms;
 
+bool is_no_member(const KnownServer& server) { return server.cluster && server.cluster->id == 0; }
+
 }  // namespace
 
 Task<> Dispatcher::persist(Operation& operation, Call& call) {
@@ -44,6 +46,8 @@ Task<bool> Dispatcher::attempt(Operation& operation, KnownServer& server, Call& 
   } catch (const net::RpcError& refusal) {
     server.heard_at = now();
     operation.silent_in_a_row = 0;
+    // Behind a load balancer, the next connection may lead to a member.
+    if (is_no_member(server) && server.client == client) server.client.reset();
     refused(operation, server, call, refusal.fault());
   } catch (const Error& error) {
     if (error.code() == std::errc::message_size) {  // nothing was sent, and never will be
@@ -162,6 +166,8 @@ void Dispatcher::refused(Operation& operation, KnownServer& server, const Call& 
   std::string answer = server.address.to_string() + " says " + fault.code;
   if (!fault.text.empty()) {
     answer += ": " + fault.text;
+  } else if (fault.code == kNotLeader && is_no_member(server)) {
+    answer += " (it knows of no leader, and does not belong to a cluster yet: see its status)";
   } else if (fault.code == kNotLeader) {
     answer +=
         " (it knows of no leader: does a majority run? Start the servers; if they are lost for "

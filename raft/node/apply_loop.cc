@@ -36,8 +36,10 @@ Task<> ApplyLoop::run() {
   if (journal_) checkpoint = co_await journal_->load();
   if (!checkpoint) co_await restore();
   const LogIndex stored = checkpoint.value_or(0);  // the database has the entries up to here
-  if (checkpoint && last_included() > 0) has_data_ = true;
-  if (stored > 0) has_own_entry_ = true;
+  if (checkpoint && last_included() > 0) {
+    has_data_ = true;
+    has_own_entry_ = stored > 0 || adds_this_server({});
+  }
   for (;;) {
     if (journal_) journal_->check_log();
     const LogIndex applied = state_.applied_index();
@@ -86,10 +88,17 @@ LogIndex ApplyLoop::last_included() const {
   return std::max(state_.applied_index(), journal_ ? journal_->stored_.index : 0);
 }
 
+// In an idle cluster that entry is the last one, which a restarted server cannot apply by itself.
+bool ApplyLoop::is_filled() const {
+  const bool is_next = state_.configurations().latest_index() == state_.applied_index() + 1;
+  return has_data_ && (has_own_entry_ || is_next);
+}
+
 // The members that have bootstrapped the cluster were added by no entry.
 bool ApplyLoop::adds_this_server(std::span<const Entry> entries) const {
+  if (!state_.has_configuration()) return true;  // its data was restored
   const Membership& first = state_.configurations().at(state_.log().beginning().index);
-  if (first.version == 0 || first.cluster == 0) return true;
+  if (first.version == 0) return true;
   return std::ranges::any_of(entries, [&](const Entry& entry) {
     return entry.kind == EntryKind::configuration &&
            decode_membership(entry.data).value_or(Membership()).version >= first.version;

@@ -41,7 +41,7 @@ class ApplyLoop {
   [[nodiscard]] LogIndex last_included() const;
   // Returns    whether the state has any data, and has got as far as the entry that added this
   //            server. A snapshot or a checkpoint is taken to have both. (R19)
-  [[nodiscard]] bool is_filled() const { return has_data_ && has_own_entry_; }
+  [[nodiscard]] bool is_filled() const;
   [[nodiscard]] bool adds_this_server(std::span<const Entry> entries) const;
   [[nodiscard]] Task<> restore();
   [[nodiscard]] Task<> apply_committed();

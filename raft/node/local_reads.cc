@@ -29,7 +29,7 @@ LocalReadRefused::LocalReadRefused(std::string_view why)
     : Error(EAGAIN, "read locally", "(" + std::string(why) + ")") {}
 
 ForeignPosition::ForeignPosition(const WatchPosition& position)
-    : Error(ERANGE, "read locally",
+    : Error(EINVAL, "read locally",
             "(the position " + position.to_string() +
                 " is from another cluster, or from before a restore)") {}
 

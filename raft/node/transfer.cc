@@ -70,6 +70,8 @@ Task<std::vector<ServerId>> HandOver::await_successors(ServerId to) {
 }
 
 std::string HandOver::explain_failure(ServerId to) const {
+  if (state_.voting_peers().empty())
+    return "no other server could take over: there is no other voter.";
   for (const ServerId id : state_.succession().successors(now())) {
     const LogIndex missing = state_.log().last().index - state_.progress(id).matched();
     if ((to != kNobody && id != to) || missing == 0 ||

@@ -40,6 +40,9 @@ ServerPicture picture_of(const raft::sim::RaftCluster& cluster, ServerId id) {
   picture.take(cluster.node(id).status());
   picture.accepts = state.accepts().number;
   if (state.is_voter()) picture.voters.push_back(id);
+  for (const raft::Member& member : state.members().members) {
+    if (member.is_read_replica()) picture.read_replicas.push_back(member.id);
+  }
   std::ranges::sort(picture.voters);
   const TimePoint deadline = host.clock().world_time_of(state.timer().deadline());
   if (state.role() != raft::Role::leader && deadline != kNever) {

@@ -70,6 +70,7 @@ std::optional<std::string> bearer_token_in(const net::HttpRequest& request) {
 
 // Any message may contain the token, for example within the URL of another server.
 std::string cause_without_token(const std::exception& thrown) {
+  if (dynamic_cast<const raft::LocalReadRefused*>(&thrown) != nullptr) return thrown.what();
   const auto* const error = dynamic_cast<const Error*>(&thrown);
   return error == nullptr
              ? "the function of accept_tokens() has thrown"

@@ -73,7 +73,7 @@ class Replicas : public testing::Test {
   void start(ServerId id, ServerId machine, std::optional<JoinAs> role) {
     ServerSetup setup{.id = id,
                       .api = net::sim::Network::address_of(*hosts_[machine], 8000),
-                      .data = "/data",
+                      .data = id == 7 ? "/new" : "/data",
                       .encryption = &tls_,
                       .auto_join = role};
     setup.members.emplace(id, address(machine));
@@ -282,6 +282,32 @@ TEST_F(Replicas, AreReplacedAtAnotherAddressOnlyByAnOperatorAndOnceTheyAreSilent
   EXPECT_SAYS(logged_, "`replace 4 " + spare);
   for (int repeated = 0; repeated < 2; ++repeated) EXPECT_EQ(with({1}, replace), "");
   EXPECT_EQ(members(), "voter voter voter learner@elsewhere ");
+}
+
+TEST_F(Replicas, KeepTheirAddressFromAServerWithAnotherId) {
+  hosts_[4]->crash();
+  start(7, 4, JoinAs::voter);
+  world_.run_for(20s);
+  EXPECT_EQ(members(), "voter voter voter learner ");
+  EXPECT_SAYS(logged_, "take its id, or remove it");
+}
+
+// As a load balancer does, machine 5 leads to an empty server first, and then to a member.
+TEST_F(Replicas, DoNotHoldAClientWhileTheyAreNoMembers) {
+  net::RpcServer empty;
+  empty.handle_reserved({.name = "cluster"}, [](bool) { return ClusterInfo(); });
+  empty.handle("ask", [] { throw net::RpcError(kNotLeader, ""); });
+  net::RpcServer member;
+  member.handle("ask", [] {});
+  hosts_[5]->start([&]() -> Task<> {
+    auto listener = net::TcpListener::listen(net::sim::Network::address_of(*hosts_[5], 7000));
+    for (net::RpcServer* server : {&empty, &member}) {
+      net::TcpStream client = co_await listener.accept();
+      co_await server->serve(std::move(client));
+    }
+  });
+  EXPECT_EQ(with({5}, [](Client& client) { return client.read<void>("ask"); }), "");
+  hosts_[5]->end_all();
 }
 
 TEST_F(Replicas, AreNotMadeOfVoters) {
