@@ -89,8 +89,7 @@ Task<> keep_asking_to_join(Client& cluster, const Applicant& self) {
 }
 
 Task<> await_configuration(const State& state) {
-  constexpr Duration kLookEvery = 20ms;
-  while (!state.has_configuration()) co_await sleep_for(kLookEvery);
+  while (!state.has_configuration()) co_await sleep_for(20ms);
 }
 
 }  // namespace

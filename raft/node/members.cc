@@ -64,7 +64,7 @@ Task<> MemberChanges::admit(ServerId id, std::string address, As role) {
   try {
     co_await begin_to_add(id, address, role);
   } catch (const Error&) {
-    look_for({});
+    if (!adding_.locked()) look_for({});  // else another call is meeting its own new server
     throw;
   }
   co_await await_caught_up(id, std::move(address), role == As::voter ? 0 : state_.commit_index());
