@@ -9,6 +9,7 @@ coracle_test(apps_tests
     backup_test.cc
     map_client_test.cc
     map_names_test.cc
+    measure_test.cc
     random_script_test.cc
     recorder_test.cc
     replies_test.cc

@@ -33,8 +33,11 @@ Task<> explain_elections(const ElectionsFlags& flags) {
   for (const std::string& line : caveats) text += line + "\n";
   if (text.ends_with("\n\n")) text.pop_back();
   const Json all{{"elections", changes}, {"attempts", attempts}, {"notes", caveats}};
-  co_await flags.files.write(text, all.print(2) + "\n",
-                             page_of(accounts, testimonies, "Why the leader changed"));
+  const ResultFiles::Content json = [&] { return all.print(2) + "\n"; };
+  const ResultFiles::Content page = [&] {
+    return page_of(accounts, testimonies, "Why the leader changed");
+  };
+  co_await flags.files.write(text, json, page);
 }
 
 }  // namespace

@@ -25,7 +25,9 @@ struct MeasureFlags {
 Task<> report_on(const MeasureFlags& flags, const Measurement& measurement, int& status) {
   if (measurement.probes.empty()) co_return;
   const MeasurementReport report(flags.plan, measurement);
-  co_await flags.files.write(report.text(), report.json(), report.page());
+  const ResultFiles::Content json = [&] { return report.json(); };
+  const ResultFiles::Content page = [&] { return report.page(); };
+  co_await flags.files.write(report.text(), json, page);
   if (!flags.pause_max || measurement.longest_wait <= *flags.pause_max) co_return;
   fmt::print(stderr, "{}: a commit waited {} ms, longer than --max-pause {}\n", program_name(),
              print_milliseconds(in_milliseconds(measurement.longest_wait)),
@@ -76,9 +78,9 @@ void add_measure(Flags& program) {
   command.explain(
       "The probes are commits that change nothing, and reads, one of each at a time: they are "
       "safe\n"
-      "in production. Leader changes are caused only while all voters are healthy. At the end, "
-      "also\n"
-      "after Ctrl-C, the first leader leads again. See docs/operate/elections.md.\n"
+      "in production. Leader changes are caused only while all voters are healthy. If they are at "
+      "the\n"
+      "end, also after Ctrl-C, the first leader leads again. See docs/operate/elections.md.\n"
       "Exit codes: 0 done; 1 failed; 2 a commit waited longer than --max-pause.");
   run_when_chosen(command, flags, measure_cluster);
 }

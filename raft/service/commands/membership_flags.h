@@ -15,8 +15,6 @@ namespace coracle::service_detail {
 
 // Long enough for a new server that needs a large state.
 inline constexpr Duration kCatchUpTimeout = std::chrono::minutes(10);
-// For the status of one server.
-inline constexpr Duration kStatusTimeout = std::chrono::seconds(2);
 
 struct MemberFlags : raft::ServersFlags {
   std::uint64_t id = 0;

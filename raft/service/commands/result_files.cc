@@ -19,10 +19,10 @@ Task<> ResultFiles::demand_folders() const {
   co_await demand_folder_of(html_);
 }
 
-Task<> ResultFiles::write(std::string text, std::string json, std::string html) const {
-  fmt::print("{}", json_ == "-" ? json : text);
-  if (!json_.empty() && json_ != "-") co_await write_whole_file(json_, json);
-  if (!html_.empty()) co_await write_whole_file(html_, html);
+Task<> ResultFiles::write(std::string text, const Content& json, const Content& html) const {
+  fmt::print("{}", json_ == "-" ? json() : text);
+  if (!json_.empty() && json_ != "-") co_await write_whole_file(json_, json());
+  if (!html_.empty()) co_await write_whole_file(html_, html());
 }
 
 }  // namespace coracle::service_detail

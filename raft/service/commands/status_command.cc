@@ -45,10 +45,7 @@ Task<int> show_each_status(const StatusFlags& flags) {
       co_await show_status(flags, server, encryption);
     } catch (const Error& error) {
       const std::string which = servers.size() > 1 ? server.to_string() + ": " : "";
-      const bool is_turned_away =
-          encryption == nullptr && error.code() == std::errc::connection_reset;
-      fmt::print(stderr, "{}: {}{}{}\n", program_name(), which, error.what(),
-                 is_turned_away ? "; does the server need TLS?" : "");
+      fmt::print(stderr, "{}: {}{}\n", program_name(), which, describe_failure(error, encryption));
       exit_code = 1;
     }
   }

@@ -39,11 +39,7 @@ std::vector<ServerId> LeaderChanges::voters() const {
   const Observation* const leads = leader();
   const Observation& told =
       leads != nullptr ? *leads : measurement_.testimonies.best_informed().told;
-  std::vector<ServerId> ids;
-  for (const raft::MemberInfo& member : told.members) {
-    if (member.role == "voter") ids.push_back(member.id);
-  }
-  return ids;
+  return ids_with_role(told.members, "voter");
 }
 
 void LeaderChanges::demand_possible() const {

@@ -282,7 +282,7 @@ Duration Measurement::pause_min() const {
 Task<> measure(const MeasurePlan& plan, Measurement& result) {
   raft::Client client(plan.servers, plan.client);
   co_await client.members();  // waits for a cluster that is just starting
-  const Duration timeout = std::min<Duration>(plan.client.timeout, 2s);
+  const Duration timeout = std::min<Duration>(plan.client.timeout, kStatusTimeout);
   result.testimonies = co_await ask_for_testimonies(plan.servers, timeout, plan.client.encryption);
   Prober prober(plan, result);
   co_await prober.run();

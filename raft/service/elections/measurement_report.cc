@@ -109,11 +109,8 @@ void MeasurementReport::make_rows() {
 
 // Learners do not count, because no election waits for them.
 std::optional<Speeds> MeasurementReport::speeds() const {
-  const auto& members = measurement_.testimonies.best_informed().told.members;
-  const auto votes = [&members](raft::ServerId id) {
-    const auto member = std::ranges::find(members, id, &raft::MemberInfo::id);
-    return member != members.end() && member->role == "voter";
-  };
+  const auto voters = ids_with_role(measurement_.testimonies.best_informed().told.members, "voter");
+  const auto votes = [&voters](raft::ServerId id) { return std::ranges::count(voters, id) > 0; };
   Duration slowest{};
   std::optional<Duration> round_trip;
   std::optional<Duration> sync;

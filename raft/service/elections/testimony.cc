@@ -36,9 +36,7 @@ raft::ServerId leader_named_in(const ObservedEvent& event) {
 }
 
 Task<> observe_once(Questioned& server, const net::Encryption* encryption) {
-  net::RpcClientOptions options;
-  options.encryption = encryption;
-  net::RpcClient client = co_await net::RpcClient::connect(server.address, options);
+  net::RpcClient client = co_await connect_to(server.address, encryption);
   const std::uint64_t from_start = 0;
   Observation seen =
       co_await client.call<Observation>("observe", from_start, from_start, Duration());
@@ -53,10 +51,7 @@ Task<> question_all(std::vector<Questioned>& servers, Duration timeout,
     try {
       co_await with_timeout(timeout, observe_once(server, encryption));
     } catch (const Error& error) {
-      const bool is_turned_away =
-          encryption == nullptr && error.code() == std::errc::connection_reset;
-      server.failure =
-          std::string(error.what()) + (is_turned_away ? "; does the server need TLS?" : "");
+      server.failure = describe_failure(error, encryption);
     }
   };
   co_await task_group([&](TaskGroup& group) -> Task<> {

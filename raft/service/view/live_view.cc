@@ -30,15 +30,6 @@ constexpr Duration kTreeTimeout = std::chrono::seconds(2);
 // How many microseconds the clocks of two machines may drift apart between two answers.
 constexpr std::int64_t kDriftMax = 50;
 
-std::vector<ServerId> ids_with_role(const std::vector<raft::MemberInfo>& members,
-                                    std::string_view role) {
-  std::vector<ServerId> ids;
-  for (const raft::MemberInfo& member : members) {
-    if (member.role == role) ids.push_back(member.id);
-  }
-  return ids;
-}
-
 }  // namespace
 
 Json picture_after(const ObservedEvent& event, ServerId server, raft::Term term) {

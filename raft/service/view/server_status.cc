@@ -20,12 +20,6 @@
 namespace coracle::service_detail {
 namespace {
 
-Task<net::RpcClient> connect_to(net::HostPort server, const net::Encryption* encryption) {
-  net::RpcClientOptions options;
-  options.encryption = encryption;
-  co_return co_await net::RpcClient::connect(server, options);
-}
-
 Task<std::string> ask_for_tasks(net::HostPort server, const net::Encryption* encryption) {
   net::RpcClient client = co_await connect_to(server, encryption);
   co_return co_await client.call_reserved<std::string>("tasks");
@@ -187,6 +181,26 @@ std::string tasks_as_text() {
   std::ostringstream text;
   dump_tasks(text);
   return text.str();
+}
+
+std::vector<raft::ServerId> ids_with_role(const std::vector<raft::MemberInfo>& members,
+                                          std::string_view role) {
+  std::vector<raft::ServerId> ids;
+  for (const raft::MemberInfo& member : members) {
+    if (member.role == role) ids.push_back(member.id);
+  }
+  return ids;
+}
+
+Task<net::RpcClient> connect_to(net::HostPort server, const net::Encryption* encryption) {
+  net::RpcClientOptions options;
+  options.encryption = encryption;
+  co_return co_await net::RpcClient::connect(server, options);
+}
+
+std::string describe_failure(const Error& error, const net::Encryption* encryption) {
+  const bool is_turned_away = encryption == nullptr && error.code() == std::errc::connection_reset;
+  return std::string(error.what()) + (is_turned_away ? "; does the server need TLS?" : "");
 }
 
 Task<> complete_cluster_id(net::RpcClient& server, ServerStatus& status) {

@@ -4,18 +4,24 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <coracle/net/encryption.h>
 #include <coracle/net/host_port.h>
 #include <coracle/net/rpc_client.h>
+#include <coracle/raft/client.h>
 #include <coracle/raft/server_status.h>
+#include <coracle/runtime/error.h>
 #include <coracle/runtime/task.h>
 
 namespace coracle::service_detail {
 
 using raft::ServerStatus;
 using raft::status_of;
+
+// For the status of one server.
+inline constexpr Duration kStatusTimeout = std::chrono::seconds(2);
 
 // Returns    all fields under their own names, as JSON; null for a leader or a vote if there is
 //            none.
@@ -33,6 +39,14 @@ using raft::status_of;
 //            the members that a new cluster still waits for, the cluster id, and last one about
 //            releases.
 [[nodiscard]] std::string describe_log(const ServerStatus& status);
+
+[[nodiscard]] std::vector<raft::ServerId> ids_with_role(
+    const std::vector<raft::MemberInfo>& members, std::string_view role);
+
+[[nodiscard]] Task<net::RpcClient> connect_to(net::HostPort server,
+                                              const net::Encryption* encryption);
+// Returns    the text of a failure to ask a server, with a hint if TLS may be missing.
+[[nodiscard]] std::string describe_failure(const Error& error, const net::Encryption* encryption);
 
 // Asks one server for its status.
 //   Throws     Error when it does not answer within `timeout`.
