@@ -151,9 +151,11 @@ class PodsTest(unittest.TestCase):
                 program.write('#!/bin/sh\necho "$@"\n')
             os.chmod(program.name, 0o700)
             self.pods.localize = lambda number, text: folder if text == "/data" else text
+            self.pods.container["args"] += ["--api", "0.0.0.0:81,[::]:81", "--api=[::]:71011"]
             self.pods.start(0, POD_IP="fd00::7", PATH=f"{folder}:{pods.KUBERNETES}:/usr/bin:/bin")
             self.assertEqual(self.pods.ended(0), 0)
-        self.assertIn("--listen [::]:7101 --http [::]:7180", self.pods.log(0))
+        self.assertIn("--listen [::]:7101 --http [::]:7180 --api 0.0.0.0:81,[::]:81",
+                      self.pods.log(0))
 
     def test_grows_from_one_pod(self):
         """With the same manifest. An empty first pod then waits, even if all others are down."""
@@ -185,6 +187,15 @@ class PodsTest(unittest.TestCase):
             self.found_cluster(0)
             self.assertEqual(self.pods.coracle("get", "x", "--servers", self.pods.address(0)),
                              "1\n")
+
+    def test_alone_while_the_others_arrive(self):
+        """They have bootstrapped together just as the permission was accepted."""
+        self.found_cluster(0, 1, 2)
+        self.pods.kill(0)
+        self.touch(0, "bootstraps")
+        self.pods.start(0)
+        self.assertEqual(self.pods.ended(0), 78)
+        self.found_cluster(0)
 
     def test_backup_of_one_pod_is_restored(self):
         self.begin_alone()

@@ -95,7 +95,8 @@ spec:
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - {name: ADDRESS, value: "$(POD).coracle:7101"}
             - {name: VOLUME, value: /data}
-            # The servers of the first start. For more or fewer servers, change only `replicas`.
+            # The servers of the first start; they stay. To grow the cluster, raise `replicas`. To
+            # shrink it, first run the command `remove` for the highest ids.
             - name: CORACLE_SERVERS
               value: coracle-0.coracle:7101,coracle-1.coracle:7101,coracle-2.coracle:7101
             - {name: CORACLE_TLS, value: /tls}
