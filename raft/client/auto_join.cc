@@ -20,6 +20,7 @@ namespace {
 using namespace std::chrono_literals;
 
 struct Applicant {
+  const State& state;
   ServerId id;
   std::string address;
   JoinAs role;
@@ -45,7 +46,7 @@ Task<> remove_silent_voter(Client& cluster, const Applicant& self) {
 }
 
 Task<> ask_to_join(Client& cluster, const Applicant& applicant) {
-  const auto& [self, address, role, encryption] = applicant;
+  const auto& [state, self, address, role, encryption] = applicant;
   const std::vector<MemberInfo> members = co_await cluster.members();
   const auto former = std::ranges::find(members, self, &MemberInfo::id);
   if (former == members.end()) {
@@ -66,7 +67,10 @@ Task<> ask_to_join(Client& cluster, const Applicant& applicant) {
                             self, former->address, address));
   }
   try {
-    co_return co_await cluster.replace_server(self);
+    co_await cluster.replace_server(self);
+    if (state.has_configuration()) co_return;
+    throw Error(EADDRINUSE, "join",
+                fmt::format("(the member {} still answers at {})", self, address));
   } catch (const net::RpcError& refusal) {
     const bool are_voters = former->role != "learner" && role == JoinAs::voter;
     if (refusal.fault().code != net::kUnknownMethod || !are_voters) throw;
@@ -107,7 +111,7 @@ Task<> auto_join(Node& node, Addresses members, JoinAs role, const net::Encrypti
   }
   Client cluster(others, {.encryption = encryption});
   log_info("node={} event=asks_to_join as={}", self, role == JoinAs::voter ? "voter" : "learner");
-  const Applicant applicant{self, members.at(self), role, encryption};
+  const Applicant applicant{state, self, members.at(self), role, encryption};
   co_await when_any(keep_asking_to_join(cluster, applicant), await_configuration(state));
 }
 

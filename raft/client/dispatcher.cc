@@ -1,5 +1,8 @@
 #include <coracle/raft/client/dispatcher.h>
 
+#include <algorithm>
+#include <span>
+
 #include <coracle/net/rpc_fault.h>
 #include <coracle/raft/client/refusals.h>
 #include <coracle/raft/client_service.h>
@@ -184,9 +187,12 @@ void Dispatcher::refused(Operation& operation, KnownServer& server, const Call& 
     operation.expired = true;
     return;
   }
-  if (fault.code == kLocalReadRefused && ++operation.local_refusals < servers_.listed()) {
+  if (fault.code == kLocalReadRefused) {  // final once the listed servers have had their turns
+    const auto listed = std::span(servers_.in_order()).first(servers_.listed());
+    const std::size_t turns = listed.size() + (std::ranges::count(listed, &server) == 0 ? 1 : 0);
+    servers_.pass(server);
     operation.goes_on_at_once = true;
-    return servers_.pass(server);
+    if (++operation.local_refusals < turns) return;
   }
   const bool may_help_later = fault.code == kOutcomeUnknown || fault.code == net::kBusy ||
                               fault.code == net::kFailed ||

@@ -181,7 +181,7 @@ void SnapshotDecoder::finish() const {
   if (is_over_) return;
   throw Error(EBADMSG, "read",
               name_ + " (it ends too early, after " + std::to_string(offset_ + pending_.size()) +
-                  " bytes)");
+                  " bytes, or the length of its last block is damaged)");
 }
 
 }  // namespace coracle::raft

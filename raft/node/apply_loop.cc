@@ -90,7 +90,9 @@ LogIndex ApplyLoop::last_included() const {
 
 // In an idle cluster that entry is the last one, which a restarted server cannot apply by itself.
 bool ApplyLoop::is_filled() const {
-  const bool is_next = state_.configurations().latest_index() == state_.applied_index() + 1;
+  const Configurations& known = state_.configurations();
+  const bool is_next = known.latest_index() == state_.applied_index() + 1 &&
+                       known.latest().version >= known.at(state_.log().beginning().index).version;
   return has_data_ && (has_own_entry_ || is_next);
 }
 

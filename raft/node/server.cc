@@ -45,7 +45,8 @@ Node::Server::Server(Storage& storage, const Addresses& members, Transport& tran
     if (member.id != state_.identity().self) continue;
     log_warn(
         "node={0} event=recorded_address_differs recorded={1} given={2} advice=\"clients and new "
-        "servers look for this server at the recorded address: if it has moved, run the command "
+        "servers look for this server at the recorded address: if they can reach it at {2}, run "
+        "the command "
         "`add {0} {2}`\"",
         member.id, member.address, given->second);
   }

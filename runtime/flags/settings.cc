@@ -51,12 +51,20 @@ class SettingsFile final : public CLI::ConfigBase {
     int number = 1;
     for (std::string line; std::getline(lines, line); ++number) {
       if (setting.empty()) place = path_ + ":" + std::to_string(number);
-      setting += without_comment(place, trimmed(line), open_lists);
+      const std::string part = without_comment(place, trimmed(line), open_lists);
+      if (lacks_comma(setting, part)) setting += ',';
+      setting += part;
       if (open_lists > 0 || setting.empty()) continue;
       items.push_back(parse(place, std::exchange(setting, "")));
     }
     if (!setting.empty()) throw FlagError(place, "a `[` is not closed");
     return items;
+  }
+
+  // In a list, a line end separates values, too.
+  static bool lacks_comma(const std::string& before, const std::string& line) {
+    return !before.empty() && !before.ends_with('[') && !before.ends_with(',') && !line.empty() &&
+           !line.starts_with(']') && !line.starts_with(',');
   }
 
   [[noreturn]] void fail_to_read() const {
@@ -175,10 +183,15 @@ void set_option(CLI::Option& option, const std::string& value, const std::string
     option.add_result(value);
   }
   option.run_callback();
-  // A switch that is off excludes no other option.
-  if (option.get_items_expected_max() == 0 && !option.as<bool>()) option.clear();
 } catch (const std::runtime_error& error) {
   throw FlagError(source, error.what());
+}
+
+// Then it excludes no other option.
+void forget_if_switched_off(CLI::Option& option) {
+  if (option.count() == 0 || option.get_items_expected_max() != 0) return;
+  if (!option.get_callback_run()) option.run_callback();
+  if (!option.as<bool>()) option.clear();
 }
 
 void set_missing_options(CLI::App& app, const CLI::Option& file, std::string path) {
@@ -193,6 +206,7 @@ void set_missing_options(CLI::App& app, const CLI::Option& file, std::string pat
       set_option(*option, in_file[option], path);
     }
   }
+  for (CLI::Option* option : settable(app)) forget_if_switched_off(*option);
 }
 
 }  // namespace

@@ -257,7 +257,7 @@ TEST(Settings, FlagsWinOverVariablesAndVariablesOverTheFile) {
 TEST(Settings, ListsHaveSeveralForms) {
   for (const std::string list :
        {"[::]:1, b", "\"[::]:1,b\"", "['[::]:1', \"b\"] # two", "[ \"[::]:1\" , 'b' ]",
-        "[\n \"[::]:1\", # it's [one\n\n \"b\",\n]"}) {
+        "[\n \"[::]:1\", # it's [one\n\n \"b\",\n]", "[\n [::]:1\n b\n]"}) {
     const WithSettings all("servers = " + list + "\ncount = 5");
     EXPECT_EQ(all.servers, (std::vector<std::string>{"[::]:1", "b"})) << list << all.printed;
     EXPECT_EQ(all.count, 5);
@@ -275,6 +275,8 @@ TEST(Settings, ASwitchThatIsOffExcludesNothing) {
   EXPECT_FALSE(WithSettings("plain = true", {}, {"--plain=false"}).plain);
   EXPECT_FALSE(WithSettings("plain = true", {{"CORACLE_SETTING_PLAIN", "0"}}).plain);
   EXPECT_EQ(WithSettings("plain = false\nname = a\nservers = a").printed, "");
+  EXPECT_EQ(WithSettings("plain = true\nservers = a", {}, {"--plain=false", "--name", "a"}).printed,
+            "");
 }
 
 TEST(Settings, MistakesNameTheirPlace) {

@@ -161,6 +161,33 @@ class Members(unittest.TestCase):
         self.network.start(4, listed=[4])
         self.assertEqual(self.command("set", "x", "2", on=[4]), "x=2 (was 1)\n")
 
+    def test_tls_is_turned_on_as_the_manual_says(self):
+        def restart(server, **certificate):
+            self.network.end_with(server, signal.SIGTERM)
+            self.network.start(server, listed=VOTERS, **certificate)
+
+        tls, self.network.tls = self.network.tls, None
+        for server in VOTERS:
+            restart(server, certificate=None)
+        self.command("transfer", 1)
+        restart(2)
+        self.command("set", "x", "1", on=[1, 3])
+        self.network.tls = tls
+        until(lambda: "leader=none" in self.command("status", on=[2], status=None), "no answer")
+        restart(1)
+        self.assertEqual(self.command("set", "x", "2"), "x=2 (was 1)\n")
+        restart(3)
+        self.network.settled(VOTERS)
+        self.assertEqual(self.command("get", "x", on=[3]), "2\n")
+
+    def test_mistakes_in_growing_name_themselves(self):
+        self.network.end_with(3, signal.SIGTERM)
+        self.network.start(3, listed=[1, 2, 3, 4])
+        self.assertEqual(self.network.processes[3].wait(PATIENCE), 78)
+        self.await_log(3, "start each new server with --join, and run `coracle add`")
+        self.assertIn("is an address to listen on",
+                      self.command("add", 4, f"0.0.0.0:{PORT}", on=[1, 2], status=1))
+
     def test_a_clients_certificate_replaces_nobody(self):
         self.lose_machine(3)
         self.network.start(3, "--auto-join", "voter", listed=VOTERS, certificate="operator")

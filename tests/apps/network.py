@@ -81,11 +81,11 @@ class Network:
 
     def start(self, server, *flags, listed=None, certificate="all"):
         members = ",".join(f"{each}=10.0.0.{each}:{PORT}" for each in listed or self.ids)
+        security = ["--tls", self.folder / "tls" / certificate] if certificate else ["--insecure"]
         with (self.folder / f"{server}.log").open("ab") as log:
             self.processes[server] = subprocess.Popen(
                 [*self.on(server), self.program, "serve", "--id", str(server), "--members", members,
-                 "--data", self.folder / str(server) / "data",
-                 "--tls", self.folder / "tls" / certificate, *self.flags, *flags],
+                 "--data", self.folder / str(server) / "data", *security, *self.flags, *flags],
                 stdout=log, stderr=log)
 
     def end_with(self, server, number):
@@ -94,7 +94,8 @@ class Network:
 
     def command(self, *arguments, servers=None):
         listed = ",".join(f"10.0.0.{each}:{PORT}" for each in servers or self.ids)
-        return [self.program, *map(str, arguments), "--servers", listed, "--tls", str(self.tls)]
+        security = ["--tls", str(self.tls)] if self.tls else []
+        return [self.program, *map(str, arguments), "--servers", listed, *security]
 
     def leaders(self, servers=None):
         """The leader and the term that each of these servers names."""

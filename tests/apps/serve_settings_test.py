@@ -192,6 +192,14 @@ class ServeSettings(unittest.TestCase):
                 self.await_log(f"event=ignored_signal signal={number.value}")
             self.stop()
 
+    def test_child_processes_would_inherit_nohup(self):
+        signal.signal(signal.SIGHUP, signal.SIG_IGN)
+        self.addCleanup(signal.signal, signal.SIGHUP, signal.SIG_DFL)
+        self.serve()
+        self.await_log("became_leader")
+        status = pathlib.Path(f"/proc/{self.server.pid}/status").read_text("utf-8")
+        self.assertTrue(int(re.search(r"SigIgn:\s*(\w+)", status)[1], 16) & 1)
+
     def test_a_hangup_does_not_cut_a_shutdown_short(self):
         self.serve("--api", f"{HOST}:0")
         self.await_log("became_leader")
@@ -205,5 +213,6 @@ class ServeSettings(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    signal.signal(signal.SIGHUP, signal.SIG_DFL)  # also under nohup
     ServeSettings.program = sys.argv.pop(1)
     unittest.main()

@@ -2,6 +2,7 @@
 // are renewed.
 #include <gtest/gtest.h>
 
+#include <csignal>
 #include <filesystem>
 #include <fstream>
 #include <memory>
@@ -30,6 +31,7 @@ std::vector<std::string> free_addresses() {
 class EncryptedCluster : public testing::Test {
  protected:
   EncryptedCluster() : addresses_(free_addresses()) {
+    std::signal(SIGHUP, SIG_DFL);  // also under nohup
     renew();
     members_ = "1=" + addresses_[0] + ",2=" + addresses_[1] + ",3=" + addresses_[2];
     for (const char* id : {"1", "2", "3"}) servers_.push_back(start(id, "server", addresses_, {}));

@@ -28,9 +28,9 @@ using Members = std::map<std::uint64_t, net::HostPort>;
 //   Throws     FlagError (flags.h) if it does not have this form.
 [[nodiscard]] net::HostPort host_port_of(const std::string& flag, const std::string& text);
 
-// Return     whether the host is `localhost` or a loopback address; and whether it is 0.0.0.0 or
-// ::.
+// Returns    whether the host is `localhost` or a loopback address.
 [[nodiscard]] bool names_loopback(const net::HostPort& place);
+// Returns    whether the host is 0.0.0.0 or [::].
 [[nodiscard]] bool names_wildcard(const net::HostPort& place);
 
 }  // namespace coracle::service_detail

@@ -114,13 +114,13 @@ LogLevel log_level_of(const ServeFlags& flags) {
 
 // Supervisors, log rotation and tools that renew certificates send these to make other servers
 // reload. Here they must do no harm.
-//   Returns    those for which the service has no handler of its own.
+//   Returns    those that the service does not handle, and that are not ignored, as by `nohup`.
 std::vector<int> reload_signals() {
   std::vector<int> numbers;
   for (const int number : {SIGHUP, SIGUSR1, SIGUSR2}) {
     struct sigaction action{};
     sigaction(number, nullptr, &action);
-    if (action.sa_handler == SIG_DFL || action.sa_handler == SIG_IGN) numbers.push_back(number);
+    if (action.sa_handler == SIG_DFL) numbers.push_back(number);
   }
   return numbers;
 }

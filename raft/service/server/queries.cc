@@ -17,7 +17,12 @@ Task<Answered> answer_within(net::HeldBytes::Share* memory, const Definition& se
   Answered answered;
   for (bool has_waited = false;; has_waited = true) {
     std::optional<Semaphore::Permit> turn;
-    if (method.begin_query) turn = co_await server.turn_for_long_read();
+    if (method.begin_query) {
+      // Waiting for a leader must not take the turn of a local read.
+      if (!local && server.node().state().leader() == raft::kNobody)
+        co_await server.node().read_barrier();
+      turn = co_await server.turn_for_long_read();
+    }
     BegunAnswer begun;
     const auto begin = [&]() -> Task<> {
       const Object asked = checked == nullptr ? checked_request(request, method)

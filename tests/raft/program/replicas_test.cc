@@ -9,6 +9,7 @@
 #include <coracle/runtime/duration_text.h>
 #include <coracle/runtime/sim/simulation.h>
 #include <coracle/runtime/sleep.h>
+#include <coracle/runtime/task_local.h>
 
 namespace coracle::raft::replicas {
 namespace {
@@ -18,6 +19,7 @@ using namespace std::chrono_literals;
 // clang-format off
 struct Add {};                       CORACLE_FIELDS(Add)
 struct Sum { bool secret = false; }; CORACLE_FIELDS(Sum, secret)
+struct Total {};                     CORACLE_FIELDS(Total)
 // clang-format on
 
 struct Tally {
@@ -25,6 +27,9 @@ struct Tally {
 
   int apply(Add, Step&) { return ++sum; }
   [[nodiscard]] int query(Sum) const { return sum; }
+  [[nodiscard]] LongRead<int> query(Total) const {
+    return long_read([](int copy) { return copy; }, sum);
+  }
 };
 CORACLE_FIELDS(Tally, sum)
 
@@ -36,6 +41,7 @@ class Replicas : public testing::Test {
   Replicas() {
     tally_.command<Add>("add");
     tally_.query<Sum>("sum");
+    tally_.query<Total>("total");
     tally_.permit<Sum>([](const Caller&, const Sum& sum) { return !sum.secret; });
     tally_.authorize(
         [this](std::string_view, std::string_view method) { return method != denied_; });
@@ -207,6 +213,77 @@ TEST_F(Replicas, NeverMakeAClientOfLocalReadsWaitForTheLeader) {
   calls_.clear();
   EXPECT_EQ(with({4}, read), "");
   EXPECT_EQ(calls_["coracle.members"], 0);
+}
+
+TEST_F(Replicas, AreAskedAgainIfAMemberThatIsNotListedRefuses) {
+  const auto read = [&](ServiceClient<Tally>& client) -> Task<> {
+    co_await client.call(Add());
+    co_await sleep_for(1min);
+    co_await client.call(Add());  // it learns the members
+    network_.partition({&client_}, {hosts_[4]});
+    co_await client.call_local(Sum());  // on another member
+    network_.heal();
+    for (ServerId id = 1; id <= 3; ++id) hosts_[id]->crash();
+    for (ServerId id = 1; id <= 3; ++id) start(id, id, std::nullopt);
+    network_.partition({hosts_[1]}, {hosts_[2], hosts_[3]});
+    network_.partition({hosts_[2]}, {hosts_[3]});
+    co_await sleep_for(1s);
+    const ReadBounds bounds{.max_age = 1h};  // only the replica knows its age
+    co_await client.call_local(Sum(), bounds);
+  };
+  EXPECT_EQ(with({4}, read), "");
+}
+
+TEST_F(Replicas, LetNoLongReadWaitForThoseThatNeedALeader) {
+  EXPECT_EQ(ask_replica("/add"), "200 1\n");
+  cut_off_replica();
+  coracle::sim::Host& crowd = *hosts_[5];
+  crowd.start([&] {
+    return task_group([&](TaskGroup& group) -> Task<> {
+      const auto ask = []() -> Task<> {
+        net::HttpClient client;
+        co_await client.get("http://s4:8000/total");
+      };
+      for (int i = 0; i < 20; ++i) group.spawn("ask", ask);
+      co_return;
+    });
+  });
+  world_.run_for(100ms);
+  const TimePoint asked = world_.now();
+  EXPECT_EQ(ask_replica("/total", "Read-Consistency", "local"), "200 1\n");
+  EXPECT_LT(world_.now() - asked, 100ms);
+}
+
+TEST_F(Replicas, SayThatTheirNamesakeStillAnswers) {
+  ServerSetup setup{.id = 4,
+                    .listen = net::sim::Network::address_of(*hosts_[5], 7000),
+                    .data = "/data",
+                    .encryption = &tls_,
+                    .auto_join = JoinAs::learner};
+  setup.members = {{1, address(1)}, {4, address(4)}};
+  hosts_[5]->start([this, setup] { return tally_.serve(setup); });
+  world_.run_for(10s);
+  EXPECT_SAYS(logged_, "the member 4 still answers at");
+}
+
+TEST_F(Replicas, NameTheirGroupInEachLogLineIfATaskLocalHasIt) {
+  static const TaskLocal<std::string> kGroup("group");
+  hosts_[2]->crash();
+  std::vector<std::string> lines;
+  hosts_[2]->options().log_level = LogLevel::debug;
+  hosts_[2]->options().log_sink = [&](std::string_view line) { lines.emplace_back(line); };
+  ServerSetup setup{.id = 2, .data = "/data", .encryption = &tls_};
+  for (ServerId voter = 1; voter <= 3; ++voter) setup.members.emplace(voter, address(voter));
+  hosts_[2]->start([&]() -> Task<> {
+    kGroup.set("orders");
+    co_await tally_.serve(setup);
+  });
+  world_.run_for(2s);
+  EXPECT_EQ(with({1}, [](auto& client) -> Task<> { co_await client.transfer_leadership(2); }), "");
+  EXPECT_EQ(ask_replica("/add"), "200 1\n");
+  EXPECT_GT(lines.size(), 5U);
+  for (const std::string& line : lines) EXPECT_SAYS(line, R"( group="orders" )");
+  hosts_[2]->end_all();
 }
 
 TEST_F(Replicas, ShowNoServerOfAnotherCluster) {
