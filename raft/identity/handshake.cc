@@ -292,7 +292,8 @@ void Handshake::hear_objection(const HelloReply& reply, const Server& server) {
 bool Handshake::counts(const HelloReply& refusal, const Server& server) const {
   if (fault_of_sender(refusal, server) == MessageFault::old_copy) return false;  // a stale process
   switch (refusal.welcome) {
-    case Welcome::lost_directory: return !bootstrap_ || !server.options.joins;  // until added (M8)
+    case Welcome::lost_directory:  // the entry that adds this server may be missing there (M8)
+      return bootstrap_ ? !server.options.joins : refusal.version >= members_of(server).version;
     case Welcome::removed: return refusal.version > members_of(server).version;
     case Welcome::old_copy: return own_.lacks(refusal.known);
     default: return true;

@@ -43,8 +43,10 @@ Membership Configurations::complete(Membership named) const {
 
 void Configurations::append(LogIndex index, Membership membership) {
   CORACLE_CHECK(all_.empty() || index > all_.back().index, "configurations must be in order");
+  const std::uint64_t version = membership.version;
   membership = complete(std::move(membership));
-  all_.push_back({.index = index, .membership = std::move(membership)});
+  const bool is_older = version < membership.version;
+  all_.push_back({.index = index, .membership = std::move(membership), .is_older = is_older});
 }
 
 void Configurations::truncate_after(LogIndex last) {

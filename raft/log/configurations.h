@@ -54,9 +54,12 @@ class Configurations {
   void restart_at(LogIndex index, Membership membership);
 
  private:
+  friend class ApplyLoop;
+
   struct Placed {
     LogIndex index = 0;
     Membership membership{};
+    bool is_older = false;  // its entry has older members than these
   };
   [[nodiscard]] Membership complete(Membership named) const;
 

@@ -91,8 +91,8 @@ LogIndex ApplyLoop::last_included() const {
 // In an idle cluster that entry is the last one, which a restarted server cannot apply by itself.
 bool ApplyLoop::is_filled() const {
   const Configurations& known = state_.configurations();
-  const bool is_next = known.latest_index() == state_.applied_index() + 1 &&
-                       known.latest().version >= known.at(state_.log().beginning().index).version;
+  const bool is_next =
+      known.latest_index() == state_.applied_index() + 1 && !known.all_.back().is_older;
   return has_data_ && (has_own_entry_ || is_next);
 }
 

@@ -387,6 +387,12 @@ TEST_F(Replicas, DoNotHoldAClientWhileTheyAreNoMembers) {
   hosts_[5]->end_all();
 }
 
+TEST_F(Replicas, EndSoonAfterTheyAreRemoved) {
+  EXPECT_EQ(with({1}, [](auto& client) { return client.remove_server(4); }), "");
+  ASSERT_TRUE(world_.run_until([&] { return !hosts_[4]->running(); }, 3s));
+  EXPECT_SAYS(describe_exception(hosts_[4]->failure()), "was removed");
+}
+
 TEST_F(Replicas, AreNotMadeOfVoters) {
   const auto demote = [&](auto& client) { return client.add_learner(3, address(3).to_string()); };
   EXPECT_SAYS(with({1}, demote), "is a voter");

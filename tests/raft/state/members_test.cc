@@ -207,6 +207,28 @@ TEST(Replacement, IsAcceptedByALaggingMember) {
   EXPECT_TRUE(server.state.handle(request, at({}))) << "it may lead by now";
 }
 
+TEST(Replacement, IgnoresALateObjectionOfALaggingMember) {
+  Options joins;
+  joins.joins = true;
+  Server server({.id = 2, .voters = {}, .options = joins});
+  const Hello early = server.state.compose_hello(3);
+  const Hello asked = server.state.compose_hello(1);
+  HelloReply reply{.header = answer(asked.header), .draws = {1}, .version = 2, .knows = Release()};
+  reply.header.cluster = kCluster;
+  Membership members = members_of({1, 2, 3});
+  members.version = 2;
+  reply.configuration = encode(members);
+  ASSERT_EQ(server.state.handle(asked, reply, at({})), Meeting::accepted);
+
+  HelloReply lost{
+      .header = answer(early.header), .welcome = Welcome::lost_directory, .is_final = true};
+  EXPECT_EQ(server.state.handle(early, lost, at({})), Meeting::refused);
+  EXPECT_EQ(server.state.dismissal(), "");
+  lost.version = 3;  // it has been replaced again
+  EXPECT_EQ(server.state.handle(early, lost, at({})), Meeting::refused);
+  EXPECT_NE(server.state.dismissal(), "");
+}
+
 // M8, D8: under its id, another server may have voted in this term.
 TEST(Replacement, DoesNotVoteInTheTermInWhichItJoins) {
   Options joins;
