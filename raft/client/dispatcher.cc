@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <span>
+#include <utility>
 
 #include <coracle/net/rpc_fault.h>
 #include <coracle/raft/client/refusals.h>
@@ -189,10 +190,12 @@ void Dispatcher::refused(Operation& operation, KnownServer& server, const Call& 
   }
   if (fault.code == kLocalReadRefused) {  // final once the listed servers have had their turns
     const auto listed = std::span(servers_.in_order()).first(servers_.listed());
-    const std::size_t turns = listed.size() + (std::ranges::count(listed, &server) == 0 ? 1 : 0);
+    const bool is_listed = std::ranges::count(listed, &server) > 0;
+    if (is_listed || std::exchange(operation.unlisted_has_refused, true))
+      ++operation.local_refusals;
     servers_.pass(server);
     operation.goes_on_at_once = true;
-    if (++operation.local_refusals < turns) return;
+    if (operation.local_refusals < listed.size()) return;
   }
   const bool may_help_later = fault.code == kOutcomeUnknown || fault.code == net::kBusy ||
                               fault.code == net::kFailed ||

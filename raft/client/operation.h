@@ -81,6 +81,7 @@ class Operation {
   int silent_in_a_row = 0;         // attempts that ended without any answer in time
   int doublings = 0;               // of its timeouts (attempt_watch.h)
   std::size_t local_refusals = 0;  // of a local read
+  bool unlisted_has_refused = false;  // that first refusal is not counted
 
  private:
   const bool writes_;

@@ -29,12 +29,16 @@ void Configurations::found(Membership members) {
   }
 }
 
+// Returns whether it is from before this server joined, or from before a restore.
+bool Configurations::precedes_first(const Membership& named) const {
+  if (all_.empty()) return false;
+  return named.cluster == 0 || (!is_restored() && named.version < all_.front().membership.version);
+}
+
 // Returns `named`, but with the members of the first configuration if its own are older.
 Membership Configurations::complete(Membership named) const {
-  if (all_.empty()) return named;
+  if (!precedes_first(named)) return named;
   const Membership& first = all_.front().membership;
-  const bool is_older = named.cluster == 0 || (!is_restored() && named.version < first.version);
-  if (!is_older) return named;
   named.cluster = first.cluster;
   named.version = first.version;
   named.members = first.members;
@@ -43,9 +47,8 @@ Membership Configurations::complete(Membership named) const {
 
 void Configurations::append(LogIndex index, Membership membership) {
   CORACLE_CHECK(all_.empty() || index > all_.back().index, "configurations must be in order");
-  const std::uint64_t version = membership.version;
+  const bool is_older = precedes_first(membership);
   membership = complete(std::move(membership));
-  const bool is_older = version < membership.version;
   all_.push_back({.index = index, .membership = std::move(membership), .is_older = is_older});
 }
 

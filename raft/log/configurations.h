@@ -61,6 +61,7 @@ class Configurations {
     Membership membership{};
     bool is_older = false;  // its entry has older members than these
   };
+  [[nodiscard]] bool precedes_first(const Membership& named) const;
   [[nodiscard]] Membership complete(Membership named) const;
 
   std::vector<Placed> all_;  // by ascending index; the first is that of the log's beginning

@@ -96,14 +96,17 @@ bool ApplyLoop::is_filled() const {
   return has_data_ && (has_own_entry_ || is_next);
 }
 
-// The members that have bootstrapped the cluster were added by no entry.
+// The members that have bootstrapped the cluster were added by no entry. All others begin as
+// learners.
 bool ApplyLoop::adds_this_server(std::span<const Entry> entries) const {
   if (!state_.has_configuration()) return true;  // its data was restored
-  const Membership& first = state_.configurations().at(state_.log().beginning().index);
-  if (first.version == 0) return true;
+  const Configurations& known = state_.configurations();
+  const Membership& first = known.at(state_.log().beginning().index);
+  const Member* const own = first.find(state_.identity().self);
+  if (first.version == 0 || (own != nullptr && own->votes)) return true;
   return std::ranges::any_of(entries, [&](const Entry& entry) {
     return entry.kind == EntryKind::configuration &&
-           decode_membership(entry.data).value_or(Membership()).version >= first.version;
+           !known.precedes_first(decode_membership(entry.data).value_or(Membership()));
   });
 }
 

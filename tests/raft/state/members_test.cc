@@ -224,8 +224,9 @@ TEST(Replacement, IgnoresALateObjectionOfALaggingMember) {
       .header = answer(early.header), .welcome = Welcome::lost_directory, .is_final = true};
   EXPECT_EQ(server.state.handle(early, lost, at({})), Meeting::refused);
   EXPECT_EQ(server.state.dismissal(), "");
-  lost.version = 3;  // it has been replaced again
-  EXPECT_EQ(server.state.handle(early, lost, at({})), Meeting::refused);
+  const Hello later = server.state.compose_hello(3);  // it has been replaced again
+  lost.header = answer(later.header);
+  EXPECT_EQ(server.state.handle(later, lost, at({})), Meeting::refused);
   EXPECT_NE(server.state.dismissal(), "");
 }
 
