@@ -158,5 +158,5 @@ demoTest('the console writes and reads keys', async (page) => {
 demoTest('a server shows its tasks', async (page) => {
   await seeLeader(page);
   await press(page, 'Tasks');
-  await see(page, '#server details pre', /^main \(.*\n\s+at raft\/service\/server\/run_server\.cc:\d+/);
+  await see(page, '#server details pre', /^main \(.*(\n\s+at .*)*\n\s+at raft\/service\/server\/run_server\.cc:\d+/);
 });
