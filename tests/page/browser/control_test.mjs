@@ -158,5 +158,8 @@ demoTest('the console writes and reads keys', async (page) => {
 demoTest('a server shows its tasks', async (page) => {
   await seeLeader(page);
   await press(page, 'Tasks');
-  await see(page, '#server details pre', /^main \(.*(\n\s+at .*)*\n\s+at raft\/service\/server\/run_server\.cc:\d+/);
+  const watchesSignals = String.raw`\s+at raft/service/commands/serve_command\.cc:\d+\n`;
+  await see(page, '#server details pre', new RegExp(
+    String.raw`^main \(.*\n${watchesSignals}\s+at runtime/task_group\.h:\d+\n${watchesSignals}` +
+    String.raw`\s+at raft/service/server/run_server\.cc:\d+`));
 });
