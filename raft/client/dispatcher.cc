@@ -189,13 +189,11 @@ void Dispatcher::refused(Operation& operation, KnownServer& server, const Call& 
     return;
   }
   if (fault.code == kLocalReadRefused) {  // final once the listed servers have had their turns
-    const auto listed = std::span(servers_.in_order()).first(servers_.listed());
-    const bool is_listed = std::ranges::count(listed, &server) > 0;
-    if (is_listed || std::exchange(operation.unlisted_has_refused, true))
+    if (servers_.is_listed(server) || std::exchange(operation.unlisted_has_refused, true))
       ++operation.local_refusals;
     servers_.pass(server);
     operation.goes_on_at_once = true;
-    if (operation.local_refusals < listed.size()) return;
+    if (operation.local_refusals < servers_.listed()) return;
   }
   const bool may_help_later = fault.code == kOutcomeUnknown || fault.code == net::kBusy ||
                               fault.code == net::kFailed ||

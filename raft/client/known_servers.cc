@@ -173,12 +173,15 @@ KnownServers::Admission KnownServers::admit(const KnownServer& server) {
     if (its.id != 0) cluster_ = {.id = its.id, .release = std::max(its.release, cluster_.release)};
     return Admission::same_cluster;
   }
-  const auto listed = std::span(order_).first(listed_);
-  if (std::ranges::find(listed, &server) == listed.end()) return Admission::foreign;
+  if (!is_listed(server)) return Admission::foreign;
   if (server.cluster && its.id == 0) return Admission::same_cluster;  // it waits to be added
   cluster_ = its;
   learn({});
   return Admission::new_cluster;
+}
+
+bool KnownServers::is_listed(const KnownServer& server) const {
+  return std::ranges::count(std::span(order_).first(listed_), &server) > 0;
 }
 
 }  // namespace coracle::raft

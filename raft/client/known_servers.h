@@ -87,6 +87,7 @@ class KnownServers {
   [[nodiscard]] const std::vector<KnownServer*>& in_order() const { return order_; }
   // Returns    how many servers are on the list.
   [[nodiscard]] std::size_t listed() const { return listed_; }
+  [[nodiscard]] bool is_listed(const KnownServer& server) const;
 
   // As in Client.
   [[nodiscard]] Task<> connect_in_background();

@@ -145,7 +145,7 @@ Task<std::vector<MemberReport>> report_members(AskedServer self) {
 }  // namespace
 
 Task<ServerStatus> status_at(std::string address, const net::Encryption* encryption) {
-  co_return co_await with_timeout(std::chrono::seconds(2), [&]() -> Task<ServerStatus> {
+  co_return co_await with_timeout(kStatusTimeout, [&]() -> Task<ServerStatus> {
     net::RpcClient other = co_await dial_member(address, encryption);
     co_return co_await other.call<ServerStatus>("coracle.status");
   });

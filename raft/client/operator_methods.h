@@ -2,6 +2,7 @@
 // behind a forwarded port, so that server asks the others with its own certificate. (M16)
 #pragma once
 
+#include <chrono>
 #include <optional>
 #include <string>
 #include <tuple>
@@ -22,7 +23,10 @@ struct MemberReport {
   static auto fields(auto& self) { return std::tie(self.member, self.status, self.trouble); }
 };
 
-//   Throws     Error if no server answers there within two seconds.
+// For the status of one server.
+inline constexpr Duration kStatusTimeout = std::chrono::seconds(2);
+
+//   Throws     Error if no server answers there within kStatusTimeout.
 [[nodiscard]] Task<ServerStatus> status_at(std::string address, const net::Encryption* encryption);
 
 //   Borrows    `node` and `encryption` as long as `server` serves.

@@ -11,6 +11,7 @@
 #include <coracle/net/host_port.h>
 #include <coracle/net/rpc_client.h>
 #include <coracle/raft/client.h>
+#include <coracle/raft/client/operator_methods.h>
 #include <coracle/raft/server_status.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/task.h>
@@ -19,9 +20,7 @@ namespace coracle::service_detail {
 
 using raft::ServerStatus;
 using raft::status_of;
-
-// For the status of one server.
-inline constexpr Duration kStatusTimeout = std::chrono::seconds(2);
+using raft::client_detail::kStatusTimeout;
 
 // Returns    all fields under their own names, as JSON; null for a leader or a vote if there is
 //            none.
