@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <coracle/net/core/listener_core.h>
 #include <coracle/net/stream.h>
@@ -33,9 +34,11 @@ class Listener {
   // Returns    its address or path, for logs: `10.0.0.7:7000`.
   [[nodiscard]] const std::string& name() const { return core().name(); }
 
-  // Returns    the socket's file descriptor, to pass it to another process; -1 in a simulation and
-  //            after stop_listening(). It belongs to this listener: do not close it.
+  // Returns    the socket's file descriptor, for options, or for another process; -1 in a
+  //            simulation and after stop_listening(). It belongs to this listener: do not close it.
   [[nodiscard]] int descriptor() const { return core().descriptor(); }
+  // The same for each address of TcpListener::listen_all(), in their order.
+  [[nodiscard]] std::vector<int> descriptors() const { return core().descriptors(); }
 
   // Closes this process's descriptor. Unless another process has the same socket, new clients are
   // refused, and those in the kernel's queue are reset. The next accept() listens again at the same

@@ -115,6 +115,10 @@ class Stream {
   // Returns    the peer's address, for logs: `10.0.0.7:7000`.
   [[nodiscard]] const std::string& peer_name() const { return core().name(); }
 
+  // Returns    the socket's file descriptor, for options that have no function here; -1 in a
+  //            simulation. It belongs to this stream: do not close it, read from it or write to it.
+  [[nodiscard]] int descriptor() const { return core().transport().socket_descriptor(); }
+
   [[nodiscard]] bool is_encrypted() const { return &core().transport() != core_; }
   // Returns    what both sides have chosen from TlsOptions::protocols (ALPN); empty if nothing.
   [[nodiscard]] std::string protocol() const { return core().protocol(); }

@@ -84,8 +84,7 @@ class TcpStream final : public Stream {
   void set_buffers(int send_bytes, int receive_bytes) {
     socket().set_buffers(send_bytes, receive_bytes);
   }
-  // Returns    the socket's file descriptor, for other options; -1 in a simulation. It belongs to
-  //            this stream: do not close it, read from it or write to it.
+  // As Stream::descriptor().
   [[nodiscard]] int descriptor() const { return socket().descriptor(); }
 
  private:

@@ -137,6 +137,11 @@ class UdpSocket final {
   [[nodiscard]] std::size_t receive_buffer_bytes() const { return core().receive_buffer_bytes(); }
   [[nodiscard]] std::size_t send_buffer_bytes() const { return core().send_buffer_bytes(); }
 
+  // Returns    the socket's file descriptor, for options that have no function here; -1 in a
+  //            simulation. It belongs to this socket: do not close it, receive from it or send on
+  //            it.
+  [[nodiscard]] int descriptor() const { return core().descriptor(); }
+
  private:
   explicit UdpSocket(std::unique_ptr<UdpCore> core) : core_(std::move(core)) {}
   [[nodiscard]] UdpCore& core() const {

@@ -40,15 +40,18 @@ coracle_library(runtime
     run/limit_reports.cc
     run/log.cc
     run/log_output.cc
+    run/portal.cc
     run/run.cc
     run/run_on_threads.cc
     run/signals.cc
     tasks/combinators.cc
     tasks/dump_tasks.cc
+    tasks/select.cc
     tasks/sleep.cc
     tasks/task_group.cc
     tasks/ticker.cc
     tasks/timeout.cc
+    uv/blocking_log.cc
     uv/descriptor_limit.cc
     uv/failed_writes.cc
     uv/forks.cc
@@ -61,6 +64,7 @@ coracle_library(runtime
     uv/process_tree.cc
     uv/memory_limit.cc
     uv/process_usage.cc
+    uv/signal_actions.cc
     uv/signal_watch.cc
     uv/standard_streams.cc
     uv/start_process.cc
@@ -129,6 +133,7 @@ coracle_library(runtime
     oneshot.h
     pipe_reader.h
     pipe_writer.h
+    portal.h
     post.h
     process.h
     process_options.h
@@ -136,10 +141,12 @@ coracle_library(runtime
     random.h
     retry.h
     run.h
+    run/blocking_log.h
     run/driver.h
     run/log_output.h
     run_blocking.h
     run_on_threads.h
+    select.h
     semaphore.h
     shielded.h
     signals.h

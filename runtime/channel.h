@@ -1,4 +1,4 @@
-// Channel<T>: a bounded queue between fibers.
+// Channel<T>: a bounded queue between fibers. To wait for several channels, see select.h.
 #pragma once
 
 #include <concepts>
@@ -95,6 +95,7 @@ class [[nodiscard]] Channel<T>::Send final : public Waiter {
   // ---- Mechanism ----
 
   static constexpr const char* kObject = "a Channel";
+  static constexpr bool kSelectable = true;
 
   Send(Channel& channel, T&& value) : channel_(&channel), value_(std::move(value)) {}
 
@@ -118,6 +119,7 @@ template <class T>
 class [[nodiscard]] Channel<T>::Receive final : public Waiter {
  public:
   static constexpr const char* kObject = "a Channel";
+  static constexpr bool kSelectable = true;
 
   explicit Receive(Channel& channel) : channel_(&channel) {}
 

@@ -46,7 +46,8 @@ template <Awaitable... A>
 }
 
 // Runs all of them at the same time until the first has finished, then cancels the others and waits
-// for them.
+// for them. Several may finish, so look at all `results` that matter, not only at `index`. Between
+// channels, choose with select() (select.h), in which only one branch takes effect.
 //   Returns    which one was first, and the results of all that finished before they were canceled.
 //   Throws     the first exception, if no branch has finished. If one has, an Error of another one
 //              is logged instead, so that no result is lost; any other exception is still thrown.

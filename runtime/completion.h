@@ -72,6 +72,7 @@ template <class T>
 class [[nodiscard]] Completion<T>::Wait final : public Waiter {
  public:
   static constexpr const char* kObject = "a Completion";
+  static constexpr bool kSelectable = true;
 
   explicit Wait(Completion& completion) : completion_(&completion) {}
 

@@ -43,6 +43,8 @@ class Event {
 
 class [[nodiscard]] Event::Wait : public Condition::Wait {
  public:
+  static constexpr bool kSelectable = true;
+
   explicit Wait(Event& event) : Condition::Wait(event.became_set_), event_(&event) {}
   [[nodiscard]] bool try_complete() const { return event_->set_; }
   [[nodiscard]] const char* waits_for() const override { return "an event"; }

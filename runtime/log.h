@@ -4,6 +4,11 @@
 //
 //   log_info("became_leader term={} votes={}", term, votes);
 //   2026-11-22T08:50:38.042317Z info task=node-2 became_leader term=7 votes=2
+//
+// A function in run_blocking() logs like the task that awaits it; the loop's thread calls the sink.
+// There, only log_error() waits for that, up to a second, so only its lines survive an abort().
+// Lines without a loop, as in main() or on a thread of yours, go to standard error. They wait up to
+// a second for its reader; after that, they are dropped and counted until it reads again.
 #pragma once
 
 #include <exception>
@@ -16,14 +21,13 @@ namespace coracle {
 
 enum class LogLevel : unsigned char { trace, debug, info, warn, error, off };
 
-// Internal: writes a text to the current loop's logger, as a single line, cut after 4,000 bytes.
-// Without a current loop, drops it.
+// Internal: writes a text as a single line, cut after 4,000 bytes.
 void write_log(LogLevel level, std::string_view line);
 // Returns    whether a line of this level would be written.
 [[nodiscard]] bool logs(LogLevel level);
 
-// Sets the lowest level that the current loop's logger writes. Default: info.
-//   Requires   a current loop.
+// Sets the lowest level that the current loop logs. Without a loop, sets the level for all lines
+// that have none. Default: info.
 void set_log_level(LogLevel level);
 
 // Each writes one line from a fmt format string and its arguments, which are formatted only if the

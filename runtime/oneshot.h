@@ -161,6 +161,7 @@ template <class T>
 class [[nodiscard]] Oneshot<T>::Receive final : public Waiter {
  public:
   static constexpr const char* kObject = "the receiving side of a Oneshot";
+  static constexpr bool kSelectable = true;
 
   explicit Receive(Oneshot& oneshot) : remote_(&oneshot) {}
 

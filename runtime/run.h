@@ -11,15 +11,30 @@
 //   with system() for example, have the default actions.
 // - The soft limit of open files becomes the hard limit. Child processes get the original limit.
 // - Standard output and standard error become blocking, also for the processes that share them.
-// - glibc returns freed blocks of 1 MiB and more to the system (mallopt).
+// - If standard input, output or error is closed, /dev/null takes its number; using it still fails.
+// - glibc returns freed blocks of 1 MiB and more to the system, keeps 4 MiB at the end of the heap,
+//   and uses no fast bins (mallopt).
+// - libuv keeps a pipe open. Both libuv and Coracle have handlers for fork() (pthread_atfork).
+// - Once a task starts a child process, SIGCHLD is no longer ignored, and has no SA_NOCLDWAIT.
+// - Once a task uses the network, the sockets of a service manager are duplicated, and get
+//   FD_CLOEXEC.
+// - A thread may outlive run() while it waits for a name server or for PostgreSQL, or while
+//   standard output is a pipe with many unread bytes.
 // - If standard output is a pipe, it holds 512 KiB, if the system allows that. std::cout and printf
 //   wait for its reader, and the loop with them, but only when it is full. If nobody reads it for
 //   five seconds then, a line `printing_waits` on standard error says so. Writing to
 //   PipeWriter::standard_output() never stops the loop.
 //
+// Only while it runs, it also catches SIGINT, SIGTERM and SIGQUIT (see RunOptions), even if they
+// are ignored. When the last loop stops watching a signal, that signal has its earlier action
+// again, unless the program has set another meanwhile. In between, libuv sets the default action:
+// for some microseconds, a signal that reaches another thread has that action.
+//
 // A task may call fork() and daemon(): the loop continues in the new process, and after fork() in
 // the old one too. Three things are different in the new process:
-// - It does not have the other threads. Calls that they were performing fail with ECANCELED.
+// - It does not have the other threads. Calls that they were performing fail with ECANCELED. Their
+//   portals are closed. No call through a portal may be in progress between this loop and another
+//   thread (checked).
 // - The connections of HTTP and RPC stay with the old process, unless the new one begins a
 //   session at once, as daemon() does: then the old one must end. Otherwise, also after a second
 //   fork(), raft::Client connects again, and an RpcClient is closed. HttpClient always connects
@@ -29,6 +44,7 @@
 //   takes those with it that have ProcessOptions::dies_with_parent.
 #pragma once
 
+#include <cstddef>
 #include <functional>
 #include <optional>
 #include <string_view>
@@ -63,14 +79,19 @@ struct RunOptions {
   // to standard error and never blocks on a slow reader: it buffers 1 MiB of lines, then drops and
   // counts further ones. At its end, run() tries for up to a second to write the buffered lines.
   std::function<void(std::string_view)> log_sink{};
+  // How many calls of run_blocking() run at a time, at least 1; further ones wait. Each thread
+  // starts when it is first needed, and ends with the loop.
+  std::size_t blocking_threads = 4;
 };
 
 // Creates a loop on this thread and runs `main`, and everything it starts, until all have ended.
 //   Returns    when main has returned, or has ended because a signal canceled it. By then, every
 //              socket, file watch and handle of the loop is closed, and connections that still had
 //              bytes to send have sent them or given up (net/tcp.h, linger).
-//   Throws     the exception that main threw; Error if the system cannot create a loop.
-//   Requires   a thread that runs no other loop.
+//   Throws     the exception that main threw; Error if the system cannot create a loop. If that
+//              exception comes from a spawned task, and is no Error, the log names that task.
+//   Requires   a thread that runs no other loop. No socket, pipe, File, Process, Signals or
+//              Descriptor may outlive the loop, also not as the result, or inside a client.
 void run(Task<> main, const RunOptions& options = {});
 
 // The same for a main task with a result, such as an exit code.

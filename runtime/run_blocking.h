@@ -13,6 +13,7 @@
 #include <coracle/runtime/core/leaf.h>
 #include <coracle/runtime/core/request.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/run/blocking_log.h>
 #include <coracle/runtime/task_group.h>
 
 namespace coracle {
@@ -30,6 +31,7 @@ class [[nodiscard]] BlockingOperation final : public Leaf, private BlockingReque
 
   static bool try_complete() { return false; }
   void start() {
+    log_.begin(*fiber());
     try {
       fiber()->loop().back_end().perform_blocking(*this);
       fiber()->loop().statistics().blocking_calls.add();
@@ -49,6 +51,7 @@ class [[nodiscard]] BlockingOperation final : public Leaf, private BlockingReque
   void on_cancel() override { fiber()->loop().back_end().cancel(*this); }
   void on_tear_down() override {
     if (waiting()) fiber()->loop().back_end().abandon(*this);
+    log_.end();
   }
   [[nodiscard]] const char* waits_for() const override { return "a blocking call"; }
 
@@ -59,6 +62,7 @@ class [[nodiscard]] BlockingOperation final : public Leaf, private BlockingReque
       std::conditional_t<std::is_reference_v<Result>, std::remove_reference_t<Result>*, Result>>;
 
   void perform() noexcept override {
+    const log_detail::BlockingLog::Current current(log_);
     try {
       if constexpr (std::is_void_v<Result>) {
         function_();
@@ -78,24 +82,28 @@ class [[nodiscard]] BlockingOperation final : public Leaf, private BlockingReque
 
   void ended(bool ran) override {
     fiber()->loop().statistics().blocking_calls.subtract();
+    log_.end();
     ran ? complete() : finish_canceled();
   }
 
   F function_;
   std::optional<Kept> result_;
   std::exception_ptr failure_;
+  log_detail::BlockingLog log_;
 };
 
-// Runs `function()` on one of the four threads that each loop has for such calls, and waits for it.
-// Files and the library's own work have other threads, so slow calls never delay them. In a
-// simulation, it runs on the only thread, so there a call that blocks stops the whole world.
+// Runs `function()` on one of the threads that each loop has for such calls
+// (RunOptions::blocking_threads), and waits for it. Files and the library's own work have other
+// threads, so slow calls never delay them. In a simulation, it runs on the only thread, so there a
+// call that blocks stops the whole world.
 //   Returns    what the function returned.
 //   Throws     what the function threw; Error if the system allows no thread for it.
 //   Canceled   throws if the call had not started, which then never does. If it had started, waits
 //              for it and returns its result.
 //   Borrows    what `function` refers to until it returns, even when it is canceled.
-//   Requires   a function that uses nothing of the loop, because it runs on another thread. With
-//              GCC 12, one that owns nothing (captures by reference, or trivial values).
+//   Requires   a function that uses nothing of the loop but its log, because it runs on another
+//              thread. With GCC 12, one that owns nothing (captures by reference, or trivial
+//              values).
 template <class F>
 BlockingOperation<F> run_blocking(F function) {
   static_assert(kSafeClosure<F>,

@@ -5,8 +5,8 @@
 //   }
 //
 // In a server, each loop listens on the same port (net/tcp.h, reuse_port), and the kernel
-// distributes the connections. Loops communicate only through LoopRef::post (post.h) and Oneshot
-// (oneshot.h). Not available in a simulation.
+// distributes the connections. Loops communicate only through a Portal (portal.h), LoopRef::post
+// (post.h) and Oneshot (oneshot.h). Not available in a simulation.
 #pragma once
 
 #include <cstddef>
@@ -31,7 +31,8 @@ using CoreMain = std::function<Task<>(std::size_t core)>;
 //              the others continue, and posting to the ended one returns false.
 //   Throws     the first failure (of a main task, of `make_main`, or of creating a loop), after it
 //              has canceled the other loops and all threads have ended; further failures are
-//              logged. Error if the system cannot create a loop or a thread.
+//              logged. The Error of a closed Portal gives way to any other failure, which is
+//              probably its cause. Error if the system cannot create a loop or a thread.
 //   Borrows    `make_main`, and what it refers to.
 //   Requires   a thread that runs no loop. `cores` is at most a few times the number of hardware
 //              threads; 0 means available_processors().

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <exception>
+#include <memory>
 #include <utility>
 
 #include <coracle/runtime/log.h>
@@ -28,6 +29,7 @@ template <Work W, Work C>
 struct CleanedUp {
   static Task<Awaited<W>> run(W work, C cleanup, TimeSpan span) {
     std::exception_ptr failure;
+    std::unique_ptr<fiber_detail::Thrower> thrower;
     std::optional<AwaitedValue<W>> result;
     try {
       if constexpr (std::is_void_v<Awaited<W>>) {
@@ -38,6 +40,7 @@ struct CleanedUp {
       }
     } catch (...) {
       failure = std::current_exception();
+      thrower = fiber_detail::Thrower::take(Fiber::running());
     }
     try {
       co_await Shielded<C>::run(span, std::move(cleanup));
@@ -45,7 +48,10 @@ struct CleanedUp {
       if (failure == nullptr) throw;
       log_warn("cleanup_failed error={}", quote(describe_exception(std::current_exception())));
     }
-    if (failure != nullptr) std::rethrow_exception(std::move(failure));
+    if (failure != nullptr) {
+      fiber_detail::Thrower::give(Fiber::running(), std::move(thrower));
+      std::rethrow_exception(std::move(failure));
+    }
     if constexpr (!std::is_void_v<Awaited<W>>) co_return std::move(*result);
   }
 };

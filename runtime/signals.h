@@ -17,9 +17,10 @@ namespace coracle {
 
 class NextSignalOperation;
 
-// Catches signals until it is destroyed. After that, they have their default action again, unless
-// something else in the process watches them. If several objects watch a signal, all of them get it
-// (run() watches SIGINT, SIGTERM and SIGQUIT, see RunOptions). Belongs to one loop.
+// Catches signals until it is destroyed. After that, they have their earlier action again, unless
+// something else in the process watches them, or the program has set another action meanwhile. If
+// several objects watch a signal, all of them get it (run() watches SIGINT, SIGTERM and SIGQUIT,
+// see RunOptions). Belongs to one loop, and must be destroyed before that loop ends.
 class Signals final : private SignalSink {
  public:
   // A constructor, not an awaitable: GCC 12 rejects a braced list inside a co_await expression.
@@ -53,6 +54,8 @@ class Signals final : private SignalSink {
 // What Signals::next() returns; await it.
 class [[nodiscard]] NextSignalOperation final : public Leaf {
  public:
+  static constexpr bool kSelectable = true;
+
   explicit NextSignalOperation(Signals& signals) : signals_(signals) {}
 
   bool try_complete();

@@ -10,11 +10,14 @@ namespace coracle {
 // What sleep_for() and sleep_until() return; await it.
 class [[nodiscard]] SleepOperation final : public Leaf, private TimerNode {
  public:
+  static constexpr bool kSelectable = true;
+
   explicit SleepOperation(TimePoint deadline) : TimerNode(deadline) {}
   SleepOperation(SleepOperation&& other) noexcept : SleepOperation(other.deadline()) {}
   SleepOperation& operator=(SleepOperation&&) = delete;
 
   static bool try_complete() { return false; }
+  [[nodiscard]] bool is_due() const { return deadline() <= now(); }
   void start();
   void take() const {}
   void on_cancel() override;

@@ -61,12 +61,14 @@ class Ticker {
 class [[nodiscard]] Ticker::Tick final : public Waiter, private TimerNode {
  public:
   static constexpr const char* kObject = "a Ticker";
+  static constexpr bool kSelectable = true;
 
   explicit Tick(Ticker& ticker) : ticker_(&ticker) {}
   Tick(Tick&& other) noexcept : Tick(*other.ticker_) {}
   Tick& operator=(Tick&&) = delete;
 
   static bool try_complete() { return false; }
+  [[nodiscard]] bool is_due() const { return ticker_->next_ <= now(); }
   void start();
   std::int64_t take();
   void on_cancel() override;

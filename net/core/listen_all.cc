@@ -22,6 +22,12 @@ class listener_detail::Combined final : public ListenerCore {
 
  private:
   [[nodiscard]] int descriptor() const override { return sockets_.front()->descriptor(); }
+  [[nodiscard]] std::vector<int> descriptors() const override {
+    std::vector<int> all;
+    all.reserve(sockets_.size());
+    for (const auto& socket : sockets_) all.push_back(socket->descriptor());
+    return all;
+  }
   [[nodiscard]] bool shares_port() const override { return sockets_.front()->shares_port(); }
 
   // In turn, so that a busy address does not starve the others.

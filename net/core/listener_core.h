@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <coracle/net/core/stream_core.h>
 #include <coracle/runtime/core/home.h>
@@ -12,6 +13,7 @@
 
 namespace coracle::net {
 
+class Listener;
 class ListenerCore;
 namespace listener_detail {
 class Combined;
@@ -89,8 +91,12 @@ class ListenerCore {
   virtual void listen_again() = 0;
 
  private:
+  friend class Listener;
   friend class PendingAccept;
   friend class listener_detail::Combined;
+
+  // As in Listener.
+  [[nodiscard]] virtual std::vector<int> descriptors() const { return {descriptor()}; }
 
   void add(PendingAccept& waiter);
   void remove(PendingAccept& waiter);

@@ -26,6 +26,7 @@ class File;
 namespace coracle::net {
 
 struct Statistics;
+class Stream;
 class StreamCore;
 class StreamLayer;
 
@@ -217,6 +218,7 @@ class StreamCore {
   friend class ReadOperation;
   friend class WriteOperation;
   friend class FinishOperation;
+  friend class Stream;
   friend class StreamLayer;
 
   // Bytes of a write that the kernel has not taken yet.
@@ -246,6 +248,9 @@ class StreamCore {
     const TimePoint end;
   };
   enum class Sending : std::uint8_t { open, finishing, shutting_down, shut_down };
+
+  // As Stream::descriptor(), for a core that has the socket.
+  [[nodiscard]] virtual int socket_descriptor() const { return -1; }
 
   [[nodiscard]] bool read_at_once(ReadOperation& reader);
   // Moves bytes that arrived while nobody was reading.

@@ -16,6 +16,7 @@
 namespace coracle::net {
 
 class UdpCore;
+class UdpSocket;
 
 // Waits for a datagram, and takes all that have arrived by then and for which there is a slot.
 class ReceiveDatagrams : public Leaf {
@@ -158,6 +159,10 @@ class UdpCore {
  private:
   friend class ReceiveDatagrams;
   friend class SendDatagrams;
+  friend class UdpSocket;
+
+  // As in UdpSocket.
+  [[nodiscard]] virtual int descriptor() const { return -1; }
 
   [[nodiscard]] bool receive_into(ReceiveDatagrams& receiver);
   [[nodiscard]] bool send_of(SendDatagrams& sender);

@@ -7,6 +7,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
+#include <pthread.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -253,6 +254,7 @@ class Link {
     ++threads;
     try {
       std::thread([own = std::move(request), sender = answer.sender()]() mutable {
+        ::pthread_setname_np(::pthread_self(), "coracle-pg-stop");
         std::array<char, 256> why{};
         const bool is_sent = PQcancel(own.get(), why.data(), static_cast<int>(why.size())) != 0;
         own.reset();

@@ -4,6 +4,7 @@
 
 #include <coracle/net/sim/sim_stream.h>
 #include <coracle/runtime/check.h>
+#include <coracle/runtime/core/outlived.h>
 
 namespace coracle::net::sim {
 
@@ -13,11 +14,13 @@ SimNet::SimNet(Fabric& fabric, SimBackEnd& below, Loop& loop)
 SimNet::~SimNet() {
   below_.withdraw(burial_);
   for (SimStream* stream : std::exchange(lingering_, {})) {
-    --sockets_;
+    streams_.erase(stream);
     delete stream;
   }
   destroy_closed();
-  CORACLE_CHECK(sockets_ == 0, "a socket must be destroyed before its loop ends");
+  if (!streams_.empty()) fail_outlived("the connection " + (*streams_.begin())->name());
+  if (!udp_sockets_.empty())
+    fail_outlived("the UDP socket " + (*udp_sockets_.begin())->local_address().to_string());
 }
 
 void SimNet::bury(SimStream& stream) {
@@ -28,7 +31,7 @@ void SimNet::bury(SimStream& stream) {
 
 void SimNet::destroy_closed() {
   for (SimStream* stream : std::exchange(closed_, {})) {
-    --sockets_;
+    streams_.erase(stream);
     delete stream;
   }
 }

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <list>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -45,8 +46,9 @@ class SimNet final : public BackEnd {
   [[nodiscard]] Loop& loop() const { return loop_; }
   [[nodiscard]] SimBackEnd& below() const { return below_; }
 
-  void socket_opened() { ++sockets_; }
-  void socket_closed() { --sockets_; }
+  void opened(const StreamCore& stream) { streams_.insert(&stream); }
+  void opened(const UdpCore& socket) { udp_sockets_.insert(&socket); }
+  void closed(const UdpCore& socket) { udp_sockets_.erase(&socket); }
   // Takes over a stream whose owner has destroyed it, and which is still sending.
   void linger(SimStream& stream) { lingering_.push_back(&stream); }
   // Takes over a closed stream. Destroys it at the next poll, because its functions may be running.
@@ -69,7 +71,8 @@ class SimNet final : public BackEnd {
   Kernel& kernel_;
   SimBackEnd& below_;
   Loop& loop_;
-  std::size_t sockets_ = 0;
+  std::set<const StreamCore*> streams_;  // these two only name what outlives the loop
+  std::set<const UdpCore*> udp_sockets_;
   std::vector<SimStream*> lingering_;
   std::vector<SimStream*> closed_;
   std::list<std::unique_ptr<SimLookup>> lookups_;

@@ -10,7 +10,7 @@ namespace coracle::net::sim {
 SimStream::SimStream(SimNet& net, std::string name, StreamEnd& end)
     : StreamCore(std::move(name)), net_(net), end_(&end) {
   end.attach(*this);
-  net_.socket_opened();
+  net_.opened(*this);
   count_as_connection(net_.statistics());
 }
 

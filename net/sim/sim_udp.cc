@@ -11,11 +11,11 @@ class SimUdp final : public UdpCore, private SocketEvents, private Notice {
  public:
   SimUdp(SimNet& net, const UdpOptions& options)
       : net_(net), socket_(net.fabric().datagrams(), net.kernel(), *this, options) {
-    net_.socket_opened();
+    net_.opened(*this);
   }
   ~SimUdp() override {
     net_.below().withdraw(*this);
-    net_.socket_closed();
+    net_.closed(*this);
   }
 
   [[nodiscard]] DatagramSocket& socket() { return socket_; }

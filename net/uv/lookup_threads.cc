@@ -1,4 +1,5 @@
 #include <coracle/net/uv/lookup_threads.h>
+#include <coracle/runtime/core/thread_name.h>
 
 #include <netdb.h>
 #include <sys/socket.h>
@@ -130,6 +131,7 @@ void LookupThreads::forked() {
 }
 
 void LookupThreads::work() {
+  name_this_thread("coracle-lookup");
   // AI_IDN converts from the thread's locale, and names are UTF-8 whatever the program has set.
   static auto* const utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
   if (utf8 != nullptr) uselocale(utf8);

@@ -29,6 +29,9 @@ class UvConnectAttempt final : public ConnectAttempt, private coracle::uv::PollS
  private:
   ~UvConnectAttempt() = default;
 
+  [[nodiscard]] std::string describe() const override {
+    return "the connection " + address_.to_string();
+  }
   void ready(bool /*readable*/, bool /*writable*/) override {
     int error = take_error_of(socket_.descriptor());
     if (error == 0 && is_its_own_peer(socket_.descriptor())) {

@@ -35,6 +35,7 @@ class UvListener : public ListenerCore, private coracle::uv::PollSink {
   [[nodiscard]] bool has_descriptor_to_spare();
   void watch(bool on) final { socket_.watch(/*readable=*/on, /*writable=*/false); }
   void ready(bool /*readable*/, bool /*writable*/) final { connection_ready(); }
+  [[nodiscard]] std::string describe() const final { return "the listener " + name(); }
 
   UvNet& net_;
   coracle::uv::Poll socket_;

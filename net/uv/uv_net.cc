@@ -25,8 +25,6 @@ UvNet::UvNet(Loop& loop, coracle::uv::Polls& polls) : loop_(loop), polls_(polls)
   remember_passed_sockets();
 }
 
-UvNet::~UvNet() { CORACLE_CHECK(sockets_ == 0, "a socket must be destroyed before its loop ends"); }
-
 std::string UvNet::busy_with() const { return std::to_string(busy_) + " closing connections"; }
 
 void UvNet::forked() {

@@ -20,7 +20,6 @@ namespace coracle::net::uv {
 class UvNet final : public BackEnd {
  public:
   UvNet(Loop& loop, coracle::uv::Polls& polls);
-  ~UvNet() override;
 
   [[nodiscard]] ConnectAttempt* connect(const Address& address,
                                         ConnectOperation& operation) override;
@@ -48,9 +47,7 @@ class UvNet final : public BackEnd {
 
   [[nodiscard]] coracle::uv::Polls& polls() const { return polls_; }
   [[nodiscard]] Loop& loop() const { return loop_; }
-  // Count open sockets, and work that continues without a fiber; the loop waits for the latter.
-  void socket_opened() { ++sockets_; }
-  void socket_closed() { --sockets_; }
+  // Count work that continues without a fiber; the loop waits for it.
   void begin_busy() { ++busy_; }
   void end_busy() { --busy_; }
 
@@ -59,7 +56,6 @@ class UvNet final : public BackEnd {
 
   Loop& loop_;
   coracle::uv::Polls& polls_;
-  std::size_t sockets_ = 0;
   std::size_t busy_ = 0;
   std::vector<std::string> notifications_;  // for which the service manager has had no room
   Alarm next_notification_{[this] { send_notifications(); }};

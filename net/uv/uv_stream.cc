@@ -16,7 +16,6 @@ namespace coracle::net::uv {
 UvStream::UvStream(UvNet& net, std::string name, coracle::uv::Poll socket)
     : StreamCore(std::move(name)), socket_(std::move(socket)) {
   socket_.set_sink(*this);
-  net.socket_opened();
   count_as_connection(net.statistics());
 }
 
@@ -143,7 +142,6 @@ void UvStream::close(bool with_reset) {
 
 void UvStream::closed() {
   net().end_busy();
-  net().socket_closed();
   delete this;
 }
 

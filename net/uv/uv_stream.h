@@ -47,6 +47,8 @@ class UvStream : public StreamCore, private coracle::uv::PollSink {
 
   void ready(bool readable, bool writable) final;
   void closed() final;
+  [[nodiscard]] std::string describe() const final { return "the connection " + name(); }
+  [[nodiscard]] int socket_descriptor() const final { return descriptor(); }
   [[nodiscard]] bool is_end_behind_input() const final;
   void forked() final { go_on_after_fork(); }
   void receive();

@@ -199,8 +199,8 @@ bool is_about_groups(int error) {
 
 class UvUdp final : public UdpCore, private coracle::uv::PollSink {
  public:
-  UvUdp(UvNet& net, coracle::uv::Poll socket, std::optional<Address> peer)
-      : net_(net), socket_(std::move(socket)), peer_(std::move(peer)) {
+  UvUdp(coracle::uv::Poll socket, std::optional<Address> peer)
+      : socket_(std::move(socket)), peer_(std::move(peer)) {
     socket_.set_sink(*this);
     const Address own = local_address();
     is_ipv6_ = own.family() == Address::Family::ipv6;
@@ -213,9 +213,7 @@ class UvUdp final : public UdpCore, private coracle::uv::PollSink {
     int value = 0;
     socklen_t size = sizeof(value);
     may_group_ = getsockopt(descriptor(), SOL_UDP, UDP_SEGMENT, &value, &size) == 0;
-    net_.socket_opened();
   }
-  ~UvUdp() override { net_.socket_closed(); }
 
   [[nodiscard]] Address local_address() const override { return local_address_of(descriptor()); }
   [[nodiscard]] std::optional<Address> peer_address() const override { return peer_; }
@@ -255,7 +253,10 @@ class UvUdp final : public UdpCore, private coracle::uv::PollSink {
     if (is_writable) writable();
   }
 
-  [[nodiscard]] int descriptor() const { return socket_.descriptor(); }
+  [[nodiscard]] int descriptor() const override { return socket_.descriptor(); }
+  [[nodiscard]] std::string describe() const override {
+    return "the UDP socket " + local_address().to_string();
+  }
   template <class Value>
   [[nodiscard]] int set_option(int level, int option, const Value& value) const {
     return setsockopt(descriptor(), level, option, &value, sizeof(value)) == 0 ? 0 : errno;
@@ -272,7 +273,6 @@ class UvUdp final : public UdpCore, private coracle::uv::PollSink {
     return result;
   }
 
-  UvNet& net_;
   coracle::uv::Poll socket_;
   const std::optional<Address> peer_;
   std::uint16_t shared_port_ = 0;  // its port, if it has all addresses of the machine
@@ -389,16 +389,16 @@ class NewUdpSocket {
 
 std::unique_ptr<UdpCore> UvNet::bind_udp(const Address& address, const UdpOptions& options) {
   coracle::uv::Poll passed = passed_socket_at(*this, address, SocketKind::udp);
-  if (passed.is_open()) return std::make_unique<UvUdp>(*this, std::move(passed), std::nullopt);
+  if (passed.is_open()) return std::make_unique<UvUdp>(std::move(passed), std::nullopt);
   NewUdpSocket socket(address, "bind", options);
   socket.bind();
-  return std::make_unique<UvUdp>(*this, socket.take(*this), std::nullopt);
+  return std::make_unique<UvUdp>(socket.take(*this), std::nullopt);
 }
 
 std::unique_ptr<UdpCore> UvNet::connect_udp(const Address& peer, const UdpOptions& options) {
   NewUdpSocket socket(peer, "connect", options);
   socket.connect();
-  return std::make_unique<UvUdp>(*this, socket.take(*this), peer);
+  return std::make_unique<UvUdp>(socket.take(*this), peer);
 }
 
 }  // namespace coracle::net::uv

@@ -28,6 +28,10 @@ struct ProcessOptions;
 class WatchedDescriptor;
 enum class DescriptorOwner : bool;
 
+namespace driver_detail {
+class ProcessSignals;
+}
+
 // Receives signals.
 class SignalSink {
  public:
@@ -37,14 +41,21 @@ class SignalSink {
   ~SignalSink() = default;
 };
 
-// A watch on a signal. Destroying it ends the watch; with the last watch on a signal, its default
-// action is restored.
+// A watch on a signal. Destroying it ends the watch; with the last watch on a signal, its earlier
+// action is restored, unless the program has set another.
 class SignalWatch {
  public:
   SignalWatch() = default;
   SignalWatch(const SignalWatch&) = delete;
   SignalWatch& operator=(const SignalWatch&) = delete;
   virtual ~SignalWatch() = default;
+
+ private:
+  friend class driver_detail::ProcessSignals;
+
+  // Returns    a watch that reports nothing, but puts off restoring the earlier action: while no
+  //            other watch is left, the signal has its default action.
+  [[nodiscard]] virtual std::unique_ptr<SignalWatch> keep_default_action() const { return nullptr; }
 };
 
 class BackEnd {

@@ -1,5 +1,5 @@
-// The compiler settings that a program must share with the library that it links: C++20, and the
-// debug checks that the library was built with. Internal.
+// The compiler settings that a program must share with the library that it links: C++20, the
+// debug checks, and the layout of the standard library's types. Internal.
 #pragma once
 
 #if __cplusplus < 202002L
@@ -19,4 +19,17 @@
 #define CORACLE_BUILD_MODE built_with_sanitizers
 #else
 #define CORACLE_BUILD_MODE built_without_debug_checks
+#endif
+
+// The same for the macros of libstdc++ that change its containers and strings, which our types have
+// as members.
+#include <cstddef>
+#if defined(_GLIBCXX_USE_CXX11_ABI) && _GLIBCXX_USE_CXX11_ABI == 0 && defined(_GLIBCXX_DEBUG)
+#define CORACLE_LAYOUT_MODE with_GLIBCXX_DEBUG_and_GLIBCXX_USE_CXX11_ABI_0
+#elif defined(_GLIBCXX_USE_CXX11_ABI) && _GLIBCXX_USE_CXX11_ABI == 0
+#define CORACLE_LAYOUT_MODE with_GLIBCXX_USE_CXX11_ABI_0
+#elif defined(_GLIBCXX_DEBUG)
+#define CORACLE_LAYOUT_MODE with_GLIBCXX_DEBUG
+#else
+#define CORACLE_LAYOUT_MODE without_GLIBCXX_macros
 #endif

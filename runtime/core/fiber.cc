@@ -1,5 +1,6 @@
 #include <coracle/runtime/core/fiber.h>
 
+#include <functional>
 #include <utility>
 
 #include <coracle/runtime/check.h>
@@ -64,9 +65,33 @@ void Fiber::fail_with_current_exception() {
     // The group was canceled (otherwise a check fails): the fiber ends without an error.
     static_cast<void>(root_scope_.settle(/*deadline_fired=*/false));
     was_canceled_ = true;
+  } catch (const std::exception& thrown) {
+    failure_ = std::current_exception();
+    note_thrower(&thrown, thrown.what());
   } catch (...) {
     failure_ = std::current_exception();
+    note_thrower(nullptr, {});
   }
+}
+
+void Fiber::note_thrower(const void* address, std::string_view text) {
+  using fiber_detail::Thrower;
+  const std::size_t hash = std::hash<std::string_view>()(text);
+  std::unique_ptr<Thrower> thrower = Thrower::take(*this);
+  if (thrower == nullptr || thrower->address != address || thrower->text_hash != hash)
+    thrower = std::make_unique<Thrower>(Thrower{name_, address, hash});
+  Thrower::give(*this, std::move(thrower));
+}
+
+std::unique_ptr<fiber_detail::Thrower> fiber_detail::Thrower::take(Fiber& fiber) {
+  if (fiber.thrower_ != nullptr && fiber.thrower_->resumption != fiber.loop_.resumptions())
+    fiber.thrower_.reset();
+  return std::move(fiber.thrower_);
+}
+
+void fiber_detail::Thrower::give(Fiber& fiber, std::unique_ptr<Thrower> thrower) {
+  if (thrower != nullptr) thrower->resumption = fiber.loop_.resumptions();
+  fiber.thrower_ = std::move(thrower);
 }
 
 void Fiber::destroy_innermost() {

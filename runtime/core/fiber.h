@@ -5,8 +5,10 @@
 
 #include <concepts>
 #include <coroutine>
+#include <cstddef>
 #include <cstdint>
 #include <exception>
+#include <memory>
 #include <source_location>
 #include <string>
 #include <string_view>
@@ -23,6 +25,23 @@ class Leaf;
 class Loop;
 class FiberGroup;
 class TaskHandle;
+
+namespace fiber_detail {
+// Names the task that has thrown an exception. It travels up through the groups beside the
+// exception, but does not keep that alive. So it recognizes the exception by its address and text,
+// and counts only until the fiber suspends: by then a catch block may have ended the exception.
+struct Thrower {
+  // Code that keeps an exception across a suspension takes its thrower from the fiber, and gives
+  // that back when it rethrows. Either may be null.
+  [[nodiscard]] static std::unique_ptr<Thrower> take(Fiber& fiber);
+  static void give(Fiber& fiber, std::unique_ptr<Thrower> thrower);
+
+  std::string task;
+  const void* address;
+  std::size_t text_hash;
+  std::uint64_t resumption = 0;  // of the loop, in which it was given
+};
+}  // namespace fiber_detail
 
 // The part of every coroutine frame that links it into its fiber's chain of awaits.
 struct FrameLink {
@@ -110,11 +129,14 @@ class Fiber {
   friend class Scope;
   friend class FiberGroup;
   friend class WaitingFor;
+  friend struct fiber_detail::Thrower;
 
   static constexpr std::uint8_t kTurn = 128;
 
   // Destroys the innermost frame, unless that is the root, which it only leaves.
   void destroy_innermost();
+  // For the exception that ends this fiber. `address` is null unless it is a std::exception.
+  void note_thrower(const void* address, std::string_view text);
 
   // The members that each resumption uses come first, close together.
   Loop& loop_;
@@ -133,6 +155,7 @@ class Fiber {
   FrameLink* root_;
   FiberGroup* opened_group_ = nullptr;
   std::exception_ptr failure_;
+  std::unique_ptr<fiber_detail::Thrower> thrower_;  // of the exception on its way up
   std::string name_;
   const char* step_ = nullptr;
   local_detail::Values locals_;

@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <mutex>
+#include <thread>
 
 namespace coracle {
 
@@ -15,6 +16,14 @@ extern constinit std::atomic<unsigned> fork_count;
 //            has forked, unless that has begun a session by now, as in daemon(): such a process
 //            takes the place of the old one.
 [[nodiscard]] unsigned lineage();
+
+namespace fork_detail {
+[[nodiscard]] std::thread::id current_thread();
+// Returns    the only thread that the last fork() has left to this process.
+[[nodiscard]] std::thread::id last_forking_thread();
+// How many calls through portals this thread's loop has in progress with other threads.
+extern constinit thread_local int calls_with_other_threads;
+}  // namespace fork_detail
 
 // A mutex that fork() locks too, so that in the new process it is unlocked, and what it protects is
 // consistent. For short critical sections that do not call fork().

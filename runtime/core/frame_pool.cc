@@ -6,7 +6,7 @@
 
 #include <utility>
 
-namespace coracle::inline CORACLE_BUILD_MODE {
+namespace coracle::inline CORACLE_BUILD_MODE::inline CORACLE_LAYOUT_MODE {
 namespace {
 
 // The size of the header before a frame: the alignment that operator new guarantees.
@@ -77,4 +77,4 @@ std::size_t FramePool::frame_bytes(const void* frame) noexcept {
   return *reinterpret_cast<const std::size_t*>(static_cast<const std::byte*>(frame) - kHeaderBytes);
 }
 
-}  // namespace coracle::inline CORACLE_BUILD_MODE
+}  // namespace coracle::inline CORACLE_BUILD_MODE::inline CORACLE_LAYOUT_MODE

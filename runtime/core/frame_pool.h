@@ -7,7 +7,7 @@
 
 #include <coracle/runtime/core/build_mode.h>
 
-namespace coracle::inline CORACLE_BUILD_MODE {
+namespace coracle::inline CORACLE_BUILD_MODE::inline CORACLE_LAYOUT_MODE {
 
 // Debug builds store the size of each frame before it, for the scan in TaskGroup::spawn().
 #if defined(CORACLE_DEBUG_CHECKS)
@@ -93,4 +93,11 @@ class FramePool {
   static constinit thread_local Lists lists_;
 };
 
-}  // namespace coracle::inline CORACLE_BUILD_MODE
+// So that the linker also notices a file without a coroutine (build_mode.h).
+#if defined(_GLIBCXX_DEBUG) || (defined(_GLIBCXX_USE_CXX11_ABI) && _GLIBCXX_USE_CXX11_ABI == 0)
+namespace layout_detail {
+inline const std::size_t kNeedsLibrariesOfThisLayout = FramePool::live_frames();
+}
+#endif
+
+}  // namespace coracle::inline CORACLE_BUILD_MODE::inline CORACLE_LAYOUT_MODE

@@ -48,8 +48,8 @@ void Home::look_closer(std::string_view kind, std::string_view name) const {
   if (loop_ != nullptr && is_on_another_thread(loop_)) {
     fail_check("an object is used only on the thread of its loop",
                std::string(kind) + (name.empty() ? "" : " ") + std::string(name) +
-                   " must be used only on the thread of its loop: let that loop do it, with "
-                   "LoopRef::post(), or send it a value through a Oneshot");
+                   " must be used only on the thread of its loop: let that loop do it, through "
+                   "a Portal or LoopRef::post(), or send it a value through a Oneshot");
   }
   if (const Loop* current = Loop::current_or_null()) loop_ = current;
 }

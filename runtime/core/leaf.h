@@ -13,6 +13,10 @@
 
 namespace coracle {
 
+namespace select_detail {
+class Choice;
+}
+
 // One leaf operation. A derived class `Op` implements:
 //   bool try_complete()        completes immediately if it need not wait. Called at most once.
 //   void start()               begins to wait: links its node, arms its timer, calls the back end.
@@ -31,6 +35,8 @@ namespace coracle {
 // The runtime does the rest: cancellation, budget, the ready queue. The operation may be moved
 // until it is awaited. The code that wakes it stores the result in the operation, then calls
 // complete(). A join, which never throws Canceled, declares `static constexpr bool kJoin = true`.
+// An operation may declare `kSelectable` in the same way, for select(), if it takes effect only by
+// completing, and can begin again after an on_tear_down() while it waits.
 class Leaf {
  public:
   virtual void on_cancel() = 0;
@@ -40,7 +46,7 @@ class Leaf {
   [[nodiscard]] virtual bool is_step() const { return false; }
 
   // True from the suspension until complete() or finish_canceled().
-  [[nodiscard]] bool waiting() const { return phase_ == Phase::waiting; }
+  [[nodiscard]] bool waiting() const { return phase_ >= Phase::waiting; }
   // True once complete() was called: a granted result that the fiber has not taken yet.
   [[nodiscard]] bool completed() const { return phase_ == Phase::completed; }
 
@@ -55,7 +61,8 @@ class Leaf {
   // The same for an operation of the current loop. Does not read the fiber, whose memory may not be
   // in the cache.
   void complete_here() {
-    CORACLE_CHECK(waiting(), "an operation must be completed only once, while it waits");
+    if (phase_ != Phase::waiting) [[unlikely]]
+      return complete_as_branch();
     phase_ = Phase::completed;
     Loop::current().make_ready(*fiber_);
   }
@@ -67,14 +74,19 @@ class Leaf {
  private:
   template <class Op>
   friend struct LeafAwaiter;
+  friend class select_detail::Choice;
 
-  enum class Phase : std::uint8_t { idle, waiting, completed, canceled };
+  // `branch`: it waits as a branch of the select() in which its fiber is suspended.
+  enum class Phase : std::uint8_t { idle, completed, canceled, waiting, branch };
 
   void wake(Phase phase) {
-    CORACLE_CHECK(waiting(), "an operation must be completed only once, while it waits");
+    if (phase_ != Phase::waiting) [[unlikely]]
+      return complete_as_branch();
     phase_ = phase;
     fiber_->wake();
   }
+  // Fails a check unless it is one.
+  [[gnu::cold]] void complete_as_branch();
 
   Fiber* fiber_ = nullptr;
   Phase phase_ = Phase::idle;

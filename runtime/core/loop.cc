@@ -243,6 +243,7 @@ void Loop::tear_down() {
     while (!queue->empty()) queue->pop_front();
   }
   if (main_ != nullptr) std::exchange(main_, nullptr)->tear_down();
+  mailbox_->close();
   timers_.clear();
 }
 

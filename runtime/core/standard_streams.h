@@ -43,4 +43,9 @@ std::size_t write_standard_error(std::string_view text, Duration patience);
 [[nodiscard]] std::string in_log_format(std::string_view level, std::string_view event,
                                         std::string_view text);
 
+namespace log_detail {
+// Returns    the time for a log line, on a thread without a loop.
+[[nodiscard]] std::string time_of_day();
+}  // namespace log_detail
+
 }  // namespace coracle

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <coracle/runtime/core/file_operation.h>
+#include <coracle/runtime/core/outlived.h>
 #include <coracle/runtime/error.h>
 
 namespace coracle {
@@ -40,7 +41,9 @@ DirectoryLock& DirectoryLock::operator=(DirectoryLock&& other) noexcept {
 DirectoryLock::~DirectoryLock() { release(); }
 
 void DirectoryLock::release() noexcept {
-  if (descriptor_ >= 0) close_file(descriptor_);
+  if (descriptor_ < 0) return;
+  if (Loop::current_or_null() == nullptr) fail_outlived("a DirectoryLock");
+  close_file(descriptor_);
 }
 
 }  // namespace coracle

@@ -8,6 +8,7 @@
 #include <coracle/runtime/core/back_end.h>
 #include <coracle/runtime/core/file_operation.h>
 #include <coracle/runtime/core/loop.h>
+#include <coracle/runtime/core/outlived.h>
 #include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/descriptor.h>
 #include <coracle/runtime/error.h>
@@ -205,7 +206,9 @@ File::~File() { close(); }
 
 void File::close() noexcept {
   CORACLE_CHECK(operations_ == 0, "a file must not be closed while an operation is in progress");
-  if (descriptor_ >= 0) close_file(descriptor_);
+  if (descriptor_ < 0) return;
+  if (Loop::current_or_null() == nullptr) fail_outlived("the File " + path_);
+  close_file(descriptor_);
 }
 
 Task<std::size_t> File::read_at(std::span<std::byte> buffer, std::uint64_t offset) {

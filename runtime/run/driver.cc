@@ -15,7 +15,9 @@
 #include <coracle/runtime/core/frame_pool.h>
 #include <coracle/runtime/core/standard_streams.h>
 #include <coracle/runtime/dump_tasks.h>
+#include <coracle/runtime/error.h>
 #include <coracle/runtime/log.h>
+#include <coracle/runtime/quote.h>
 #include <coracle/runtime/run/log_output.h>
 #include <coracle/runtime/tasks/spawned.h>
 
@@ -53,51 +55,26 @@ SpawnedTask main_root(const SpawnPlace& /*place: for the promise*/, Task<> task)
   co_await std::move(task);
 }
 
-// The first SIGINT or SIGTERM cancels main; SIGQUIT prints the tasks.
-class ProcessSignals final : public SignalSink {
- public:
-  ProcessSignals(BackEnd& back_end, const RunOptions& options, LoopDriver& driver,
-                 LogOutput& output)
-      : driver_(driver), output_(output) {
-    if (options.cancel_on_signals) {
-      interrupt_ = back_end.watch_signal(SIGINT, *this);
-      terminate_ = back_end.watch_signal(SIGTERM, *this);
-    }
-    if (options.dump_tasks_on_sigquit) quit_ = back_end.watch_signal(SIGQUIT, *this);
-  }
-
-  void signaled(int number) override {
-    if (number == SIGQUIT) {
-      std::ostringstream tree;
-      dump_tasks(tree);
-      const std::string lines = in_log_format("info", "task_dump", tree.view());
-      output_.write(lines.substr(0, lines.size() - 1));  // which adds the last newline
-      return;
-    }
-    interrupt_.reset();  // the second one has its default action
-    terminate_.reset();
-    log_info("canceled_by_signal signal={}", number);
-    canceled_by_ = number;
-    driver_.cancel_main();
-  }
-
-  [[nodiscard]] int canceled_by() const { return canceled_by_; }
-
- private:
-  LoopDriver& driver_;
-  LogOutput& output_;
-  std::unique_ptr<SignalWatch> interrupt_;
-  std::unique_ptr<SignalWatch> terminate_;
-  std::unique_ptr<SignalWatch> quit_;
-  int canceled_by_ = 0;
-};
-
 void log_stall(const Fiber& fiber, Duration ran, const std::source_location& place) {
   const std::string since =
       place.line() == 0 ? "its_start" : fmt::format("{}:{}", place.file_name(), place.line());
   const std::string at = fiber.ended() ? "its_end" : await_chain(fiber);
   log_warn("stalled task={} ran={}ms since={} at={}", task_label(fiber.name()),
            std::chrono::duration_cast<std::chrono::milliseconds>(ran).count(), since, at);
+}
+
+// An Error says what has failed. Any other exception is a bug, whose stack is gone by now.
+void log_thrower(Fiber& main) {
+  const auto thrower = fiber_detail::Thrower::take(main);
+  if (thrower == nullptr || thrower->task == main.name() || main.failure() == nullptr) return;
+  try {
+    std::rethrow_exception(main.failure());
+  } catch (const Error&) {
+    return;
+  } catch (...) {
+    log_error("ended_by_exception task={} error={}", task_label(thrower->task),
+              quote(describe_exception(main.failure())));
+  }
 }
 
 // If a loop takes long to end, logs the reason once.
@@ -121,10 +98,50 @@ class LateNotice final : private TimerNode {
 
 }  // namespace
 
+// The first SIGINT or SIGTERM cancels main; SIGQUIT prints the tasks.
+class driver_detail::ProcessSignals final : public SignalSink {
+ public:
+  ProcessSignals(BackEnd& back_end, const RunOptions& options, LoopDriver& driver,
+                 LogOutput& output)
+      : driver_(driver), output_(output) {
+    if (options.cancel_on_signals) {
+      interrupt_ = back_end.watch_signal(SIGINT, *this);
+      terminate_ = back_end.watch_signal(SIGTERM, *this);
+    }
+    if (options.dump_tasks_on_sigquit) quit_ = back_end.watch_signal(SIGQUIT, *this);
+  }
+
+  void signaled(int number) override {
+    if (number == SIGQUIT) {
+      std::ostringstream tree;
+      dump_tasks(tree);
+      const std::string lines = in_log_format("info", "task_dump", tree.view());
+      output_.write(lines.substr(0, lines.size() - 1));  // which adds the last newline
+      return;
+    }
+    interrupt_ = interrupt_->keep_default_action();  // for a second signal
+    terminate_ = terminate_->keep_default_action();
+    log_info("canceled_by_signal signal={}", number);
+    canceled_by_ = number;
+    driver_.cancel_main();
+  }
+
+  [[nodiscard]] int canceled_by() const { return canceled_by_; }
+
+ private:
+  LoopDriver& driver_;
+  LogOutput& output_;
+  std::unique_ptr<SignalWatch> interrupt_;
+  std::unique_ptr<SignalWatch> terminate_;
+  std::unique_ptr<SignalWatch> quit_;
+  int canceled_by_ = 0;
+};
+
 struct LoopDriver::Parts {
   Parts(std::unique_ptr<BackEnd> made, std::uint64_t seed, const RunOptions& options,
         LoopDriver& driver)
       : back_end(std::move(made)), loop(*back_end, seed, make_logger(options, log_output)) {
+    CORACLE_CHECK(options.blocking_threads > 0, "RunOptions::blocking_threads must be at least 1");
     const CurrentLoop current(loop);
     set_log_level(options.log_level);
     loop.report_stalls_over(options.log_stalls_over, log_stall);
@@ -143,7 +160,7 @@ struct LoopDriver::Parts {
   std::unique_ptr<BackEnd> back_end;
   Loop loop;
   std::optional<CurrentLoop> current_always;
-  std::optional<ProcessSignals> signals;
+  std::optional<driver_detail::ProcessSignals> signals;
   Fiber* main = nullptr;
   FrameLink* main_root = nullptr;
 };
@@ -159,6 +176,11 @@ LoopDriver::~LoopDriver() {
     const CurrentLoop current(parts_->loop);
     SpawnedTask::destroy(*parts_->main_root);
   }
+  {
+    const CurrentLoop current(parts_->loop);
+    parts_->loop.mailbox()->close();  // functions that were not called may own sockets
+  }
+  drain();
   parts_.reset();
   FramePool::trim();
 }
@@ -187,7 +209,9 @@ bool LoopDriver::step() {
   loop.run_ready(/*has_polled=*/true);
   loop.run_deferred();
   loop.end_pass();
-  return loop.main_runs();
+  if (loop.main_runs()) return true;
+  if (parts_->main != nullptr) log_thrower(*parts_->main);
+  return false;
 }
 
 void LoopDriver::cancel_main() {

@@ -14,15 +14,15 @@ namespace coracle {
 namespace {
 
 // Created before the loop, and destroyed after it.
-std::unique_ptr<BackEnd> make_real_back_end() {
+std::unique_ptr<BackEnd> make_real_back_end(const RunOptions& options) {
   CORACLE_CHECK(Loop::current_or_null() == nullptr, "run() must not be called inside a loop");
-  return std::make_unique<uv::UvBackEnd>();
+  return std::make_unique<uv::UvBackEnd>(options.blocking_threads);
 }
 
 }  // namespace
 
 LoopDriver::LoopDriver(const RunOptions& options)
-    : LoopDriver(make_real_back_end(), uv::UvBackEnd::system_seed(), options) {
+    : LoopDriver(make_real_back_end(options), uv::UvBackEnd::system_seed(), options) {
   stay_current();
 }
 

@@ -13,7 +13,9 @@
 #include <coracle/runtime/core/forks.h>
 #include <coracle/runtime/core/leaf.h>
 #include <coracle/runtime/core/standard_streams.h>
+#include <coracle/runtime/core/thread_name.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/portal.h>
 #include <coracle/runtime/post.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/run/driver.h>
@@ -40,6 +42,17 @@ class SignalsBlocked {
  private:
   sigset_t before_{};
 };
+
+// A loop that fails closes its portal before it can report why.
+bool is_closed_portal(const std::exception_ptr& failure) {
+  try {
+    std::rethrow_exception(failure);
+  } catch (const Error& error) {
+    return error.subject() == portal_detail::kClosed;
+  } catch (...) {
+    return false;
+  }
+}
 
 // Runs on the calling thread: starts the other threads, and has its own loop, which receives their
 // reports and watches signals. All its state belongs to that loop.
@@ -75,16 +88,18 @@ class Cores {
   void core_failed(std::size_t number, std::exception_ptr failure);
   void core_ended();
   void cancel();
-  static void cancel(const Core& core);
+  void cancel(const Core& core);
 
   const CoreMain& make_main_;
   RunOptions options_;  // of each core
   bool watch_signals_;
   std::mutex log_turn_;
+  std::mutex posting_cancels_;
   std::vector<Core> cores_;
   std::size_t running_ = 0;
   bool canceled_ = false;
   std::exception_ptr failure_;
+  std::size_t failed_core_ = 0;
   AllEnded* waiter_ = nullptr;
 };
 
@@ -161,6 +176,7 @@ void Cores::start_threads() {
 // ---- On the thread of each loop ----
 
 void Cores::run_core(std::size_t number, const LoopRef& home) noexcept {
+  name_this_thread("core-" + std::to_string(number));
   std::exception_ptr no_loop;
   try {
     drive_core(number, home);
@@ -204,11 +220,12 @@ void Cores::core_began(std::size_t number, LoopRef loop, LoopDriver& driver) {
 }
 
 void Cores::core_failed(std::size_t number, std::exception_ptr failure) {
-  if (failure_) {
-    log_warn("further_failure task=core-{} error={}", number, quote(describe_exception(failure)));
-  } else {
-    failure_ = std::move(failure);
+  if (!failure_ || (is_closed_portal(failure_) && !is_closed_portal(failure))) {
+    std::swap(failure_, failure);
+    std::swap(failed_core_, number);
   }
+  if (failure)
+    log_warn("further_failure task=core-{} error={}", number, quote(describe_exception(failure)));
   cancel();
 }
 
@@ -217,15 +234,22 @@ void Cores::core_ended() {
   if (running_ == 0 && waiter_ != nullptr) std::exchange(waiter_, nullptr)->ended();
 }
 
+// No loop begins to end before all have been told. Otherwise the calls through its portal would
+// fail in loops that do not know yet that they are canceled.
 void Cores::cancel() {
   if (std::exchange(canceled_, true)) return;
+  const std::lock_guard lock(posting_cancels_);
   for (const Core& core : cores_) cancel(core);
 }
 
 // The core's driver exists as long as its loop accepts posted functions.
 void Cores::cancel(const Core& core) {
   if (!core.loop) return;  // not running yet: core_began() will cancel it
-  core.loop->post([driver = core.driver] { driver->cancel_main(); });
+  core.loop->post([this, driver = core.driver] {
+    posting_cancels_.lock();
+    posting_cancels_.unlock();
+    driver->cancel_main();
+  });
 }
 
 }  // namespace

@@ -21,7 +21,7 @@
 namespace coracle::sim {
 namespace {
 
-constexpr int kThreads = 4;  // for files, and for each WorkerPool, as in production
+constexpr std::size_t kThreads = 4;  // for files, and for the library's pools, as in production
 constexpr std::size_t kEventsShownAtAFailure = 40;
 
 }  // namespace
@@ -140,11 +140,13 @@ void SimBackEnd::release_file_work() {
 }
 
 void SimBackEnd::begin_queued() {
-  std::array<int, kWorkerPools + 1> busy{};
-  for (const auto& work : pool_) busy[work->pool()] += work->in_progress() ? 1 : 0;
+  std::array<std::size_t, kWorkerPools + 1> busy{};
+  for (const auto& work : pool_) busy[work->pool()] += work->in_progress() ? 1U : 0U;
   for (const auto& work : pool_) {
-    int& threads = busy[work->pool()];
-    if (!work->queued() || threads == kThreads) continue;
+    std::size_t& threads = busy[work->pool()];
+    const bool is_the_programs = work->pool() == static_cast<std::size_t>(WorkerPool::program);
+    const std::size_t threads_max = is_the_programs ? host().options().blocking_threads : kThreads;
+    if (!work->queued() || threads >= threads_max) continue;
     if (!work->begin()) return;
     ++threads;
   }

@@ -21,18 +21,19 @@ void TaskGroup::adopt(SpawnedTask task) {
 
 void TaskGroup::child_ended(Fiber& child) {
   if (child.failure()) [[unlikely]]
-    fail(std::move(child.failure()), child.name());
+    fail(std::move(child.failure()), child);
   child_canceled_ |= child.was_canceled();
   forget_child(child);
   end_join();
 }
 
-void TaskGroup::fail(std::exception_ptr failure, std::string_view who) {
+void TaskGroup::fail(std::exception_ptr failure, Fiber& who) {
   if (failure_ == nullptr) {
     failure_ = std::move(failure);
+    thrower_ = fiber_detail::Thrower::take(who);
     scope().cancel();
   } else {
-    log_warn("further_failure task={} error={}", task_label(who),
+    log_warn("further_failure task={} error={}", task_label(who.name()),
              quote(describe_exception(failure)));
   }
 }
@@ -43,12 +44,14 @@ void TaskGroup::body_failed() {
   } catch (const Canceled&) {
     body_canceled_ = true;
   } catch (...) {
-    fail(std::current_exception(), opener().name());
+    fail(std::current_exception(), opener());
   }
 }
 
 void TaskGroup::rethrow_failure() {
-  if (failure_ != nullptr) std::rethrow_exception(std::move(failure_));
+  if (failure_ == nullptr) return;
+  fiber_detail::Thrower::give(opener(), std::move(thrower_));
+  std::rethrow_exception(std::move(failure_));
 }
 
 void TaskGroup::finish() {

@@ -14,6 +14,7 @@
 namespace coracle {
 
 constinit std::atomic<unsigned> fork_count = 0;
+constinit thread_local int fork_detail::calls_with_other_threads = 0;
 
 // A list, because they are created and destroyed with loops.
 class AllForkSafeMutexes {
@@ -65,6 +66,8 @@ thread_local pid_t session_before = 0;
 constinit std::atomic<unsigned> lineage_count = 0;
 constinit std::atomic<pid_t> session_of_parent = -1;  // from a fork until lineage() is called
 
+std::thread::id forking_thread;  // written while the process has one thread
+
 void before_fork() {
   static_cast<void>(lineage());
   session_before = ::getsid(0);
@@ -103,6 +106,7 @@ void leave_parent() {
 
 void in_child() {
   fork_count.fetch_add(1, std::memory_order_relaxed);
+  forking_thread = std::this_thread::get_id();
   all_mutexes.unlock();
   if (!uv::becomes_program()) leave_parent();
   ::pthread_sigmask(SIG_SETMASK, &signals_before, nullptr);
@@ -116,6 +120,10 @@ void in_child() {
   }
   return lineage_count.load(std::memory_order_relaxed);
 }
+
+std::thread::id fork_detail::current_thread() { return std::this_thread::get_id(); }
+
+std::thread::id fork_detail::last_forking_thread() { return forking_thread; }
 
 ForkSafeMutex::ForkSafeMutex() {
   static const int handlers = ::pthread_atfork(before_fork, in_parent, in_child);

@@ -15,6 +15,7 @@
 #include <coracle/runtime/basics/json_log.h>
 #include <coracle/runtime/core/forks.h>
 #include <coracle/runtime/core/standard_streams.h>
+#include <coracle/runtime/core/thread_name.h>
 #include <coracle/runtime/wall_time.h>
 
 namespace coracle::uv {
@@ -41,8 +42,7 @@ bool is_full() {
 }
 
 void say_that_nobody_reads() {
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  const std::string time = print_wall_time(WallTime(std::chrono::duration_cast<Duration>(now)));
+  const std::string time = log_detail::time_of_day();
   const std::string text =
       "printing_waits reason=\"standard output is a pipe that is full, and nobody reads "
       "it: the program stops when it prints more\"";
@@ -53,6 +53,7 @@ void say_that_nobody_reads() {
 }
 
 void watch_reader() {
+  name_this_thread("coracle-stdout");
   constexpr int kSeconds = 5;
   int before = 0;
   for (int unread = 0; unread < kSeconds;) {

@@ -9,6 +9,9 @@
 #include <mutex>
 #include <thread>
 
+#include <coracle/runtime/core/thread_name.h>
+#include <coracle/runtime/uv/signal_actions.h>
+
 namespace coracle {
 namespace {
 
@@ -37,10 +40,12 @@ struct Overseer::Thread {
 Overseer::Overseer(std::function<void(bool)> look) : thread_(std::make_unique<Thread>()) {
   has_stop_signal = false;
   thread_->thread = std::thread([&own = *thread_, look = std::move(look)] {
+    name_this_thread("coracle-watch");
     std::unique_lock lock(own.mutex);
     while (!own.changed.wait_for(lock, std::chrono::seconds(1), [&own] { return own.ends; }))
       look(has_stop_signal);
   });
+  uv::EarlierAction::count_as_ours(on_stop_signal);
   for (const int number : {SIGTERM, SIGINT}) {
     struct sigaction action{};
     sigaction(number, nullptr, &action);

@@ -65,6 +65,16 @@ void Polls::report_fork() {
   uv_walk(&uv_, report, nullptr);
 }
 
+const PollSink* Polls::sink_of(const uv_handle_t& any) const {
+  if (any.type != UV_POLL) return nullptr;
+  const uv_poll_cb callback = reinterpret_cast<const uv_poll_t&>(any).poll_cb;
+  if (callback != nullptr && callback != PollHandle::on_ready)
+    return nullptr;  // null: never watched
+  const auto& handle = reinterpret_cast<const PollHandle&>(any);
+  const auto number = static_cast<std::size_t>(handle.descriptor);
+  return number < kept_.size() && kept_[number] == &handle ? nullptr : &handle.sink();
+}
+
 void Polls::close_kept() {
   for (PollHandle* handle : std::exchange(kept_, {})) {
     if (handle != nullptr) handle->close();

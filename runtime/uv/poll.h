@@ -5,6 +5,7 @@
 #include <uv.h>
 
 #include <cstdint>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -27,6 +28,8 @@ class PollSink {
   virtual void closed() {}
   // Called after a fork(), in the new process, if it is being watched.
   virtual void forked() {}
+  // Returns    what a user would call its object: "the connection 127.0.0.1:7000".
+  [[nodiscard]] virtual std::string describe() const = 0;
 
  protected:
   PollSink() = default;
@@ -51,6 +54,8 @@ class Polls {
   bool report_closed();
   // Tells the sinks of a fork().
   void report_fork();
+  // Returns    the sink of this handle of libuv; nullptr unless it is that of an open Poll.
+  [[nodiscard]] const PollSink* sink_of(const uv_handle_t& any) const;
   // Closes the handles that are kept. libuv must run once more afterwards.
   //   Requires   that nothing is watched any more: libuv removes the number of each handle from
   //              epoll, whoever has it now.

@@ -1,6 +1,6 @@
 #include <string>
 
-#include <coracle/runtime/uv/failed_writes.h>
+#include <coracle/runtime/uv/signal_actions.h>
 #include <coracle/runtime/uv/uv_back_end.h>
 
 namespace coracle::uv {
@@ -13,18 +13,40 @@ struct SignalHandle {
   Loop* loop = nullptr;
 };
 
-class UvSignalWatch final : public SignalWatch {
+class DefaultAction final : public SignalWatch {
  public:
-  explicit UvSignalWatch(SignalHandle* signal) : signal_(signal) {}
-  ~UvSignalWatch() override {
-    signal_->sink = nullptr;
-    uv_close(reinterpret_cast<uv_handle_t*>(&signal_->handle),
-             [](uv_handle_t* handle) { delete static_cast<SignalHandle*>(handle->data); });
-    let_writes_fail();  // libuv has restored the default action
-  }
+  explicit DefaultAction(int number) : earlier_(number) {}
 
  private:
+  const EarlierAction earlier_;
+};
+
+class UvSignalWatch final : public SignalWatch {
+ public:
+  UvSignalWatch(SignalHandle* signal, int number) : signal_(signal), earlier_(number) {}
+  ~UvSignalWatch() override {
+    signal_->sink = nullptr;
+    earlier_.stop_and_end(signal_->handle);
+    uv_close(reinterpret_cast<uv_handle_t*>(&signal_->handle),
+             [](uv_handle_t* handle) { delete static_cast<SignalHandle*>(handle->data); });
+  }
+
+  [[nodiscard]] int start() { return earlier_.start(signal_->handle, on_signal); }
+
+ private:
+  static void on_signal(uv_signal_t* handle, int number) {
+    auto* self = static_cast<SignalHandle*>(handle->data);
+    Loop& loop = *self->loop;
+    if (self->sink != nullptr) self->sink->signaled(number);
+    loop.run_ready();
+  }
+
+  [[nodiscard]] std::unique_ptr<SignalWatch> keep_default_action() const override {
+    return std::make_unique<DefaultAction>(signal_->handle.signum);
+  }
+
   SignalHandle* signal_;
+  EarlierAction earlier_;
 };
 
 }  // namespace
@@ -35,17 +57,8 @@ std::unique_ptr<SignalWatch> UvBackEnd::watch_signal(int number, SignalSink& sin
   signal->sink = &sink;
   signal->loop = loop_;
   uv_signal_init(&uv_loop_, &signal->handle);  // fails only on systems without signals
-  auto watch = std::make_unique<UvSignalWatch>(signal);
-  const int code = uv_signal_start(
-      &signal->handle,
-      [](uv_signal_t* handle, int arrived) {
-        auto* self = static_cast<SignalHandle*>(handle->data);
-        Loop& loop = *self->loop;
-        if (self->sink != nullptr) self->sink->signaled(arrived);
-        loop.run_ready();
-      },
-      number);
-  throw_on_error(code, "watch signal", std::to_string(number));
+  auto watch = std::make_unique<UvSignalWatch>(signal, number);
+  throw_on_error(watch->start(), "watch signal", std::to_string(number));
   return watch;
 }
 

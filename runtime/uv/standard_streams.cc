@@ -74,11 +74,15 @@ std::ptrdiff_t write_without_waiting(int stream, std::string_view text) {
   return count;
 }
 
+std::string log_detail::time_of_day() {
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  return print_wall_time(WallTime(std::chrono::duration_cast<Duration>(now)));
+}
+
 std::string in_log_format(std::string_view level, std::string_view event, std::string_view text) {
   if (text.ends_with('\n')) text.remove_suffix(1);
   if (!log_detail::is_json) return std::string(text) + '\n';
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  const std::string time = print_wall_time(WallTime(std::chrono::duration_cast<Duration>(now)));
+  const std::string time = log_detail::time_of_day();
   return log_detail::to_json({.time = time, .level = level, .text = event, .message = text}) + '\n';
 }
 

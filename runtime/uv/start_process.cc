@@ -45,6 +45,7 @@ bool becomes_program() { return is_starting; }
 #include <coracle/runtime/core/standard_streams.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/uv/descriptor_limit.h>
+#include <coracle/runtime/uv/signal_actions.h>
 
 namespace coracle::uv {
 namespace {
@@ -149,18 +150,6 @@ struct Plan {
   pid_t parent = ::getpid();
   rlimit descriptors = descriptor_limit_of_children();
 };
-
-// If SIGCHLD is ignored, as in a program that was started with `trap '' CHLD`, the system forgets
-// how children have ended.
-void keep_exit_statuses() {
-  struct sigaction action{};
-  if (::sigaction(SIGCHLD, nullptr, &action) != 0) return;
-  const bool is_ignored = action.sa_handler == SIG_IGN;
-  if (!is_ignored && (action.sa_flags & SA_NOCLDWAIT) == 0) return;
-  if (is_ignored) action.sa_handler = SIG_DFL;
-  action.sa_flags &= ~SA_NOCLDWAIT;
-  ::sigaction(SIGCHLD, &action, nullptr);
-}
 
 // In the child: connects `target` as `kind` says, to `end` if that is a pipe.
 bool set_stream(int target, ChildStream kind, int end) {

@@ -14,6 +14,7 @@
 
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/core/file_request.h>
+#include <coracle/runtime/core/outlived.h>
 #include <coracle/runtime/core/standard_streams.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/log.h>
@@ -74,6 +75,17 @@ void perform_blocking_request(Request& request) {
   static_cast<BlockingRequest&>(request).perform();
 }
 
+// No exception may pass through libuv.
+void run_posted(Loop& loop) {
+  try {
+    loop.run_posted();
+  } catch (...) {
+    fail_check("no posted function throws",
+               "a function of LoopRef::post() must not throw, but one has thrown: " +
+                   describe_exception(std::current_exception()));
+  }
+}
+
 void delete_async(uv_handle_t* closed) { delete reinterpret_cast<uv_async_t*>(closed); }
 
 }  // namespace
@@ -82,11 +94,11 @@ void throw_on_error(int code, std::string_view operation, std::string_view subje
   if (code < 0) throw Error(code, operation, subject);
 }
 
-UvBackEnd::UvBackEnd()
-    : file_threads_(*this, perform_file_request),
-      blocking_threads_{{{*this, perform_blocking_request},
-                         {*this, perform_blocking_request},
-                         {*this, perform_blocking_request}}} {
+UvBackEnd::UvBackEnd(std::size_t blocking_threads)
+    : file_threads_(*this, perform_file_request, "coracle-file"),
+      blocking_threads_{{{*this, perform_blocking_request, "coracle-block", blocking_threads},
+                         {*this, perform_blocking_request, "coracle-encode"},
+                         {*this, perform_blocking_request, "coracle-state"}}} {
   let_writes_fail();
   fill_closed_standard_streams();
   make_blocking(STDOUT_FILENO);
@@ -100,9 +112,9 @@ UvBackEnd::UvBackEnd()
 }
 
 UvBackEnd::~UvBackEnd() {
-  CORACLE_CHECK(descriptors_.empty(), "a Descriptor must be destroyed before its loop ends");
   if (forks() != forks_) renew_after_fork();
   ring_.reset();
+  check_that_nothing_survives();
   file_threads_.join();
   for (WorkerThreads& pool : blocking_threads_) pool.join();
   uv_close(reinterpret_cast<uv_handle_t*>(async_), delete_async);
@@ -117,13 +129,27 @@ UvBackEnd::~UvBackEnd() {
   CORACLE_CHECK(uv_loop_close(&uv_loop_) == 0, "every handle must be closed before its loop");
 }
 
+void UvBackEnd::check_that_nothing_survives() {
+  const auto check = [](uv_handle_t* handle, void* polls) {
+    if (uv_is_closing(handle) != 0) return;
+    if (const PollSink* sink = static_cast<Polls*>(polls)->sink_of(*handle))
+      fail_outlived(sink->describe());
+    if (const int pid = pid_of_owned_child(*handle); pid != 0)
+      fail_outlived("the Process " + std::to_string(pid));
+    if (handle->type != UV_SIGNAL) return;
+    const int number = reinterpret_cast<uv_signal_t*>(handle)->signum;
+    fail_outlived("the Signals object for signal " + std::to_string(number));
+  };
+  uv_walk(&uv_loop_, check, &polls_);
+}
+
 void UvBackEnd::open_wake_up() {
   async_ = new uv_async_t;
   async_->data = this;
   throw_on_error(uv_async_init(&uv_loop_, async_,
                                [](uv_async_t* async) {
                                  auto* self = static_cast<UvBackEnd*>(async->data);
-                                 self->loop_->run_posted();
+                                 run_posted(*self->loop_);
                                  self->file_threads_.report_ended();
                                  for (WorkerThreads& pool : self->blocking_threads_)
                                    pool.report_ended();
@@ -147,6 +173,9 @@ std::size_t UvBackEnd::renew_after_fork() {
 }
 
 void UvBackEnd::go_on_after_fork() {
+  CORACLE_CHECK(fork_detail::calls_with_other_threads == 0,
+                "a loop must not go on in a new process while it has a call through a portal in "
+                "progress with another thread: call fork() or daemon() before such calls");
   const std::size_t lost = renew_after_fork();
   if (loop_->extension() != nullptr) loop_->extension()->forked();
   polls_.report_fork();

@@ -23,7 +23,7 @@ class UvBackEnd final : public BackEnd {
  public:
   // Creates a libuv loop and a timerfd on CLOCK_BOOTTIME (on other systems a libuv timer).
   //   Throws     Error if the system cannot create them.
-  UvBackEnd();
+  explicit UvBackEnd(std::size_t blocking_threads);
   // Closes all remaining handles and waits for them.
   ~UvBackEnd() override;
 
@@ -65,6 +65,9 @@ class UvBackEnd final : public BackEnd {
   // short resumptions only a few times as long.
   static constexpr Duration kBusyInterval = std::chrono::microseconds(50);
 
+  void check_that_nothing_survives();
+  // Returns    0 unless this is the handle of a running process whose Child still exists.
+  [[nodiscard]] static int pid_of_owned_child(const uv_handle_t& any);
   void open_wake_up();
   void open_timer();
   void renew_timer();

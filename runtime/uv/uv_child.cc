@@ -149,12 +149,20 @@ std::unique_ptr<Child> UvBackEnd::spawn_child(const ProcessOptions& options, Chi
   return child;
 }
 
+int UvBackEnd::pid_of_owned_child(const uv_handle_t& any) {
+  if (any.type != UV_POLL || reinterpret_cast<const uv_poll_t&>(any).poll_cb != on_ended) return 0;
+  const auto& handle = *static_cast<const ChildHandle*>(any.data);
+  return handle.sink == nullptr ? 0 : handle.pid;
+}
+
 #else
 
 std::unique_ptr<Child> UvBackEnd::spawn_child(const ProcessOptions& options, ChildSink& /*sink*/,
                                               ChildPipes& /*pipes*/) {
   throw Error(ENOSYS, "start", options.program);
 }
+
+int UvBackEnd::pid_of_owned_child(const uv_handle_t& /*any*/) { return 0; }
 
 #endif
 

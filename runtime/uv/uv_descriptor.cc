@@ -44,6 +44,9 @@ class UvDescriptor final : public WatchedDescriptor, private PollSink {
 
  private:
   void ready(bool readable, bool writable) override { report(readable, writable); }
+  [[nodiscard]] std::string describe() const override {
+    return "the Descriptor " + std::to_string(number());
+  }
   void watch(bool readable, bool writable) override { poll_.watch(readable, writable); }
   [[nodiscard]] bool is_still_open() const override { return identify(number()) == file_; }
 

@@ -33,6 +33,7 @@ class UvPipeEnd final : public PipeEnd, private PollSink {
 
  private:
   void ready(bool readable, bool writable) override;
+  [[nodiscard]] std::string describe() const override { return "the pipe (" + name() + ")"; }
   [[nodiscard]] bool would_block() const;
 
   int descriptor_;

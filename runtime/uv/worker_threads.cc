@@ -7,18 +7,15 @@
 
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/core/back_end.h>
+#include <coracle/runtime/core/thread_name.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/uv/signal_stack.h>
 
 namespace coracle::uv {
-namespace {
 
-constexpr std::size_t kThreads = 4;
-
-}  // namespace
-
-WorkerThreads::WorkerThreads(BackEnd& back_end, void (*function)(Request&))
-    : back_end_(back_end), function_(function) {
+WorkerThreads::WorkerThreads(BackEnd& back_end, void (*function)(Request&), const char* name,
+                             std::size_t threads_max)
+    : back_end_(back_end), function_(function), name_(name), threads_max_(threads_max) {
   if (const int code = uv_sem_init(&asked_, 0); code < 0) throw Error(code, "create a semaphore");
 }
 
@@ -50,7 +47,7 @@ void WorkerThreads::enqueue(Request& request) {
   const std::lock_guard lock(mutex_);
   queued_.push_back(&request);
   if (forks() != forks_) return;  // forked() will start the threads of this process
-  if (threads_.size() == kThreads || begun_.size() + queued_.size() <= threads_.size()) return;
+  if (threads_.size() == threads_max_ || begun_.size() + queued_.size() <= threads_.size()) return;
   try {
     start_thread();
   } catch (const std::system_error& error) {
@@ -65,6 +62,7 @@ void WorkerThreads::start_thread() {
 }
 
 void WorkerThreads::work() {
+  name_this_thread(name_);
   const SignalStack stack;
   const unsigned born = forks();
   for (;;) {
@@ -132,7 +130,7 @@ std::size_t WorkerThreads::forked() {
   CORACLE_CHECK(uv_sem_init(&asked_, static_cast<unsigned>(queued_.size())) == 0,
                 "renewing a semaphore must succeed");
   try {
-    while (threads_.size() < std::min(kThreads, queued_.size())) start_thread();
+    while (threads_.size() < std::min(threads_max_, queued_.size())) start_thread();
   } catch (const std::system_error&) {
     if (threads_.empty()) begun_.insert(begun_.end(), queued_.begin(), queued_.end());
     if (threads_.empty()) queued_.clear();

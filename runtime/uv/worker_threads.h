@@ -18,14 +18,15 @@ class BackEnd;
 
 namespace coracle::uv {
 
-// Up to four threads that perform the requests of one loop, started first come, first served. A
-// loop has separate threads for files, and for each WorkerPool.
+// Threads that perform the requests of one loop, first come, first served. Each starts when it is
+// first needed. A loop has separate threads for files, and for each WorkerPool.
 // Call the functions of this class on the loop's thread.
 class WorkerThreads {
  public:
   // The threads call `function` with each request. When a request has ended, they wake `back_end`,
   // which then calls report_ended().
-  WorkerThreads(BackEnd& back_end, void (*function)(Request&));
+  WorkerThreads(BackEnd& back_end, void (*function)(Request&), const char* name,
+                std::size_t threads_max = 4);
   WorkerThreads(const WorkerThreads&) = delete;
   WorkerThreads& operator=(const WorkerThreads&) = delete;
   ~WorkerThreads();
@@ -59,6 +60,8 @@ class WorkerThreads {
 
   BackEnd& back_end_;
   void (*const function_)(Request&);
+  const char* const name_;
+  const std::size_t threads_max_;
   std::vector<std::thread> threads_;
   unsigned forks_ = forks();  // of the process that has these threads
 

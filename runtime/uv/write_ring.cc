@@ -139,6 +139,7 @@ class KernelRing final : public WriteRing, private PollSink {
     std::optional<int> result{};
   };
 
+  [[nodiscard]] std::string describe() const override { return "an io_uring"; }
   void ready(bool /*readable*/, bool /*writable*/) override {
     collect();
     report();

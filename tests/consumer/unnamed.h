@@ -14,10 +14,12 @@
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/completion.h>
 #include <coracle/runtime/oneshot.h>
+#include <coracle/runtime/portal.h>
 #include <coracle/runtime/retry.h>
 #include <coracle/runtime/run.h>
 #include <coracle/runtime/run_blocking.h>
 #include <coracle/runtime/run_on_threads.h>
+#include <coracle/runtime/select.h>
 #include <coracle/runtime/shielded.h>
 #include <coracle/runtime/sim/simulation.h>
 #include <coracle/runtime/task_group.h>
@@ -92,6 +94,13 @@ class UsesOf final : public Uses {
     oneshot.sender().complete(T{});
     const T once = co_await oneshot.receive();
     sum_ += received->number + completed.number + once.number;
+    auto sending = channel.send(T{});
+    co_await coracle::select(sending, coracle::only_if(true, channel.receive()));
+    co_await coracle::with_portal([this](coracle::Portal portal) -> coracle::Task<> {
+      sum_ += (co_await portal.call([this] { return make(); })).number;
+      sum_ += coracle::Portal().call_blocking([] { return T{}; }).number;
+    });
+    coracle::current_loop_ref().post([kept = T{}] { return kept.number; });
   }
 
   coracle::Task<> called(coracle::net::RpcClient& client) override {

@@ -17,6 +17,7 @@ import os
 import pathlib
 import re
 import resource
+import shlex
 import signal
 import subprocess
 import sys
@@ -148,13 +149,19 @@ class Check:
                 continue
             said.append(line)
             command = line[2:].replace("build/release/", f"{self.options.build}/")
+            for block in self.page.blocks:
+                if block.mark == "gdb":
+                    script = pathlib.Path(self.options.build, block.text[0].lstrip("# "))
+                    script.write_text("\n".join(block.text) + "\n", encoding="utf-8")
+                    command = command.replace(script.name, shlex.quote(str(script)))
             if program is not None:
                 command = command.replace("./main", f"{self.options.program} {program.line}")
             try:
                 done = subprocess.run(["bash", "-c", command], env=environment, timeout=TIMEOUT,
                                       stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                                       stdin=subprocess.DEVNULL, check=False)
-                said += lines_of(done.stdout)
+                said += lines_of(as_main_cc(self.page, program, done.stdout) if program
+                                 else done.stdout)
             except subprocess.TimeoutExpired:
                 said.append(f"(no end within {TIMEOUT} s)")
         if not matches(session.text, said):

@@ -24,6 +24,7 @@ MARKS = {
     "text": "the output of the program before it",
     "text sample": "output that differs from run to run: not compared",
     "console": "`$ command` lines and their output; after a program, while it runs",
+    "gdb": "commands for gdb, in a file that its first line names: for the sessions of the page",
     "cmake": "for the reader's own CMakeLists.txt; tests/consumer tests similar ones",
 }
 

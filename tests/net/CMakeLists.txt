@@ -6,6 +6,7 @@ coracle_test(net_tests
     buffered_reader_test.cc
     buffered_writer_test.cc
     cores_test.cc
+    descriptors_test.cc
     faults_of_handlers_test.cc
     held_bytes_test.cc
     home_test.cc

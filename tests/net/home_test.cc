@@ -1,4 +1,5 @@
-// Sockets that are used on another thread than that of their loop.
+// Sockets that are used on another thread than that of their loop, or that outlive it.
+#include <fcntl.h>
 #include <gtest/gtest.h>
 
 #include <array>
@@ -7,7 +8,9 @@
 
 #include <coracle/net/tcp.h>
 #include <coracle/net/udp.h>
+#include <coracle/runtime/post.h>
 #include <coracle/runtime/run.h>
+#include "tests/net/sim/hosts.h"
 
 namespace coracle::net {
 namespace {
@@ -41,6 +44,49 @@ Task<> misuse_stream(Task<> (*use)(TcpStream&)) {
   TcpListener listener = TcpListener::listen(Address::loopback(0));
   TcpStream stream = co_await TcpStream::connect(listener.local_address());
   use_elsewhere(stream, use);
+}
+
+Task<TcpStream> keep_connection() {
+  TcpListener listener = TcpListener::listen(Address::loopback(0));
+  co_return co_await TcpStream::connect(listener.local_address());
+}
+
+TEST_F(SocketHomeDeathTest, NamesASocketThatOutlivesItsLoop) {
+  const std::string rule = ":[0-9]+ must be destroyed before its loop ends.*such as an HttpClient";
+  const auto listen = []() -> Task<TcpListener> {
+    co_return TcpListener::listen(Address::loopback(0));
+  };
+  const auto bind = []() -> Task<UdpSocket> { co_return UdpSocket::bind(Address::loopback(0)); };
+  const auto simulate = [](auto make) {
+    typename decltype(make())::value_type kept;
+    TwoHosts hosts;
+    hosts.a.start([&]() -> Task<> { kept = co_await make(); });
+    hosts.world.run();
+  };
+  EXPECT_DEATH(run(keep_connection()), "the connection 127.0.0.1" + rule);
+  EXPECT_DEATH(run(listen()), "the listener 127.0.0.1" + rule);
+  EXPECT_DEATH(run(bind()), "the UDP socket 127.0.0.1" + rule);
+  EXPECT_DEATH(simulate(keep_connection), "the connection 127.0.0.1" + rule);
+  EXPECT_DEATH(simulate(bind), "the UDP socket 127.0.0.1" + rule);
+}
+
+TEST(SocketHome, APostedFunctionThatIsNeverCalledClosesItsSocket) {
+  int descriptor = -1;
+  const auto main = [&descriptor]() -> Task<> {
+    TcpStream stream = co_await keep_connection();
+    descriptor = stream.descriptor();
+    const auto again = [](auto self, TcpStream kept) -> void {
+      current_loop_ref().post(
+          [self, kept = std::move(kept)]() mutable { self(self, std::move(kept)); });
+    };
+    again(again, std::move(stream));
+  };
+  run(main());
+  EXPECT_EQ(fcntl(descriptor, F_GETFD), -1);
+  TwoHosts hosts;
+  hosts.a.start(std::ref(main));
+  hosts.world.run();
+  EXPECT_EQ(hosts.a.failure(), nullptr);
 }
 
 TEST_F(SocketHomeDeathTest, ReportsAConnectionByItsName) {

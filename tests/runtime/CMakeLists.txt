@@ -5,6 +5,8 @@ coracle_test(threads_tests PART long:system
     files/file_test.cc
     oneshot_test.cc
     run/between_loops_test.cc
+    run/blocking_log_test.cc
+    run/portal_threads_test.cc
     run/post_test.cc
     run/run_blocking_test.cc
     run/run_on_threads_test.cc
@@ -43,10 +45,12 @@ coracle_test(runtime_tests
     run/memory_limit_test.cc
     run/fairness_test.cc
     run/fork_test.cc
+    run/guest_test.cc
     run/home_test.cc
     run/log_output_test.cc
     run/log_test.cc
     run/loop_statistics_test.cc
+    run/portal_test.cc
     run/run_test.cc
     run/signals_test.cc
     run/stall_test.cc
@@ -54,6 +58,8 @@ coracle_test(runtime_tests
     run/standard_output_test.cc
     run/thread_limit_test.cc
     run/time_slice_test.cc
+    select_model_test.cc
+    select_test.cc
     semaphore_test.cc
     sim/blocking_test.cc
     sim/child_test.cc

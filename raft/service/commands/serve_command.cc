@@ -15,7 +15,6 @@
 #include <coracle/raft/timing_flags.h>
 #include <coracle/raft/tls_flag.h>
 #include <coracle/runtime/basics/json_log.h>
-#include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/core/standard_streams.h>
 #include <coracle/runtime/flags/settings.h>
 #include <coracle/runtime/log.h>
@@ -146,10 +145,6 @@ Task<> log_ignored(Signals& watch) {
 // The watches outlive their tasks: systemd can send SIGHUP right after SIGTERM.
 Task<> despite_signals(std::vector<int> signals, Task<> serving) {
   std::list<Signals> watches;
-  const ScopeGuard at_end([&] {
-    watches.clear();  // which restores the default actions
-    do_nothing_at(signals);
-  });
   for (const int number : signals) watches.emplace_back(std::initializer_list<int>{number});
   co_await task_group([&](TaskGroup& group) -> Task<> {
     for (Signals& watch : watches) group.spawn("signal", log_ignored, std::ref(watch));

@@ -393,7 +393,7 @@ TEST_F(DescriptorDeathTest, EndsBeforeItsLoop) {
     ours = Descriptor::borrow(sockets.ours);
     co_await try_for(0ms, ours.readable());
   };
-  EXPECT_DEATH(run(keep()), "a Descriptor must be destroyed before its loop ends");
+  EXPECT_DEATH(run(keep()), "the Descriptor [0-9]+ must be destroyed before its loop ends");
 }
 
 TEST_F(DescriptorDeathTest, IsNotSimulated) {

@@ -65,6 +65,24 @@ TEST(LogOutput, CountsTheLinesThatNobodyReads) {
   EXPECT_NE(text.find("goes_on\n", dropped), std::string::npos);
 }
 
+TEST(LogOutput, WithoutALoopAlsoCountsTheLinesThatNobodyReads) {
+  int ends[2];
+  ASSERT_EQ(pipe2(ends, O_CLOEXEC | O_NONBLOCK), 0);
+  std::string text;
+  {
+    const StandardStream unread(STDERR_FILENO, ends[1]);
+    for (int i = 0; i < kLines; ++i) log_info("numbered n={} x", i);
+    read_until(ends[0], "nothing: until it is empty", text);
+    log_info("goes_on");
+  }
+  read_until(ends[0], "nothing: to the end", text);
+  close(ends[0]);
+  const std::size_t dropped =
+      text.find("dropped_log_lines count=" + std::to_string(kLines - count_numbered(text)) + " ");
+  ASSERT_NE(dropped, std::string::npos);
+  EXPECT_NE(text.find("goes_on\n", dropped), std::string::npos);
+}
+
 TEST(LogOutput, KeepsNoProgramFromEnding) {
   int ends[2];
   ASSERT_EQ(pipe2(ends, O_CLOEXEC), 0);

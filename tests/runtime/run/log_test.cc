@@ -6,6 +6,7 @@
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <thread>
 #include <vector>
 
 #include <coracle/runtime/dump_tasks.h>
@@ -167,9 +168,20 @@ TEST(Log, ALineIsLostIfItsSinkThrows) {
   EXPECT_EQ(lines, 2);
 }
 
-TEST(Log, OutsideALoopNothingIsWritten) {
-  EXPECT_FALSE(logs(LogLevel::error));
-  log_error("nobody hears this");
+TEST(Log, WithoutALoopGoesToStandardErrorAtALevelOfItsOwn) {
+  testing::internal::CaptureStderr();
+  log_debug("hidden");
+  std::thread([] { log_info("on_a_thread n={}", 1); }).join();
+  set_log_level(LogLevel::error);
+  log_warn("hidden");
+  const std::vector<std::string> in_loop = logged_run([]() -> Task<> {
+    log_info("in_a_loop");
+    co_return;
+  }());
+  set_log_level(LogLevel::info);
+  const std::string printed = testing::internal::GetCapturedStderr();
+  EXPECT_EQ(printed.substr(printed.find("Z ")), "Z info on_a_thread n=1\n");
+  EXPECT_EQ(in_loop.size(), 1U);
 }
 
 TEST(Log, DescribesExceptions) {

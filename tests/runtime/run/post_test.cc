@@ -4,12 +4,14 @@
 
 #include <memory>
 #include <optional>
+#include <stdexcept>
 #include <thread>
 #include <utility>
 #include <vector>
 
 #include <coracle/runtime/completion.h>
 #include <coracle/runtime/event.h>
+#include <coracle/runtime/oneshot.h>
 #include <coracle/runtime/run.h>
 #include <coracle/runtime/sleep.h>
 
@@ -75,6 +77,31 @@ TEST(Post, ALoopThatHasEndedTakesNothing) {
       << "functions that were not called must be destroyed with the loop";
   EXPECT_FALSE(loop->post([watched] { FAIL() << "the loop has ended"; }));
   EXPECT_EQ(watched.use_count(), 1);
+}
+
+// A vector says that it can be copied, whatever its elements.
+TEST(Post, TakesFunctionsThatCanOnlyBeMoved) {
+  run([]() -> Task<> {
+    Oneshot<int> result;
+    std::vector<std::unique_ptr<int>> numbers;
+    numbers.push_back(std::make_unique<int>(42));
+    const LoopRef loop = current_loop_ref();
+    loop.post([&result, numbers = std::move(numbers)]() mutable {
+      current_loop_ref().post([sender = result.sender(), number = std::move(numbers[0])]() mutable {
+        sender.complete(*number);
+      });
+    });
+    for (int i = 0; i < 100; ++i) std::invoke(&LoopRef::post, loop, [] { return "ignored"; });
+    EXPECT_EQ(co_await result.receive(), 42);
+  }());
+}
+
+TEST(PostDeathTest, SaysWhatAFunctionHasThrown) {
+  const auto main = []() -> Task<> {
+    current_loop_ref().post([] { throw std::runtime_error("boom"); });
+    co_await sleep_until(kNever);
+  };
+  EXPECT_DEATH(run(main()), "must not throw, but one has thrown: boom");
 }
 
 TEST(PostDeathTest, NeedsALoop) {

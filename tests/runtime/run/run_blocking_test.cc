@@ -4,10 +4,16 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <array>
+#include <barrier>
 #include <chrono>
+#include <map>
 #include <memory>
+#include <mutex>
 #include <numeric>
+#include <set>
 #include <stdexcept>
+#include <string>
 #include <thread>
 #include <vector>
 
@@ -77,6 +83,36 @@ TEST(RunBlocking, RunsSeveralAtOnce) {
     const auto both = co_await when_all(wait_in(gate), run_blocking(meet));
     EXPECT_EQ(std::get<1>(both), 2);
   }());
+}
+
+// Returns    the names of the threads on which `calls` calls have run, which meet in groups.
+std::multiset<std::string> threads_of(std::size_t calls, std::size_t threads) {
+  std::barrier meeting(static_cast<std::ptrdiff_t>(threads));
+  std::mutex mutex;
+  std::map<std::thread::id, std::string> names;
+  const auto meet = [&] {
+    meeting.arrive_and_wait();
+    std::array<char, 16> name{};
+    pthread_getname_np(pthread_self(), name.data(), name.size());
+    const std::lock_guard lock(mutex);
+    names[std::this_thread::get_id()] = name.data();
+  };
+  const auto main = [&](TaskGroup& group) -> Task<> {
+    for (std::size_t i = 0; i < calls; ++i) group.spawn("meet", [&] { return run_blocking(meet); });
+    co_return;
+  };
+  run(task_group(main), {.blocking_threads = threads});
+  std::multiset<std::string> all;
+  for (const auto& [id, name] : names) all.insert(name);
+  return all;
+}
+
+TEST(RunBlocking, HasAsManyNamedThreadsAsTheOptionSays) {
+  for (const std::size_t threads : {1U, 10U}) {
+    const std::multiset<std::string> names = threads_of(20, threads);
+    EXPECT_EQ(names.size(), threads);
+    EXPECT_EQ(names.count("coracle-block"), threads);
+  }
 }
 
 // Writing to disk must not wait for a program's own blocking calls.

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <string>
 #include <vector>
 
 #include <coracle/runtime/combinators.h>
@@ -72,6 +73,27 @@ Task<> use_a_file_meanwhile(std::vector<int>& done) {
     co_await file_exists("/");
     EXPECT_LT(done.size(), 20U) << "the file operation must not wait for all of the calls";
   });
+}
+
+TEST(BlockingWork, HasTheThreadsAndTheLogOfItsHost) {
+  sim::Simulation world(1);
+  sim::Host& host = world.add_host("a");
+  std::string log;
+  host.options().blocking_threads = 1;
+  host.options().log_sink = [&log](std::string_view line) {
+    log += line.substr(line.find("task="));
+  };
+  host.start([] {
+    return task_group([](TaskGroup& group) -> Task<> {
+      for (int i = 0; i < 8; ++i)
+        group.spawn("t", [i] { return run_blocking([i] { log_info("n={};", i); }); });
+      co_return;
+    });
+  });
+  world.run();
+  std::string in_order;
+  for (int i = 0; i < 8; ++i) in_order += "task=t n=" + std::to_string(i) + ";";
+  EXPECT_EQ(log, in_order);
 }
 
 TEST(BlockingWork, DelaysNoFile) {

@@ -55,7 +55,9 @@ const std::string kPreamble = R"(
 #include <exception>
 #include <memory>
 #include <string>
+#include <coracle/runtime/channel.h>
 #include <coracle/runtime/combinators.h>
+#include <coracle/runtime/select.h>
 #include <coracle/runtime/task_group.h>
 #include <coracle/runtime/timeout.h>
 using namespace coracle;
@@ -110,6 +112,15 @@ TEST(Rejected, SpawningATaskGetsOneErrorThatSaysWhatToWrite) {
   const std::string said = compile(R"(void f(TaskGroup& g) { g.spawn("c", child("x")); })").output;
   EXPECT_NE(said.find("write spawn(name, f, 1)"), said.npos) << said;
   EXPECT_EQ(said.find("error: "), said.rfind("error: ")) << said;
+}
+
+TEST(Rejected, ASelectThatCouldLoseSomethingSaysWhatToWrite) {
+  const std::string said = compile(R"(
+Task<> f(Channel<std::unique_ptr<int>>& out) { co_await select(out.send(nullptr), child("x")); }
+)")
+                               .output;
+  EXPECT_NE(said.find("store the send in a variable"), said.npos) << said;
+  EXPECT_NE(said.find("let a child task send its result into a channel"), said.npos) << said;
 }
 
 struct Fault {
