@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include <coracle/runtime/core/build_mode.h>
 #include <coracle/runtime/wall_time.h>
 
 namespace coracle::net {

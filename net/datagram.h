@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <coracle/net/address.h>
+#include <coracle/runtime/core/build_mode.h>
 
 namespace coracle::net {
 

@@ -23,6 +23,7 @@
 
 #include <coracle/net/fields.h>
 #include <coracle/net/json/shape.h>
+#include <coracle/runtime/core/build_mode.h>
 
 namespace coracle::net {
 

@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include <coracle/runtime/core/build_mode.h>
 #include <coracle/runtime/error.h>
 
 namespace coracle::net {

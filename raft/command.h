@@ -18,6 +18,7 @@
 #include <coracle/raft/release.h>
 #include <coracle/raft/shared_bytes.h>
 #include <coracle/raft/types.h>
+#include <coracle/runtime/core/build_mode.h>
 #include <coracle/runtime/time.h>
 
 namespace coracle::raft {

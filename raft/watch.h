@@ -21,6 +21,7 @@
 #include <coracle/net/codec.h>
 #include <coracle/raft/shared_bytes.h>
 #include <coracle/raft/types.h>
+#include <coracle/runtime/core/build_mode.h>
 #include <coracle/runtime/error.h>
 
 namespace coracle::raft {

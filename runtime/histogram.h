@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <vector>
 
+#include <coracle/runtime/core/build_mode.h>
 #include <coracle/runtime/core/tally.h>
 #include <coracle/runtime/time.h>
 

@@ -6,7 +6,7 @@
 //   2026-11-22T08:50:38.042317Z info task=node-2 became_leader term=7 votes=2
 //
 // A function in run_blocking() logs like the task that awaits it; the loop's thread calls the sink.
-// There, only log_error() waits for that, up to a second, so only its lines survive an abort().
+// There, only log_error() waits for the sink, up to a second: later lines may be lost at abort().
 // Lines without a loop, as in main() or on a thread of yours, go to standard error. They wait up to
 // a second for its reader; after that, they are dropped and counted until it reads again.
 #pragma once
@@ -26,8 +26,8 @@ void write_log(LogLevel level, std::string_view line);
 // Returns    whether a line of this level would be written.
 [[nodiscard]] bool logs(LogLevel level);
 
-// Sets the lowest level that the current loop logs. Without a loop, sets the level for all lines
-// that have none. Default: info.
+// Sets the lowest level that the current loop logs. Without a loop, sets the level of the lines
+// that are logged without a loop. Default: info.
 void set_log_level(LogLevel level);
 
 // Each writes one line from a fmt format string and its arguments, which are formatted only if the

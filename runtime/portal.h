@@ -52,8 +52,8 @@ class Portal {
 
   // Calls `function()` in a new task on the portal's loop, and awaits the task or operation that it
   // returns; it may also return a plain value, or nothing. The calls of one thread begin in their
-  // order, and then run concurrently. The task has the caller's current_deadline(), and no
-  // task-local values.
+  // order, and then run concurrently. The task's current_deadline() leaves it as much time as
+  // the caller had. It has no task-local values.
   //   Returns    the result. For a reference, that is a copy, made on the portal's loop.
   //   Throws     what the function or the task throws. Error (std::errc::owner_dead) if the portal
   //              is closed, or closes before there is a result; its operation() is `begin` if the

@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include <coracle/runtime/core/build_mode.h>
+
 namespace coracle {
 
 // What a child's standard input, output or error is connected to.

@@ -6,6 +6,7 @@
 #include <functional>
 #include <list>
 
+#include <coracle/runtime/core/build_mode.h>
 #include <coracle/runtime/time.h>
 
 namespace coracle::net {

@@ -8,6 +8,7 @@
 
 #include <coracle/net/packer.h>
 #include <coracle/net/unpacker.h>
+#include <coracle/runtime/core/build_mode.h>
 
 namespace coracle::net::outline_detail {
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include <coracle/net/postgres_result.h>
+#include <coracle/runtime/core/build_mode.h>
 
 namespace coracle::net::postgres_detail {
 

@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include <coracle/runtime/core/build_mode.h>
+
 namespace coracle::net {
 
 class PooledBuffer;

@@ -14,6 +14,7 @@
 
 #include <coracle/raft/shared_bytes.h>
 #include <coracle/runtime/check.h>
+#include <coracle/runtime/core/build_mode.h>
 
 namespace coracle::raft {
 

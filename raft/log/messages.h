@@ -20,6 +20,7 @@
 #include <coracle/raft/release.h>
 #include <coracle/raft/shared_bytes.h>
 #include <coracle/raft/types.h>
+#include <coracle/runtime/core/build_mode.h>
 
 namespace coracle::raft {
 

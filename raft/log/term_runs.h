@@ -5,6 +5,7 @@
 #include <vector>
 
 #include <coracle/raft/types.h>
+#include <coracle/runtime/core/build_mode.h>
 
 namespace coracle::raft {
 

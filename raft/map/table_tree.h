@@ -13,6 +13,8 @@
 #include <utility>
 #include <vector>
 
+#include <coracle/runtime/core/build_mode.h>
+
 namespace coracle::raft::table_detail {
 
 class Cell {

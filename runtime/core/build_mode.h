@@ -22,7 +22,7 @@
 #endif
 
 // The same for the macros of libstdc++ that change its containers and strings, which our types have
-// as members.
+// as members. So each header with a container as a member includes this one.
 #include <cstddef>
 #if defined(_GLIBCXX_USE_CXX11_ABI) && _GLIBCXX_USE_CXX11_ABI == 0 && defined(_GLIBCXX_DEBUG)
 #define CORACLE_LAYOUT_MODE with_GLIBCXX_DEBUG_and_GLIBCXX_USE_CXX11_ABI_0
@@ -33,3 +33,15 @@
 #else
 #define CORACLE_LAYOUT_MODE without_GLIBCXX_macros
 #endif
+
+namespace coracle::layout_detail::inline CORACLE_LAYOUT_MODE {
+
+// The library defines it only for its own layout.
+bool is_layout_of_library();
+
+// So that the linker also notices a program without a coroutine.
+#if defined(_GLIBCXX_DEBUG) || (defined(_GLIBCXX_USE_CXX11_ABI) && _GLIBCXX_USE_CXX11_ABI == 0)
+inline const bool kIsChecked = is_layout_of_library();
+#endif
+
+}  // namespace coracle::layout_detail::inline CORACLE_LAYOUT_MODE

@@ -1,6 +1,7 @@
 #include <coracle/runtime/core/fiber.h>
 
 #include <functional>
+#include <new>
 #include <utility>
 
 #include <coracle/runtime/check.h>
@@ -74,12 +75,17 @@ void Fiber::fail_with_current_exception() {
   }
 }
 
-void Fiber::note_thrower(const void* address, std::string_view text) {
+void Fiber::note_thrower(const void* address, std::string_view text) noexcept {
   using fiber_detail::Thrower;
   const std::size_t hash = std::hash<std::string_view>()(text);
   std::unique_ptr<Thrower> thrower = Thrower::take(*this);
-  if (thrower == nullptr || thrower->address != address || thrower->text_hash != hash)
-    thrower = std::make_unique<Thrower>(Thrower{name_, address, hash});
+  if (thrower == nullptr || thrower->address != address || thrower->text_hash != hash) {
+    try {
+      thrower = std::make_unique<Thrower>(Thrower{name_, address, hash});
+    } catch (const std::bad_alloc&) {
+      return;  // the exception, which may be a bad_alloc, goes on without a name
+    }
+  }
   Thrower::give(*this, std::move(thrower));
 }
 

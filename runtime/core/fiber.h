@@ -136,7 +136,7 @@ class Fiber {
   // Destroys the innermost frame, unless that is the root, which it only leaves.
   void destroy_innermost();
   // For the exception that ends this fiber. `address` is null unless it is a std::exception.
-  void note_thrower(const void* address, std::string_view text);
+  void note_thrower(const void* address, std::string_view text) noexcept;
 
   // The members that each resumption uses come first, close together.
   Loop& loop_;

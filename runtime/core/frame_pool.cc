@@ -78,3 +78,5 @@ std::size_t FramePool::frame_bytes(const void* frame) noexcept {
 }
 
 }  // namespace coracle::inline CORACLE_BUILD_MODE::inline CORACLE_LAYOUT_MODE
+
+bool coracle::layout_detail::is_layout_of_library() { return true; }

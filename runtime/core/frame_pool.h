@@ -93,11 +93,4 @@ class FramePool {
   static constinit thread_local Lists lists_;
 };
 
-// So that the linker also notices a file without a coroutine (build_mode.h).
-#if defined(_GLIBCXX_DEBUG) || (defined(_GLIBCXX_USE_CXX11_ABI) && _GLIBCXX_USE_CXX11_ABI == 0)
-namespace layout_detail {
-inline const std::size_t kNeedsLibrariesOfThisLayout = FramePool::live_frames();
-}
-#endif
-
 }  // namespace coracle::inline CORACLE_BUILD_MODE::inline CORACLE_LAYOUT_MODE

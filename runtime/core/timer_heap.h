@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <vector>
 
+#include <coracle/runtime/core/build_mode.h>
 #include <coracle/runtime/time.h>
 
 namespace coracle {

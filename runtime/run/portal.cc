@@ -64,7 +64,7 @@ struct Visit {
   const MakeTask& make;  // the caller's
   const std::thread::id thread = fork_detail::current_thread();
   const unsigned forks_before = forks();
-  TimePoint deadline = kNever;
+  Duration time_left = Duration::max();  // not a deadline, because simulated clocks differ
   std::atomic<bool> is_claimed = false;
 
   // These belong to the portal's loop; the last two to the caller after end().
@@ -222,7 +222,7 @@ void Door::cancel(std::shared_ptr<Visit> visit) const {
 
 bool Door::is_open_on_this_thread() {
   const std::lock_guard lock(mutex_);
-  return group_ != nullptr && thread_ == fork_detail::current_thread();
+  return group_ != nullptr && !is_lost() && thread_ == fork_detail::current_thread();
 }
 
 void Door::begin_waiting() {
@@ -257,7 +257,7 @@ Task<> Door::host(Reply reply) {
   const Unforkable counted(visit.thread);
   visit.fiber = &fiber;
   visit.ending = Visit::Ending::interrupted;
-  const DeadlineScope deadline(visit.deadline, Scope::Kind::deadline);
+  const DeadlineScope deadline(deadline_after(now(), visit.time_left), Scope::Kind::deadline);
   try {
     co_await visit.make();
     visit.ending = Visit::Ending::finished;
@@ -282,7 +282,8 @@ Task<> open(const std::function<Task<>(Portal)>& body) {
 
 Task<> await_call(const std::shared_ptr<Door>& door, const MakeTask& make) {
   const auto visit = std::make_shared<Visit>(make);
-  visit->deadline = current_deadline();
+  if (const TimePoint deadline = current_deadline(); deadline != kNever)
+    visit->time_left = deadline - now();
   visit->home = current_loop_ref();
   const Unforkable counted(door == nullptr || door->is_lost() ? visit->thread : door->thread());
   Answer answer(door.get(), visit);

@@ -7,6 +7,7 @@
 #include <optional>
 #include <vector>
 
+#include <coracle/runtime/core/build_mode.h>
 #include <coracle/runtime/core/file_request.h>
 #include <coracle/runtime/random.h>
 #include <coracle/runtime/sim/delay.h>

@@ -14,6 +14,7 @@
 #include <variant>
 #include <vector>
 
+#include <coracle/runtime/core/build_mode.h>
 #include <coracle/runtime/time.h>
 
 namespace coracle::sim {

@@ -16,6 +16,7 @@ namespace coracle::log_detail {
 namespace {
 
 constinit thread_local BlockingLog* log_of_thread = nullptr;
+constinit thread_local unsigned forks_before_call = 0;
 
 }  // namespace
 
@@ -64,7 +65,6 @@ class BlockingLog::Lines {
   // So few that writing them holds up the loop for milliseconds only.
   static constexpr std::size_t kBytesMax = std::size_t{128} << 10;
   static constexpr auto kNap = std::chrono::microseconds(200);
-  static constexpr int kNapsMax = std::chrono::seconds(1) / kNap;
 
   struct Line {
     std::string time;
@@ -77,11 +77,12 @@ class BlockingLog::Lines {
   // Waits only once for a loop that stands still: it may be waiting for this thread. Without a
   // condition variable, which a fork() could leave with a waiter that does not exist.
   void wait_for_loop(std::unique_lock<ForkSafeMutex>& lock, const auto& is_done) {
-    for (int naps = 1; !is_done() && !loop_stands_; ++naps) {
+    const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(1);
+    while (!is_done() && !loop_stands_) {
       lock.unlock();
       std::this_thread::sleep_for(kNap);
       lock.lock();
-      loop_stands_ = naps >= kNapsMax;
+      loop_stands_ = std::chrono::steady_clock::now() >= end;
     }
   }
 
@@ -93,11 +94,16 @@ class BlockingLog::Lines {
   bool loop_stands_ = false;
 };
 
-BlockingLog::Current::Current(BlockingLog& log) : earlier_(std::exchange(log_of_thread, &log)) {}
+BlockingLog::Current::Current(BlockingLog& log) : earlier_(std::exchange(log_of_thread, &log)) {
+  forks_before_call = forks();
+}
 
 BlockingLog::Current::~Current() { log_of_thread = earlier_; }
 
-BlockingLog* BlockingLog::current() { return log_of_thread; }
+// If the call has forked, the new process has no loop.
+BlockingLog* BlockingLog::current() {
+  return forks() == forks_before_call ? log_of_thread : nullptr;
+}
 
 void BlockingLog::write(LogLevel level, std::string_view text) {
   if (thread_of_loop_ == &current_loop_of_thread) {  // in a simulation

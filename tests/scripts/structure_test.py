@@ -1,6 +1,7 @@
 """The order of the folders in a layer, and which of their headers are installed. tests/tidy/ checks
 the order of the layers."""
 
+import functools
 import pathlib
 import re
 import subprocess
@@ -71,6 +72,19 @@ class Structure(unittest.TestCase):
         lines = (ROOT / "tests/scripts/internal_headers.txt").read_text("utf-8").splitlines()
         self.assertEqual({path for path in installed if folder_of(path) and (ROOT / path).exists()},
                          {line for line in lines if line and not line.startswith("#")})
+
+    def test_a_header_with_a_container_checks_its_layout(self):
+        """Otherwise a program with _GLIBCXX_DEBUG would link, and crash."""
+        @functools.cache
+        def checks(path):
+            included = re.findall(r"#include <coracle/(.*)>", (ROOT / path).read_text("utf-8"))
+            return "runtime/core/build_mode.h" in included or any(map(checks, included))
+
+        member = r"^ +std::(vector|deque|list|(unordered_)?(multi)?(map|set))<.*> \w+(\{\})?;"
+        with_one = [path for path in installed_headers() if (ROOT / path).exists()
+                    and re.search(member, (ROOT / path).read_text("utf-8"), re.M)]
+        self.assertGreater(len(with_one), 50)
+        self.assertEqual([path for path in with_one if not checks(path)], [])
 
     def test_the_list_says_truly_which_headers_0_3_has_installed(self):
         with tarfile.open(ROOT / "tests/releases/0.3.0/recorded.tar.xz") as recorded:

@@ -31,6 +31,7 @@
 #include <utility>
 #include <vector>
 
+#include <coracle/runtime/core/build_mode.h>
 #include <coracle/runtime/time.h>
 
 namespace coracle::raft::sim {

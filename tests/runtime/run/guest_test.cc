@@ -2,8 +2,10 @@
 #include <gtest/gtest.h>
 #include <uv.h>
 
+#include <array>
 #include <chrono>
 #include <csignal>
+#include <forward_list>
 #include <latch>
 #include <map>
 #include <memory>
@@ -25,6 +27,7 @@
 #include "tests/runtime/failures.h"
 #include "tests/runtime/forked.h"
 #include "tests/runtime/run/logged_run.h"
+#include "tests/sanitized.h"
 
 namespace coracle::guest {
 namespace {
@@ -267,6 +270,26 @@ TEST(Thrower, DoesNotKeepTheExceptionAlive) {
   }());
 }
 
+TEST(ThrowerDeathTest, NeedsNoMemory) {
+  if (kSanitized) GTEST_SKIP() << "a sanitizer needs more address space";
+  std::forward_list<std::array<char, 48>> cache;
+  const auto fill = [&cache]() -> Task<> {
+    const rlimit none{};
+    setrlimit(RLIMIT_AS, &none);
+    for (int i = 0; i < 4'000'000; ++i) cache.emplace_front();
+    throw std::bad_alloc();  // an emulator may ignore the limit
+    co_return;
+  };
+  const auto main = [&fill]() -> Task<> {
+    try {
+      co_await in_child(std::string(100, 'x'), fill());
+    } catch (const std::bad_alloc&) {
+      _exit(7);
+    }
+  };
+  EXPECT_EXIT(run(main()), testing::ExitedWithCode(7), "");
+}
+
 // ---- Objects that outlive their loop ----
 
 TEST(OutlivedDeathTest, ObjectsAreNamedWithTheRule) {
@@ -308,7 +331,16 @@ TEST(Portal, OfAnotherThreadIsClosedAfterFork) {
     const auto in_new_process = [&]() -> Task<bool> {
       const std::string said = co_await error_of(portal.call([] {}));
       const int answer = co_await own.call([] { return 7; });
-      co_return said.starts_with("begin a call through a closed portal") && answer == 7;
+      std::error_code on_new_thread;  // which may get the id of the lost one
+      std::thread([&] {
+        try {
+          portal.call_blocking([] {});
+        } catch (const Error& error) {
+          on_new_thread = error.code();
+        }
+      }).join();
+      co_return said.starts_with("begin a call through a closed portal") && answer == 7 &&
+          on_new_thread == std::errc::owner_dead;
     };
     EXPECT_TRUE(co_await passes_after_fork(in_new_process));
   };

@@ -1,6 +1,8 @@
 #include <coracle/runtime/log.h>
 
 #include <gtest/gtest.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <sstream>
 #include <stdexcept>
@@ -12,6 +14,7 @@
 #include <coracle/runtime/dump_tasks.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/run.h>
+#include <coracle/runtime/run_blocking.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task_group.h>
 #include <coracle/runtime/wall_time.h>
@@ -182,6 +185,21 @@ TEST(Log, WithoutALoopGoesToStandardErrorAtALevelOfItsOwn) {
   const std::string printed = testing::internal::GetCapturedStderr();
   EXPECT_EQ(printed.substr(printed.find("Z ")), "Z info on_a_thread n=1\n");
   EXPECT_EQ(in_loop.size(), 1U);
+}
+
+TEST(Log, OfAProcessThatABlockingCallHasForkedGoesToStandardError) {
+  testing::internal::CaptureStderr();
+  logged_run([]() -> Task<> {
+    co_await run_blocking([] {
+      const pid_t child = fork();
+      if (child == 0) {
+        log_warn("exec_failed");
+        _exit(1);
+      }
+      waitpid(child, nullptr, 0);
+    });
+  }());
+  EXPECT_TRUE(testing::internal::GetCapturedStderr().ends_with(" warning exec_failed\n"));
 }
 
 TEST(Log, DescribesExceptions) {

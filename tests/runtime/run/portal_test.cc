@@ -122,9 +122,16 @@ TEST_F(TwoLoops, ATimeoutCrossesOver) {
 
 TEST_F(TwoLoops, TheCallerTimesOutEvenIfTheTaskMeetsTheDeadlineFirst) {
   call_with([this]() -> Task<> {
-    owner_.jump_clock(1s);
+    world_.at(TimePoint(2s), [this] { owner_.jump_clock(1s); });
     EXPECT_FALSE(co_await try_for(3s, portal_.call([] { return sleep_for(1h); })));
     EXPECT_EQ(time(), 4s);
+  });
+}
+
+TEST_F(TwoLoops, ATimeoutDoesNotDependOnTheOtherLoopsClock) {
+  call_with([this]() -> Task<> {
+    owner_.jump_clock(5s);
+    EXPECT_TRUE(co_await try_for(2s, portal_.call([] { return sleep_for(1s); })));
   });
 }
 
