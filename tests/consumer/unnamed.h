@@ -97,7 +97,8 @@ class UsesOf final : public Uses {
     auto sending = channel.send(T{});
     co_await coracle::select(sending, coracle::only_if(true, channel.receive()));
     co_await coracle::with_portal([this](coracle::Portal portal) -> coracle::Task<> {
-      sum_ += (co_await portal.call([this] { return make(); })).number;
+      const T called = co_await portal.call([this] { return make(); });
+      sum_ += called.number;
       sum_ += coracle::Portal().call_blocking([] { return T{}; }).number;
     });
     coracle::current_loop_ref().post([kept = T{}] { return kept.number; });
