@@ -91,6 +91,7 @@ coracle_library(net
     keep_alive.h
     listener.h
     message_limits.h
+    msgpack/no_codec.h
     msgpack/outline.h
     msgpack/value_header.h
     packer.h
@@ -198,6 +199,7 @@ if(DEFINED CORACLE_DEPENDENCY_llhttp AND DEFINED CORACLE_DEPENDENCY_zlib)
       http/http_request.cc
       http/http_server.cc
       json/base64.cc
+      json/date_text.cc
       json/json_reader.cc
       json/json_writer.cc
       json/shape.cc

@@ -3,6 +3,7 @@
 //   C++                                                  MessagePack
 //   bool; integers and enums; float, double              boolean; integer; float
 //   std::chrono durations                                integer: the count, in the type's own unit
+//   std::chrono::sys_time, sys_days (dates)              integer: the same, since 1970-01-01 UTC
 //   std::string (views and literals: only written)       string
 //   std::vector<std::byte>, std::array<std::byte, n>     bytes (bin)
 //   std::vector<T>, std::array<T, n>                     array
@@ -40,7 +41,8 @@
 //
 //     static constexpr std::string_view kTag = "vote";
 //
-// For other types, specialize Codec. Your own Codec for a variant, set or deque takes precedence.
+// For other types, specialize Codec. Your own Codec for a variant, set, deque or date takes
+// precedence.
 #pragma once
 
 #include <algorithm>
@@ -63,6 +65,7 @@
 #include <variant>
 #include <vector>
 
+#include <coracle/net/msgpack/no_codec.h>
 #include <coracle/net/packer.h>
 #include <coracle/net/unpacker.h>
 #include <coracle/runtime/quote.h>
@@ -108,12 +111,11 @@ concept Unpackable =
 // Appends `value` as one MessagePack value.
 template <typename T>
 void pack_value(Packer& out, const T& value) {
-  static_assert(Packable<T>,
-                "give this type fields(), or specialize coracle::net::Codec for it, or write "
-                "CORACLE_FIELDS after it");
-  if constexpr (requires { sizeof(Codec<T>); }) {
+  if constexpr (!Packable<T>) {
+    static_assert(codec_detail::NoCodec<T>::kIsExplained);
+  } else if constexpr (requires { sizeof(Codec<T>); }) {
     Codec<T>::pack(out, value);
-  } else if constexpr (Packable<T>) {
+  } else {
     FallbackCodec<T>::pack(out, value);
   }
 }
@@ -122,10 +124,9 @@ void pack_value(Packer& out, const T& value) {
 //   Returns    true, and `value` is set; or false, and in.error() says why.
 template <typename T>
 bool unpack_value(Unpacker& in, T& value) {
-  static_assert(Unpackable<T>,
-                "give this type fields() and a default constructor, or specialize "
-                "coracle::net::Codec for it (views can only be written)");
-  if constexpr (requires { sizeof(Codec<T>); }) {
+  if constexpr (!Unpackable<T>) {
+    return codec_detail::NoCodec<T>::kIsExplained;
+  } else if constexpr (requires { sizeof(Codec<T>); }) {
     return Codec<T>::unpack(in, value);
   } else {
     return FallbackCodec<T>::unpack(in, value);
@@ -144,6 +145,8 @@ struct Packed {
 namespace codec_detail {
 bool fail_duplicate(Unpacker& in, std::string_view kind, std::size_t number);
 bool fail_too_few(Unpacker& in, std::size_t required, std::size_t present);
+// Fails for a date outside the years 0000 to 9999.
+bool check_date(Unpacker& in, std::int64_t ticks, std::int64_t tick_nanoseconds);
 }  // namespace codec_detail
 
 template <>
@@ -219,6 +222,35 @@ struct Codec<std::chrono::duration<Count, Period>> {
     if (!unpack_value(in, count)) return false;
     value = Span(count);
     return true;
+  }
+};
+
+namespace codec_detail {
+
+// A tick must be whole seconds, or divide a second into whole nanoseconds.
+template <typename Count, typename Period>
+concept DateUnit =
+    WireInteger<Count> &&
+    std::numeric_limits<Count>::digits <= std::numeric_limits<std::int64_t>::digits &&
+    (Period::den == 1 || (Period::num == 1 && std::nano::den % Period::den == 0));
+
+}  // namespace codec_detail
+
+// Stored data may have any date. A request may not, because JSON could not show it again.
+template <typename Count, typename Period>
+  requires codec_detail::DateUnit<Count, Period>
+struct FallbackCodec<std::chrono::sys_time<std::chrono::duration<Count, Period>>> {
+  using Span = std::chrono::duration<Count, Period>;
+  static constexpr std::int64_t kTickNanoseconds = std::nano::den / Period::den * Period::num;
+
+  static void pack(Packer& out, std::chrono::sys_time<Span> value) {
+    pack_value(out, value.time_since_epoch().count());
+  }
+  static bool unpack(Unpacker& in, std::chrono::sys_time<Span>& value) {
+    Count ticks = 0;
+    if (!unpack_value(in, ticks)) return false;
+    value = std::chrono::sys_time<Span>(Span(ticks));
+    return !in.refuses_odd_numbers() || codec_detail::check_date(in, ticks, kTickNanoseconds);
   }
 };
 

@@ -191,6 +191,8 @@ class GrpcChannel {
   Http2Options http2_ = options_.http2;  // for new connections
   Connector connector_;
   Condition attempt_ended_;
+  Mutex patient_calls_;    // calls queue for that condition: those that outlast failed attempts,
+  Mutex impatient_calls_;  // and the others
 };
 
 }  // namespace coracle::net

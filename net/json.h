@@ -3,7 +3,7 @@
 //
 //   C++                                      JSON
 //   structs with CORACLE_FIELDS (fields.h)   object
-//   std::map with strings or integers        object; with other keys, an array of pairs
+//   std::map with strings, integers, dates   object; with other keys, an array of pairs
 //   std::variant                             object with one field, named by the tag
 //   std::optional                            null, or the value
 //   integers of 64 bits                      number; a string of digits is accepted, too
@@ -11,6 +11,8 @@
 //   bytes                                    string in base64
 //   enums with CORACLE_ENUM                  string
 //   other enums; durations                   number; the count, in the type's own unit
+//   std::chrono::sys_time                    string, as in RFC 3339: "2027-01-31T08:30:00.250Z"
+//   std::chrono::sys_days                    string: "2027-01-31"
 //   pairs, tuples, structs with fields()     array
 #pragma once
 
@@ -34,7 +36,7 @@ class JsonError : public std::runtime_error {
 };
 
 // Returns    the value as one line of JSON. In strings, bytes that are not UTF-8 become U+FFFD.
-//            Numbers that are not finite become null.
+//            Numbers that are not finite become null, as do dates outside the years 0000 to 9999.
 template <class T>
 [[nodiscard]] std::string print_json(const T& value);
 
@@ -42,7 +44,8 @@ template <class T>
 // a response it may come from a newer server.
 enum class UnknownFields : std::uint8_t { refuse, skip };
 
-// Reads JSON in UTF-8 or UTF-16, with or without a byte order mark.
+// Reads JSON in UTF-8 or UTF-16, with or without a byte order mark. A date may have any offset,
+// and must fit its type exactly.
 //   Throws     JsonError; also if it is nested deeper than 100 levels, or if its lists and maps
 //              would take more than 16 MiB plus 32 times its size.
 template <class T>

@@ -185,6 +185,7 @@ coracle_library(raft
     machine/timers.h
     map/table_tree.h
     membership.h
+    migrations.h
     must_not_run.h
     node.h
     node/apply_loop.h
@@ -323,9 +324,11 @@ coracle_library(program
     service/database_state.cc
     service/caller.cc
     service/definition.cc
+    service/loss_watch.cc
     service/service.cc
     service/service_client.cc
     service/struct_machine.cc
+    service/struct_migrations.cc
     service/struct_pieces.cc
     service/call_guard.cc
     service/server/access_control.cc
@@ -384,6 +387,7 @@ coracle_library(program
     service/elections/measurement_report.cc
     service/elections/testimony.cc
     service/elections/timeout_advice.cc
+    service/migration_commands.cc
     service/page/json.cc
     service/page/leader_gaps.cc
     service/page/lessons.cc
@@ -391,10 +395,12 @@ coracle_library(program
     service/page/page_index.cc
     service/page/records.cc
     service/server/certificate_expiry.cc
+    service/server/migrator.cc
     service/server/open_api.cc
     service/server/run_server.cc
     service/server/status_pages.cc
     service/server/web_pages.cc
+    service/trailing_defaults.cc
     service/view/browser_feed.cc
     service/view/data_texts.cc
     service/view/live_view.cc
@@ -409,6 +415,7 @@ coracle_library(program
     servers_flags.h
     caller.h
     service.h
+    service/lost_fields.h
     service/method.h
     service_client.h
     service_server.h
@@ -432,6 +439,7 @@ coracle_library(service
     service/sim/crash_report.cc
     service/sim/event_follower.cc
     service/sim/http_clients.cc
+    service/sim/layout.cc
     service/sim/model.cc
     service/sim/recorded_machine.cc
     service/sim/replica.cc

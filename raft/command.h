@@ -6,6 +6,7 @@
 //   command.publish(name, raft::pack(lock));
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -55,6 +56,10 @@ struct Command {
 
   // Returns    `behaviour`, by the name that the guides use for it.
   [[nodiscard]] std::uint64_t service_version() const { return behaviour; }
+  // Returns    `log_time` as a date, which can be a field: a WallTime (wall_time.h).
+  [[nodiscard]] std::chrono::sys_time<std::chrono::nanoseconds> wall_time() const {
+    return std::chrono::sys_time<std::chrono::nanoseconds>(std::chrono::nanoseconds(log_time));
+  }
 
   // These three functions are part of what the command does, so all servers must call them alike.
   // Call them before apply() returns, on any thread, but on one at a time for each command.

@@ -34,6 +34,7 @@ namespace coracle::raft {
 
 struct DiskLogOptions;  // disk_options.h
 class LocalCluster;     // local_cluster.h
+struct Migrations;      // migrations.h
 class Node;             // node.h
 struct Options;         // options.h
 struct ServerSetup;     // service_server.h
@@ -206,6 +207,10 @@ class Program {
                                      const service_detail::Type& reply);
   void set_events(const service_detail::Type& type);
   void set_version(std::uint64_t version);
+  void set_migrations(Migrations& (*in_state)(void* state));
+  void add_migration(std::uint64_t version, std::uint32_t calls_per_part,
+                     const service_detail::Type& cursor,
+                     decltype(service_detail::Method::migrate) migrate);
   void set_runs_on_thread();
   void set_records_callers();
   void set_state_text(std::function<std::string(const StateMachine&)> describe);

@@ -8,6 +8,7 @@
 #include <tuple>
 #include <vector>
 
+#include <coracle/raft/migrations.h>
 #include <coracle/raft/node.h>
 
 namespace coracle::raft {
@@ -36,10 +37,11 @@ struct ServerStatus {
   std::string objection{};         // why a member refuses this server
   std::string state_machine{};     // its name; empty if it has none
   std::vector<ReplicaComparison> comparisons{};
-  StateMachineKind state_machine_kind{};   // of this server
-  ClusterId cluster = 0;                   // 0: none yet, or it does not say
-  std::optional<bool> bootstraps_alone{};  // as in Status
-  std::vector<ServerId> read_replicas{};   // the learners that stay so
+  StateMachineKind state_machine_kind{};       // of this server
+  ClusterId cluster = 0;                       // 0: none yet, or it does not say
+  std::optional<bool> bootstraps_alone{};      // as in Status
+  std::vector<ServerId> read_replicas{};       // the learners that stay so
+  std::optional<MigrationStatus> migration{};  // of a service whose state has `migrations`
 
   static constexpr std::size_t kRequiredFields = 8;
   static auto fields(auto& self) {
@@ -48,7 +50,7 @@ struct ServerStatus {
                     self.snapshot_bytes, self.members, self.awaited_members, self.release,
                     self.known_release, self.release_waits_for, self.founding_problem,
                     self.objection, self.state_machine, self.comparisons, self.state_machine_kind,
-                    self.cluster, self.bootstraps_alone, self.read_replicas);
+                    self.cluster, self.bootstraps_alone, self.read_replicas, self.migration);
   }
 };
 

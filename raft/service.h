@@ -16,6 +16,7 @@
 #pragma once
 
 #include <concepts>
+#include <functional>
 #include <map>
 #include <optional>
 #include <stdexcept>
@@ -28,6 +29,7 @@
 #include <coracle/net/fields.h>
 #include <coracle/raft/command.h>
 #include <coracle/raft/long_read.h>
+#include <coracle/raft/migrations.h>
 #include <coracle/raft/program.h>
 #include <coracle/raft/state_table.h>
 
@@ -146,6 +148,9 @@ template <class Data>
 class Service : public Program {
   static constexpr bool kIsMachine = std::is_base_of_v<StateMachine, Data>;
   static constexpr bool kIsDatabase = std::is_base_of_v<DatabaseState, Data>;
+  static constexpr bool kCanMigrate = requires(Data& data) {
+    { data.migrations } -> std::same_as<Migrations&>;
+  };
   using Kind = service_detail::Method::Kind;
 
  public:
@@ -154,7 +159,9 @@ class Service : public Program {
   // The cluster records `name`, and keeps servers with another name out. It must never change.
   explicit Service(std::string_view name)
     requires(!kIsMachine && !kIsDatabase)
-      : Program(name, service_detail::TypeOf<Data>::kType) {}
+      : Program(name, service_detail::TypeOf<Data>::kType) {
+    find_migrations();
+  }
   explicit Service(std::string_view name)
     requires kIsDatabase
       : Service(name,
@@ -164,7 +171,9 @@ class Service : public Program {
           std::function<std::unique_ptr<Data>(const std::string& directory)> open)
     requires kIsDatabase
       : Program(name, OpenDatabase(std::move(open)),
-                [](DatabaseState& state) -> void* { return &static_cast<Data&>(state); }) {}
+                [](DatabaseState& state) -> void* { return &static_cast<Data&>(state); }) {
+    find_migrations();
+  }
 
   // Adds `Reply Data::apply(Request, Step&)`. The log records `name`, so it must never change.
   template <class Request>
@@ -200,6 +209,24 @@ class Service : public Program {
   {
     set_version(newest);
   }
+
+  // Adds the function that brings the state to this version (docs/guide/modeling-your-state.md).
+  // Once the upgrade is finalized, and earlier migrations have finished, all servers call it at the
+  // same entries. It must be deterministic, and has one of two forms, also as a member of Data:
+  //
+  //   void migrate(Data&, Step&)
+  //   std::optional<Cursor> migrate(Data&, const std::optional<Cursor>& after, Step&)
+  //
+  // The first is called once. The second migrates one record, and returns where it is, as any type
+  // that can be a field. It is called again with that cursor, until it returns nothing. Commands
+  // and queries run after each part of at most `calls_per_part` calls.
+  //
+  // If it throws, nothing is rolled back, and the same call is repeated every five seconds.
+  //   Requires   a member `raft::Migrations migrations` in Data; a version from 2 on that has no
+  //              migration yet.
+  template <class Migrate>
+  void migration(std::uint64_t version, Migrate migrate, std::uint32_t calls_per_part = 1000)
+    requires(!kIsMachine);
 
   // Has the log record who has sent each command, for Step::caller, `log` and `replay`.
   void record_callers()
@@ -320,6 +347,11 @@ class Service : public Program {
   }
 
  private:
+  void find_migrations() {
+    if constexpr (kCanMigrate)
+      set_migrations(
+          [](void* state) -> Migrations& { return static_cast<Data*>(state)->migrations; });
+  }
   template <class Request, class Reply>
   service_detail::Method& add(std::string_view name, Kind kind) {
     static_assert(net::fields_detail::Named<Request>,
@@ -335,6 +367,10 @@ class Service : public Program {
   }
   template <class Request>
   ServiceMethod add_member(std::string_view name, Kind kind) {
+    static_assert(!service_detail::IsCoroutine<service_detail::ReturnedBy<Data, Request>>,
+                  "apply() and query() must not be coroutines, because all servers must do the "
+                  "same without waiting for anything: return the reply itself. Call other systems "
+                  "from a route or a task, in on_start()");
     service_detail::Method& method =
         add<Request, service_detail::ReplyOf<Data, Request>>(name, kind);
     using Returned = service_detail::ReturnedBy<Data, Request>;
@@ -354,6 +390,38 @@ class Service : public Program {
 };
 
 // ---- Mechanism ----
+
+template <class Data>
+template <class Migrate>
+void Service<Data>::migration(std::uint64_t version, Migrate migrate, std::uint32_t calls_per_part)
+  requires(!kIsMachine)
+{
+  static_assert(
+      kCanMigrate,
+      "the state needs a member `raft::Migrations migrations`, as a new field at its end");
+  if constexpr (std::is_invocable_v<const Migrate&, Data&, Step&>) {
+    static_assert(std::is_void_v<std::invoke_result_t<const Migrate&, Data&, Step&>>,
+                  "a migration without a cursor is called once, and must return void");
+    add_migration(version, calls_per_part, service_detail::TypeOf<void>::kType,
+                  [migrate](void* state, void* /*cursor*/, Step& step) {
+                    std::invoke(migrate, *static_cast<Data*>(state), step);
+                    return true;
+                  });
+  } else {
+    static_assert(std::is_invocable_v<const Migrate&, Data&, std::nullopt_t, Step&>,
+                  "a migration must be `void (State&, raft::Step&)`, or `std::optional<Cursor> "
+                  "(State&, const std::optional<Cursor>& after, raft::Step&)`");
+    using Cursor = std::invoke_result_t<const Migrate&, Data&, std::nullopt_t, Step&>;
+    static_assert(net::is_optional<Cursor>,
+                  "a migration with a cursor must return a std::optional of the next cursor");
+    add_migration(version, calls_per_part, service_detail::TypeOf<Cursor>::kType,
+                  [migrate](void* state, void* cursor, Step& step) {
+                    Cursor& at = *static_cast<Cursor*>(cursor);
+                    at = std::invoke(migrate, *static_cast<Data*>(state), std::as_const(at), step);
+                    return !at.has_value();
+                  });
+  }
+}
 
 template <class Data>
 template <class Request, class Encode, class Decode>

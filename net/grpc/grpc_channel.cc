@@ -115,6 +115,9 @@ void GrpcChannel::spawn_connections() {
 // Returns    nullptr if that task has ended.
 Task<GrpcChannel::Server*> GrpcChannel::await_background(bool waits) {
   const TimePoint patience = deadline_after(now(), options_.connect_timeout);
+  // A connection has room for only a few of the calls, so it wakes only the first.
+  Mutex& line = waits ? patient_calls_ : impatient_calls_;
+  const Mutex::Guard turn = co_await line.lock();
   while (connector_.runs()) {
     spawn_connections();
     TimePoint next = kNever;

@@ -39,10 +39,21 @@ void check_is_json(const HttpRequest& request) {
   }
 }
 
+// In a URL, a + that is not escaped stands for a space.
+std::string with_plus_in_offset(std::string date) {
+  constexpr std::size_t kOffsetLength = std::string_view("+01:00").size();
+  constexpr std::size_t kTimeLength = std::string_view("2027-01-31T08:30:00").size();
+  if (date.size() >= kTimeLength + kOffsetLength && date[date.size() - kOffsetLength] == ' ')
+    date[date.size() - kOffsetLength] = '+';
+  return date;
+}
+
 void pack_parameter(Packer& out, const std::string& text, const json_detail::Shape& shape) {
   using Kind = json_detail::Shape::Kind;
   const Kind kind = shape.without_optional().kind;
   if (kind == Kind::string) return out.string(text);
+  if (shape.without_optional().is_date() && !text.starts_with('"') && text != "null")
+    return out.packed(json_detail::to_packed(print_json(with_plus_in_offset(text)), shape));
   const std::string json = kind == Kind::bytes     ? print_json(text)
                            : kind == Kind::boolean ? as_code(text)
                                                    : text;

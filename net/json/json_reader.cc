@@ -5,6 +5,7 @@
 
 #include <coracle/net/json.h>
 #include <coracle/net/json/base64.h>
+#include <coracle/net/json/date_text.h>
 #include <coracle/runtime/basics/plain_text.h>
 #include <coracle/runtime/quote.h>
 
@@ -34,6 +35,7 @@ class JsonReader final : public nlohmann::json_sax<nlohmann::json> {
   bool string(std::string& text) override {
     check_kind("string");
     const Shape& shape = expected().without_optional();
+    if (shape.is_date()) return add(ticks_in(text, shape));
     const bool may_be_quoted = shape.is_quoted || shape.highest > std::uint64_t{1} << 53U;
     if (may_be_quoted && pack_integer(text)) return count();
     if (shape.kind != Kind::bytes) return add(text);
@@ -70,6 +72,8 @@ class JsonReader final : public nlohmann::json_sax<nlohmann::json> {
     Packer out(object.bytes);
     if (object.shape->kind != Kind::map || object.shape->parts[0]().kind != Kind::integer) {
       out.string(name);
+    } else if (object.shape->parts[0]().is_date()) {
+      out.integer(ticks_in(name, object.shape->parts[0]()));
     } else if (!pack_integer(name)) {
       fail("the key must be an integer");
     }
@@ -136,10 +140,19 @@ class JsonReader final : public nlohmann::json_sax<nlohmann::json> {
 
   // The codecs check the rest.
   bool check_kind(std::string_view got) const {
-    const Kind kind = expected().without_optional().kind;
-    if ((kind == Kind::record || kind == Kind::variant) && got != "object")
+    const Shape& shape = expected().without_optional();
+    if ((shape.kind == Kind::record || shape.kind == Kind::variant) && got != "object")
       fail("expected object, got " + std::string(got));
+    if (shape.is_date() && got != "string")
+      fail(expected_date(shape) + ", got " + std::string(got));
     return true;
+  }
+
+  [[nodiscard]] std::int64_t ticks_in(std::string_view text, const Shape& date) const {
+    std::string why;
+    const std::optional<std::int64_t> ticks = parse_date(text, date, why);
+    if (!ticks) fail(why);
+    return *ticks;
   }
 
   // Returns    false if the text is not an integer.

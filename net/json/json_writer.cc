@@ -8,6 +8,7 @@
 
 #include <coracle/net/json.h>
 #include <coracle/net/json/base64.h>
+#include <coracle/net/json/date_text.h>
 
 namespace coracle::net::json_detail {
 namespace {
@@ -32,7 +33,14 @@ class JsonWriter {
     demand(in_.skip());
     if (head.type == ValueType::integer && shape.without_optional().is_quoted)
       return string(scalar(head));
+    if (head.type == ValueType::integer && shape.without_optional().is_date())
+      return date(head, shape.without_optional());
     out_ += scalar(head);
+  }
+
+  void date(const ValueHeader& head, const Shape& shape) {
+    const auto text = print_date(static_cast<std::int64_t>(head.number), shape);
+    out_ += text ? '"' + *text + '"' : "null";
   }
 
   static std::string scalar(const ValueHeader& head) {
@@ -93,7 +101,7 @@ class JsonWriter {
     for (std::size_t at = 0; at < count; ++at) {
       if (at > 0) out_ += ',';
       if (!is_object) out_ += '[';
-      is_object ? key() : value(shape.parts[0]());
+      is_object ? key(shape.part(0)) : value(shape.parts[0]());
       out_ += is_object ? ':' : ',';
       value(shape.part(1));
       if (!is_object) out_ += ']';
@@ -101,9 +109,9 @@ class JsonWriter {
     out_ += is_object ? '}' : ']';
   }
 
-  void key() {
+  void key(const Shape& shape) {
     const std::size_t begin = out_.size();
-    value(shape_of<Packed>());
+    value(shape);
     if (out_[begin] == '"') return;
     if (out_[begin] == '[' || out_[begin] == '{') throw JsonError("a key is an array or a map");
     out_.insert(begin, 1, '"') += '"';

@@ -56,6 +56,7 @@ struct Shape {
   std::uint64_t highest = 0;
   outline_detail::ItemSink* (*new_item_sink)() = nullptr;  // of a map that is read pair by pair
   bool is_quoted = false;                                  // an integer that JSON has as a string
+  std::int64_t tick_nanoseconds = 0;                       // of an integer that is a date
 
   // Returns    `any` if there is no such part.
   [[nodiscard]] const Shape& part(std::size_t index) const;
@@ -63,6 +64,11 @@ struct Shape {
   [[nodiscard]] const Shape& without_optional() const;
   // Returns    whether JSON has this map as an object, and not as an array of pairs.
   [[nodiscard]] bool has_plain_keys() const;
+  [[nodiscard]] bool is_date() const { return tick_nanoseconds != 0; }
+  // Returns    whether this date has no time of day.
+  [[nodiscard]] bool has_whole_days() const {
+    return tick_nanoseconds % (86'400 * std::nano::den) == 0;
+  }
 };
 
 template <class T>
@@ -131,6 +137,10 @@ constexpr Shape describe(Is<T>) {
     return describe(Is<typename Codec<T>::Number>());
   } else if constexpr (requires { typename Codec<T>::Span::rep; }) {  // a duration
     return describe(Is<typename T::rep>());
+  } else if constexpr (LacksCodec<T> && requires { FallbackCodec<T>::kTickNanoseconds; }) {
+    Shape date = describe(Is<typename T::rep>());
+    date.tick_nanoseconds = FallbackCodec<T>::kTickNanoseconds;
+    return date;
   } else if constexpr (requires { Codec<T>::new_item_sink; }) {  // a table
     return {.kind = Kind::map,
             .parts = Parts<typename T::key_type, typename T::mapped_type>::kShapes,

@@ -87,6 +87,7 @@ class WebSocketCore final : private TimerNode {
   [[nodiscard]] Task<> send_in_turn(Frame frame);
   [[nodiscard]] Task<HeldBytes::Part> await_memory(std::string_view payload);
   [[nodiscard]] Task<> await_closing();
+  [[nodiscard]] Task<> await_written(std::uint64_t frame);
   [[nodiscard]] const std::string& bytes_for(const WebSocketBroadcast& message) const;
   [[nodiscard]] std::optional<Frame> frame_for(const WebSocketBroadcast& message);
   void drop_peer(int code, std::string_view reason);
@@ -130,6 +131,8 @@ class WebSocketCore final : private TimerNode {
   std::uint64_t last_kept_ = UINT64_MAX;  // later ones were dropped
   int senders_ = 0;
   Condition advanced_;
+  Mutex await_write_;  // senders queue for `advanced_`, so that a write wakes only the first
+  Mutex await_memory_;
 
   // Since the timer has last looked:
   std::size_t unacknowledged_ = 0;

@@ -92,6 +92,7 @@ Task<HeldBytes::Part> WebSocketCore::await_memory(std::string_view payload) {
 }
 
 Task<> WebSocketCore::await_closing() {
+  const Mutex::Guard turn = co_await await_memory_.lock();
   while (!is_closing_) co_await advanced_.wait();
 }
 
@@ -101,15 +102,20 @@ Task<> WebSocketCore::send_in_turn(Frame frame) {
   const WaitingFor step("room to send a WebSocket message");
   const bool waits = backlog_bytes_ + frame.bytes->size() >
                      std::min(kJoinedFrameBytes, options_.backlog_bytes_max / 2);
-  for (const std::uint64_t earlier = enqueued_; waits && finished_ < earlier && writes_backlog_;)
-    co_await advanced_.wait();
+  if (waits) co_await await_written(enqueued_);
   if (is_closing_) refuse_to_send();
   enqueue(std::move(frame), waits);
-  if (!waits) co_await YieldPoint();
-  for (const std::uint64_t own = enqueued_; waits && std::min(finished_, last_kept_) < own;) {
-    if (!writes_backlog_) refuse_to_send();
-    co_await advanced_.wait();
-  }
+  if (!waits) co_return co_await YieldPoint();
+  const std::uint64_t own = enqueued_;
+  co_await await_written(own);
+  if (std::min(finished_, last_kept_) < own) refuse_to_send();
+}
+
+// Senders come here in the order of their frames.
+Task<> WebSocketCore::await_written(std::uint64_t frame) {
+  if (finished_ >= frame || !writes_backlog_) co_return;
+  const Mutex::Guard turn = co_await await_write_.lock();
+  while (finished_ < frame && writes_backlog_) co_await advanced_.wait();
 }
 
 void WebSocketCore::refuse_to_send() {

@@ -29,8 +29,9 @@ class Call {
   Call& operator=(const Call&) = delete;
   virtual ~Call() = default;
 
-  // Has `client` carry it out without a session.
+  // Have `client` carry it out: without a session, or in one.
   [[nodiscard]] Task<> read_with(Client& client, std::string operation);
+  [[nodiscard]] Task<> write_with(Client& client, std::string operation);
 
   // Sends it once, and keeps its result.
   [[nodiscard]] virtual Task<> send(net::RpcClient& server, const SessionCommand& once) = 0;
@@ -48,8 +49,6 @@ enum class CallKind : std::uint8_t {
   write,         // sends the SessionCommand, too
   service,       // a method of ClientService
   service_read,  // one that any server can answer
-  typed_write,   // a write that is a command of a Service
-  typed_write_with_position,
 };
 
 // The SessionCommand of a typed write. Servers before 0.5 ignore the last field.
@@ -84,8 +83,6 @@ class CallOf final : public Call {
     return kind == CallKind::read || kind == CallKind::service_read;
   }
 
-  [[nodiscard]] bool is_typed() const override { return kIsTyped; }
-
   Result take() {
     if constexpr (!std::is_void_v<Result>) return *std::move(result_);
   }
@@ -95,22 +92,12 @@ class CallOf final : public Call {
   static Task<Result> run(Client& client, CallOf call, std::string operation);
 
  private:
-  static constexpr bool kIsTyped =
-      kind == CallKind::typed_write || kind == CallKind::typed_write_with_position;
-  static constexpr bool kWrites = kind == CallKind::write || kIsTyped;
+  static constexpr bool kWrites = kind == CallKind::write;
 
   Task<Result> call(net::RpcClient& server, const SessionCommand& once) {
     return std::apply(
         [&](const Args&... args) {
-          if constexpr (kIsTyped) {
-            const CommandAttempt attempt{once.session, once.sequence, once.lowest_unanswered,
-                                         std::exchange(was_sent_, true)};
-            if constexpr (kind == CallKind::typed_write) {
-              return server.call<Result>(method_, args..., attempt);
-            } else {
-              return server.call<Result>(method_, args..., attempt, true);
-            }
-          } else if constexpr (kind == CallKind::write) {
+          if constexpr (kind == CallKind::write) {
             return server.call<Result>(method_, args..., once);
           } else if constexpr (kind == CallKind::service || kind == CallKind::service_read) {
             return server.call_reserved<Result>(method_, args...);
@@ -121,7 +108,6 @@ class CallOf final : public Call {
         args_);
   }
 
-  bool was_sent_ = false;
   std::string method_;
   std::tuple<Args...> args_;
   std::optional<std::conditional_t<std::is_void_v<Result>, std::monostate, Result>> result_;

@@ -25,6 +25,7 @@ struct Session {
   std::uint64_t last = 0;          // the last sequence number that was used
   std::set<std::uint64_t> open{};  // the numbers of writes that still wait for a result
   Condition closed{};              // one of them no longer waits
+  Mutex line{};                    // of the writes that have no number yet: only the first is woken
   // After a fork(), both processes would use the same numbers, and lose each other's writes.
   const unsigned owner = lineage();
 
@@ -43,7 +44,7 @@ class Number {
   Number& operator=(const Number&) = delete;
   ~Number() {
     session_.open.erase(value_);
-    session_.closed.notify_all();
+    session_.closed.notify_one();
   }
 
   [[nodiscard]] SessionCommand command() const {
@@ -55,6 +56,14 @@ class Number {
   Session& session_;
   const std::uint64_t value_;
 };
+
+Task<Mutex::Guard> await_turn(Mutex& line, const Operation& operation) {
+  try {
+    co_return co_await with_deadline(operation.deadline(), line.lock());
+  } catch (const TimedOut&) {
+    operation.give_up();
+  }
+}
 
 // A call of a method of ClientService.
 template <class Result, class... Args>
@@ -113,11 +122,14 @@ class Client::Core {
  private:
   // Returns false when the session has expired.
   Task<bool> write_in(Session& session, Operation& operation, Call& call) {
+    std::optional<Mutex::Guard> turn = session.line.try_lock();
+    if (!turn) turn.emplace(co_await await_turn(session.line, operation));
     while (session.is_full()) {
       const bool closed = co_await session.closed.wait_until(operation.deadline());
       if (!closed) operation.give_up();
     }
     const Number number(session);
+    turn.reset();
     operation.cluster = session.cluster;
     for (;;) {
       const SessionCommand once = number.command();
@@ -134,12 +146,7 @@ class Client::Core {
   Task<std::shared_ptr<Session>> session_for(Operation& write) {
     if (session_ && session_->owner != lineage()) session_.reset();
     if (session_) co_return session_;
-    std::optional<Mutex::Guard> turn;
-    try {
-      turn.emplace(co_await with_deadline(write.deadline(), opening_.lock()));
-    } catch (const TimedOut&) {
-      write.give_up();
-    }
+    const Mutex::Guard turn = co_await await_turn(opening_, write);
     if (session_) co_return session_;
     Operation opening("open a session", false, write.deadline());
     ServiceCall<std::uint64_t, std::int64_t> call("open_session",
@@ -173,6 +180,10 @@ Task<> Client::carry_out(Call& call, std::string operation, bool writes) {
 
 Task<> client_detail::Call::read_with(Client& client, std::string operation) {
   return client.carry_out(*this, std::move(operation), /*writes=*/false);
+}
+
+Task<> client_detail::Call::write_with(Client& client, std::string operation) {
+  return client.carry_out(*this, std::move(operation), /*writes=*/true);
 }
 
 Task<WatchBatch> Client::watch(WatchPosition after, std::string prefix) {

@@ -1,5 +1,7 @@
 #include <coracle/raft/server_status.h>
 
+#include <coracle/raft/machine/machine_call.h>
+
 namespace coracle::raft {
 
 ServerStatus status_of(const Node& node) {
@@ -31,7 +33,8 @@ ServerStatus status_of(const Node& node) {
           .state_machine_kind = node.state().handshake().version().binary().state_machine_kind,
           .cluster = status.cluster,
           .bootstraps_alone = status.bootstraps_alone,
-          .read_replicas = read_replicas};
+          .read_replicas = read_replicas,
+          .migration = MachineCall::of(node).migration};
 }
 
 }  // namespace coracle::raft

@@ -7,8 +7,10 @@
 #include <cstdint>
 #include <map>
 #include <mutex>
+#include <optional>
 #include <string_view>
 
+#include <coracle/raft/migrations.h>
 #include <coracle/raft/types.h>
 
 namespace coracle::raft {
@@ -20,6 +22,7 @@ class Node;
 class MachineCall {
  public:
   [[nodiscard]] static MachineCall& of(Node& node);
+  [[nodiscard]] static const MachineCall& of(const Node& node);
 
   // A function such as "apply" or "query" begins, and ends.
   void begin(const char* function) {
@@ -70,6 +73,8 @@ class MachineCall {
   std::atomic<std::uint64_t> looks = 0;
   // How often each command or query of a service has thrown. Only for the loop.
   std::map<std::string_view, std::uint64_t> exceptions;
+  // As of the last call, if the service can have migrations. Only for the loop.
+  std::optional<MigrationStatus> migration;
 
  private:
   static constexpr std::memory_order kRelaxed = std::memory_order_relaxed;

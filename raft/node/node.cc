@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <coracle/raft/machine/machine_call.h>
+#include <coracle/raft/node/first_command.h>
 #include <coracle/raft/node/node_server.h>
 
 namespace coracle::raft {
@@ -115,6 +116,12 @@ Task<StateVerification> Node::verify(Duration patience) {
 }
 
 MachineCall& MachineCall::of(Node& node) { return *node.server_->core_.applier.call(); }
+
+const MachineCall& MachineCall::of(const Node& node) { return *node.server_->core_.applier.call(); }
+
+void FirstCommand::set(Node& node, SharedBytes command) {
+  node.server_->core_.state.first_command_ = std::move(command);
+}
 
 Task<> Node::lend_image(const Snapshots::Borrower& use) { return server_->snapshots_.lend(use); }
 

@@ -48,6 +48,7 @@ class Node::Server final : private MessageHandler {
   [[nodiscard]] Status status() const;
 
  private:
+  friend class FirstCommand;
   friend class MachineCall;
   friend class Node;
 

@@ -49,11 +49,13 @@ SharedBytes bytes_written_by(Write write) {
 }  // namespace
 
 SharedBytes Value::packed() const {
+  watch_for_loss(*this);
   return bytes_written_by([this](net::Packer& out) { type.pack(out, address); });
 }
 
 Task<SharedBytes> pack_aside(Value value) {
   constexpr std::size_t kPackedOnLoopBytesMax = std::size_t{256} << 10;
+  watch_for_loss(value);
   try {
     co_return bytes_written_by([&value](net::Packer& out) {
       out.give_up_beyond(kPackedOnLoopBytesMax);

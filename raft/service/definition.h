@@ -98,6 +98,8 @@ struct Definition {
   void* (*data_in)(raft::DatabaseState&) = nullptr;
   std::uint64_t version = 1;
   bool runs_on_thread = false;
+  raft::Migrations& (*migrations_in)(void* state) = nullptr;  // if the state has that member
+  Duration pause_between_parts{};                             // of a migration, for the simulator
 
   // Set if a function of `on_start` needs a ServerOf<Data>.
   std::shared_ptr<raft::ServiceServer> (*make_server)(const Definition&, raft::Node&,

@@ -12,6 +12,7 @@
 #include <coracle/net/json/shape.h>
 #include <coracle/raft/caller.h>
 #include <coracle/raft/long_read.h>
+#include <coracle/raft/service/lost_fields.h>
 #include <coracle/raft/shared_bytes.h>
 #include <coracle/runtime/task.h>
 
@@ -34,6 +35,7 @@ struct Type {
   void (*destroy)(void* value);
   void (*pack)(net::Packer& out, const void* value);
   bool (*unpack)(net::Unpacker& in, void* value);
+  bool (*is_lost)(const void* value, Loss& loss) = nullptr;
 };
 
 template <class T>
@@ -43,8 +45,11 @@ struct TypeOf {
   static void pack(net::Packer& out, const void* value) {
     net::pack_value(out, *static_cast<const T*>(value));
   }
-  static constexpr Type kType{typeid(T), net::json_detail::shape_of<T>,     make, destroy,
-                              pack,      net::fields_detail::unpack_into<T>};
+  static bool is_lost(const void* value, Loss& loss) {
+    return service_detail::is_lost(*static_cast<const T*>(value), loss);
+  }
+  static constexpr Type kType{typeid(T), net::json_detail::shape_of<T>,      make,   destroy,
+                              pack,      net::fields_detail::unpack_into<T>, is_lost};
 };
 
 template <>
@@ -61,6 +66,9 @@ struct Value {
   const Type& type;
   const void* address;
 };
+
+// Shows a value that is about to be encoded to the simulator, if that is looking.
+void watch_for_loss(Value value);
 
 // Value::packed(), but on a worker thread if the value turns out large.
 //   Borrows    the value, which must not change, until it returns.
@@ -135,6 +143,12 @@ struct Method {
   std::function<bool(const raft::Caller&, const void* request)> permits{};
   bool is_internal = false;
 
+  // Of a migration, whose version is `since`: one call of its function, which advances the cursor.
+  // True if that was the last call.
+  std::function<bool(void* state, void* cursor, raft::Step& step)> migrate{};
+  const Type* cursor = nullptr;
+  std::uint32_t calls_per_part = 0;
+
   [[nodiscard]] bool is_for_clients() const { return kind != Kind::timer && !is_internal; }
 };
 
@@ -199,6 +213,12 @@ using ReturnedBy = std::remove_cvref_t<decltype(service_detail::dispatch(
 template <class State, class Request>
 using ReplyOf = typename ReplyIn<ReturnedBy<State, Request>>::type;
 
+template <class Reply>
+void pack_reply(net::Packer& out, const Reply& reply) {
+  watch_for_loss(Value(reply));
+  net::pack_value(out, reply);
+}
+
 template <class State, class Request>
 bool run_method(void* state, net::Unpacker& in, raft::Step* step,
                 [[maybe_unused]] net::Packer& out) {
@@ -207,7 +227,8 @@ bool run_method(void* state, net::Unpacker& in, raft::Step* step,
   if constexpr (std::is_void_v<ReplyOf<State, Request>>) {
     service_detail::dispatch(*static_cast<State*>(state), request, step);
   } else {
-    net::pack_value(out, service_detail::dispatch(*static_cast<State*>(state), request, step));
+    service_detail::pack_reply(
+        out, service_detail::dispatch(*static_cast<State*>(state), request, step));
   }
   return true;
 }
@@ -230,5 +251,8 @@ template <class T>
 struct ValueOfTask : std::type_identity<T> {};
 template <class T>
 struct ValueOfTask<Task<T>> : std::type_identity<T> {};
+
+template <class T>
+concept IsCoroutine = requires { typename T::promise_type; };
 
 }  // namespace coracle::service_detail

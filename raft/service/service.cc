@@ -9,6 +9,7 @@
 #include <coracle/raft/client_codec.h>
 #include <coracle/raft/log/log_clock.h>
 #include <coracle/raft/service/definition.h>
+#include <coracle/raft/service/migration_commands.h>
 #include <coracle/raft/service/struct_machine.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/quote.h>
@@ -53,6 +54,7 @@ void Step::set_timer_to(std::string_view key, TimeSpan after, service_detail::Va
   if (method->since > behaviour)
     throw std::logic_error("a timer for " + method->name +
                            " must wait for its version: look at service_version()");
+  watch_for_loss(request);
   Command::set_timer(key, after, service_.command_for(*method, request.address, Caller()));
 }
 
@@ -170,6 +172,32 @@ void Program::set_events(const Type& type) { definition_->event = &type; }
 void Program::set_version(std::uint64_t version) {
   CORACLE_CHECK(version >= 1, "a version must be at least 1");
   definition_->version = version;
+}
+
+void Program::set_migrations(Migrations& (*in_state)(void*)) {
+  definition_->migrations_in = in_state;
+  definition_->methods.push_back(
+      {.name = std::string(service_detail::kFirstVersionCommand),
+       .kind = Method::Kind::timer,
+       .request = service_detail::TypeOf<service_detail::FirstVersion>::kType,
+       .reply = service_detail::TypeOf<void>::kType});
+}
+
+void Program::add_migration(std::uint64_t version, std::uint32_t calls_per_part, const Type& cursor,
+                            decltype(Method::migrate) migrate) {
+  const std::string name = service_detail::name_of_migration(version);
+  CORACLE_CHECK(version >= 2, "a migration must lead to a version from 2 on");
+  CORACLE_CHECK(calls_per_part > 0, "a part of a migration must have at least one call");
+  CORACLE_CHECK(definition_->find(name) == nullptr, "a version must have only one migration");
+  definition_->methods.push_back(
+      {.name = name,
+       .kind = Method::Kind::timer,
+       .request = service_detail::TypeOf<service_detail::MigrationPart>::kType,
+       .reply = service_detail::TypeOf<void>::kType,
+       .since = version,
+       .migrate = std::move(migrate),
+       .cursor = &cursor,
+       .calls_per_part = calls_per_part});
 }
 
 void Program::set_runs_on_thread() { definition_->runs_on_thread = true; }

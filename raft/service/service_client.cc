@@ -6,13 +6,10 @@
 #include <coracle/raft/client/refusals.h>
 #include <coracle/raft/client_service.h>
 #include <coracle/raft/service/definition.h>
+#include <coracle/raft/service/trailing_defaults.h>
 
 namespace coracle::service_detail {
 namespace {
-
-using raft::client_detail::CallKind;
-using raft::client_detail::CallOf;
-using PositionedReply = std::pair<Encoded, raft::WatchPosition>;
 
 void throw_if_refused(const net::RpcFault& fault) {
   if (!fault.code.starts_with(kRefusedPrefix)) return;
@@ -22,32 +19,72 @@ void throw_if_refused(const net::RpcFault& fault) {
   throw raft::Refused(fault.code.substr(kRefusedPrefix.size()), text);
 }
 
-// A server of 0.4 refuses the third parameter, and a newer server may be on the client's list.
-class LocalQuery final : public raft::client_detail::Call {
- public:
-  LocalQuery(const Method& method, raft::SharedBytes request, const raft::ReadBounds& bounds)
-      : method_(method), request_{std::move(request)}, bounds_(bounds) {}
+// The words of Unpacker::skip_unknown_fields(), in all releases.
+bool is_about_unknown_fields(const net::RpcFault& fault) {
+  return fault.code.starts_with(kRefusedPrefix) && fault.code.ends_with(".bad_request") &&
+         fault.text.find(" more than the known fields") != std::string::npos;
+}
 
-  Task<> send(net::RpcClient& server, const raft::SessionCommand& /*once*/) override {
-    using Result = std::tuple<Encoded, raft::WatchPosition, std::optional<Duration>>;
-    try {
-      const Result result = co_await server.call<Result>(method_.name, request_, true, bounds_);
-      std::tie(reply, freshness.position, freshness.age) = result;
-    } catch (const net::RpcError& error) {
-      if (error.fault().code != net::kBadParams) throw;
-      throw net::RpcError(raft::kLocalReadRefused, "the server is older than Coracle 0.5");
+// A command or query. It has all its fields until a server refuses that: a default may be another
+// one in each process, such as the name of its host.
+class MethodCall final : public raft::client_detail::Call {
+ public:
+  MethodCall(const Method& method, raft::SharedBytes request, bool wants_position,
+             std::optional<raft::ReadBounds> local = {})
+      : method_(method),
+        request_{std::move(request)},
+        wants_position_(wants_position),
+        local_(local) {}
+
+  Task<> send(net::RpcClient& server, const raft::SessionCommand& once) override {
+    using Positioned = std::pair<Encoded, raft::WatchPosition>;
+    using Aged = std::tuple<Encoded, raft::WatchPosition, std::optional<Duration>>;
+    const std::string& name = method_.name;
+    for (;;) {
+      const raft::client_detail::CommandAttempt attempt{
+          once.session, once.sequence, once.lowest_unanswered, std::exchange(was_sent_, true)};
+      try {
+        if (local_) {
+          const Aged result = co_await server.call<Aged>(name, request_, true, *local_);
+          std::tie(reply, freshness.position, freshness.age) = result;
+        } else if (is_read()) {
+          const Positioned result = co_await server.call<Positioned>(name, request_, true);
+          std::tie(reply, freshness.position) = result;
+        } else if (wants_position_) {
+          const Positioned result = co_await server.call<Positioned>(name, request_, attempt, true);
+          std::tie(reply, freshness.position) = result;
+        } else {
+          reply = co_await server.call<Encoded>(name, request_, attempt);
+        }
+        co_return;
+      } catch (const net::RpcError& error) {
+        // A server of 0.4 refuses the third parameter, and a newer one may be on the client's list.
+        if (local_ && error.fault().code == net::kBadParams)
+          throw net::RpcError(raft::kLocalReadRefused, "the server is older than Coracle 0.5");
+        if (!is_about_unknown_fields(error.fault()) || !omit_defaults()) throw;
+      }
     }
   }
-  [[nodiscard]] bool is_read() const override { return true; }
-  [[nodiscard]] bool is_local_read() const override { return true; }
+  [[nodiscard]] bool is_read() const override { return method_.kind != Method::Kind::command; }
+  [[nodiscard]] bool is_local_read() const override { return local_.has_value(); }
+  [[nodiscard]] bool is_typed() const override { return !is_read(); }
 
   Encoded reply;
   raft::Freshness freshness;
 
  private:
+  // Returns    whether that changes the request.
+  bool omit_defaults() {
+    const raft::SharedBytes sent = request_.bytes;
+    request_.bytes = without_trailing_defaults(sent, method_.request);
+    return request_.bytes != sent;
+  }
+
   const Method& method_;
-  const Encoded request_;
-  const raft::ReadBounds bounds_;
+  Encoded request_;
+  const bool wants_position_;
+  const std::optional<raft::ReadBounds> local_;
+  bool was_sent_ = false;
 };
 
 }  // namespace
@@ -65,18 +102,12 @@ const Method& method_with(const Definition& service, const Type& request, const 
 
 Task<raft::SharedBytes> call_packed(raft::Client& client, const Method& method,
                                     raft::SharedBytes request, raft::WatchPosition* position) {
-  const Encoded argument{std::move(request)};
-  const raft::ClientMethod called(method.name);
-  PositionedReply reply;
+  MethodCall call(method, std::move(request), position != nullptr);
   try {
-    if (method.kind != Method::Kind::command) {
-      reply = co_await client.read<PositionedReply>(called, argument, true);
-    } else if (position != nullptr) {
-      using Write = CallOf<PositionedReply, CallKind::typed_write_with_position, Encoded>;
-      reply = co_await Write::run(client, Write(called.name, argument), called.operation);
+    if (call.is_read()) {
+      co_await call.read_with(client, "call " + method.name);
     } else {
-      using Write = CallOf<Encoded, CallKind::typed_write, Encoded>;
-      reply.first = co_await Write::run(client, Write(called.name, argument), called.operation);
+      co_await call.write_with(client, "call " + method.name);
     }
   } catch (const net::RpcError& error) {
     throw_if_refused(error.fault());
@@ -85,8 +116,8 @@ Task<raft::SharedBytes> call_packed(raft::Client& client, const Method& method,
         net::kBadParams,
         "a server before Coracle 0.5 cannot report the position of a write; nothing was done");
   }
-  if (position != nullptr) *position = reply.second;
-  co_return std::move(reply.first.bytes);
+  if (position != nullptr) *position = call.freshness.position;
+  co_return std::move(call.reply.bytes);
 }
 
 Task<raft::SharedBytes> call_packed_locally(raft::Client& client, const Method& method,
@@ -94,7 +125,7 @@ Task<raft::SharedBytes> call_packed_locally(raft::Client& client, const Method& 
                                             raft::Freshness* freshness) {
   if (method.kind != Method::Kind::query)
     throw std::logic_error(method.name + " is a command: only a query can be a local read");
-  LocalQuery query(method, std::move(request), bounds);
+  MethodCall query(method, std::move(request), /*wants_position=*/true, bounds);
   try {
     co_await query.read_with(client, "call " + method.name);
   } catch (const net::RpcError& error) {

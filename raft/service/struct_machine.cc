@@ -4,6 +4,7 @@
 #include <new>
 #include <tuple>
 
+#include <coracle/raft/service/migration_commands.h>
 #include <coracle/raft/service/struct_pieces.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/quote.h>
@@ -30,11 +31,6 @@ SharedBytes as_result(const Refused& refused) {
 constexpr std::string_view kDatabaseAdvice =
     "; if this server's volume is full, free some space, and start it again; if its database is "
     "damaged, move it away";
-
-// Other servers apply this command, so to go on would lose data.
-class WrongBinary final : public std::runtime_error {
-  using std::runtime_error::runtime_error;
-};
 
 struct CommandHead {
   std::string_view name;
@@ -72,6 +68,18 @@ raft::Caller recorded_caller(std::span<const std::byte> command) {
   return {};
 }
 
+SharedBytes with_caller(std::span<const std::byte> command, const raft::Caller& caller) {
+  net::Unpacker in(command);
+  std::uint32_t parts = 0;
+  if (!in.array(parts) || parts != 3) return SharedBytes(command);
+  std::vector<std::byte> bytes;
+  net::Packer out(bytes);
+  out.array(4);
+  bytes.insert(bytes.end(), in.rest().begin(), in.rest().end());
+  out.string(caller.to_string());
+  return bytes;
+}
+
 Refused refusal_before_upgrade() {
   return Refused("unknown_command", "not all servers know this command: finish the upgrade", 501);
 }
@@ -80,6 +88,10 @@ StructMachine::StructMachine(const Definition& service, const std::string& direc
     : service_(service) {
   for (const Method& method : service.methods) {
     if (method.since <= service.version) continue;
+    if (method.migrate) {
+      throw std::logic_error(fmt::format(
+          "there is a migration({0}), so the service needs version({0})", method.since));
+    }
     throw std::logic_error(fmt::format("`{0}` has since({1}), so the service needs version({1})",
                                        method.name, method.since));
   }
@@ -101,8 +113,9 @@ Task<std::vector<SharedBytes>> StructMachine::apply(std::span<const raft::Comman
   std::vector<SharedBytes> results;
   results.reserve(commands.size());
   const auto apply_next = [&] {
-    results.push_back(apply_one(commands[results.size()]));
-    if (call_ != nullptr) call_->narrow(0, 0);  // what follows is not its fault
+    SharedBytes result = apply_one(commands[results.size()]);
+    if (calls_left_ == 0) results.push_back(std::move(result));  // else a migration goes on
+    if (call_ != nullptr) call_->narrow(0, 0);                   // what follows is not its fault
   };
   if (service_.runs_on_thread) {
     co_await run_aside(WorkerPool::state, [&] {
@@ -121,6 +134,7 @@ Task<std::vector<SharedBytes>> StructMachine::apply(std::span<const raft::Comman
       apply_next();
   }
   for (const std::string_view command : std::exchange(uncounted_, {})) ++call_->exceptions[command];
+  report_migrations();
   const std::optional<Failure> failure = std::exchange(unreported_, {});
   if (const std::uint64_t count = failure ? failures_.count() : 0) {
     log_error("event=command_threw command={} index={} error={} count={}", failure->command,
@@ -141,6 +155,12 @@ SharedBytes StructMachine::apply_one(const raft::Command& command) {
     return as_result(Refused(kThrew, unreported_->why, 500));
   }
   if (since > command.behaviour) return as_result(refusal_before_upgrade());
+  if (method == nullptr && is_for_migrations(name)) {
+    throw WrongBinary(fmt::format(
+        "this binary lacks the migration to version {}, which the log demands: it was removed, or "
+        "added without a new version. Start a binary that has it",
+        since));
+  }
   if (method == nullptr) {
     throw WrongBinary("this binary lacks the command " + quote(name) +
                       ": it was removed, or added without since()");
@@ -149,12 +169,17 @@ SharedBytes StructMachine::apply_one(const raft::Command& command) {
   try {
     const raft::table_detail::ReplacedCells replaced;
     raft::Step step(service_, command);
+    if (method->run == nullptr) {
+      migrate(*method, in, step);
+      return {};
+    }
     if (!command.timer && raft::knows_callers({.number = command.cluster_version}))
       step.caller = recorded_caller(command.data);
     return run(*method, in, &step);
   } catch (const Refused& refused) {
-    if (command.timer) unreported_ = Failure{method->name, command.index, refused.what()};
-    return as_result(refused);
+    if (command.timer || method->migrate)
+      unreported_ = Failure{method->name, command.index, refused.what()};
+    return as_result(method->migrate ? Refused(kThrew, refused.what(), 500) : refused);
   } catch (const WrongBinary&) {
     throw;
   } catch (const std::bad_alloc&) {
@@ -173,7 +198,8 @@ SharedBytes StructMachine::run(const Method& method, net::Unpacker& request, raf
   net::Packer out(reply_);
   if (!method.run(state_.get(), request, step, out)) {
     throw WrongBinary("this binary cannot read a request for " + quote(method.name) +
-                      ", so its struct has changed: " + request.error());
+                      ", so its struct has changed: " + request.error() +
+                      std::string(kAdviceOnFields));
   }
   return reply_;
 }
@@ -210,7 +236,9 @@ Task<std::unique_ptr<raft::StateImage>> StructMachine::image() {
 }
 
 Task<> StructMachine::restore(raft::SnapshotReader& in) {
-  return database_ == nullptr ? restore_struct(in) : restore_database(in);
+  Task<> restoring = database_ == nullptr ? restore_struct(in) : restore_database(in);
+  co_await std::move(restoring);
+  report_migrations();
 }
 
 // The node has verified the snapshot, and lets nobody read meanwhile. So the old state goes first.
@@ -241,19 +269,25 @@ Task<> StructMachine::restore_database(raft::SnapshotReader& in) {
   raft::RestoredFields fields;
   co_await run_aside(WorkerPool::state, [&] {
     join_transaction();
+    if (service_.migrations_in != nullptr)
+      service_.migrations_in(state_.get()) = {};  // an older snapshot lacks that field
     database_->restore(fields);
   });
   co_await fields.read(in);
 }
 
 Task<std::vector<SharedBytes>> StructMachine::load_progress() {
-  co_return co_await run_aside(WorkerPool::state, [this] { return database_->load_progress(); });
+  std::vector<SharedBytes> records =
+      co_await run_aside(WorkerPool::state, [this] { return database_->load_progress(); });
+  take_migrations_from(records);
+  report_migrations();
+  co_return records;
 }
 
 Task<> StructMachine::commit(const raft::ApplyProgress& progress) {
   co_await run_aside(WorkerPool::state, [&] {
     join_transaction();
-    database_->commit(progress);
+    commit_with_migrations(progress);
     is_in_transaction_ = false;
   });
 }

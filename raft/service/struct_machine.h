@@ -3,7 +3,9 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <span>
+#include <stdexcept>
 #include <string>
 #include <vector>
 
@@ -12,6 +14,11 @@
 #include <coracle/runtime/log_throttle.h>
 
 namespace coracle::service_detail {
+
+// Other servers apply this command, so to go on would lose data.
+class WrongBinary final : public std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
 
 class StructMachine final : public raft::DurableStateMachine {
  public:
@@ -36,8 +43,15 @@ class StructMachine final : public raft::DurableStateMachine {
   [[nodiscard]] Task<raft::SharedBytes> query(const Method& method, raft::SharedBytes request,
                                               const raft::Caller& caller);
   [[nodiscard]] const void* state() const { return state_.get(); }
-  // From now on, `call` learns of each command, and of its exceptions.
-  void report_to(raft::MachineCall& call) { call_ = &call; }
+  // From now on, `call` learns of each command, of its exceptions, and of migrations.
+  void report_to(raft::MachineCall& call) {
+    call_ = &call;
+    report_migrations();
+  }
+  // Return     nothing if the state has no member `migrations`.
+  //   Requires   no other call in progress.
+  [[nodiscard]] std::optional<raft::Migrations> migrations() const;
+  [[nodiscard]] std::optional<raft::MigrationStatus> migration_status() const;
 
  private:
   struct Failure {
@@ -54,6 +68,15 @@ class StructMachine final : public raft::DurableStateMachine {
   [[nodiscard]] Task<> restore_database(raft::SnapshotReader& in);
   [[nodiscard]] Task<> replace_struct(std::shared_ptr<void> other);
 
+  // ---- struct_migrations.cc ----
+  // Applies the next call of a part, or else the whole command. Throws what the migration throws.
+  void migrate(const Method& method, net::Unpacker& request, raft::Step& step);
+  void call_migration(const Method& method, raft::Step& step);
+  void report_migrations();
+  // A database keeps `migrations` in a progress record, which the node does not see.
+  void take_migrations_from(std::vector<raft::SharedBytes>& records);
+  void commit_with_migrations(const raft::ApplyProgress& progress);
+
   const Definition& service_;
   std::shared_ptr<void> state_;
   raft::DatabaseState* database_ = nullptr;  // the same object, if it is one
@@ -64,6 +87,9 @@ class StructMachine final : public raft::DurableStateMachine {
   Duration busy_for_{};                // since other tasks had a turn, at most
   std::optional<Failure> unreported_;  // the latest
   LogThrottle failures_;
+  std::uint32_t calls_left_ = 0;  // of the part of a migration that is being applied
+  std::string migration_failure_;
+  raft::Migrations stored_migrations_;  // in the database
 };
 
 // Reads a command up to its request.
@@ -72,6 +98,10 @@ class StructMachine final : public raft::DurableStateMachine {
 
 // Returns    the caller in a command; an unknown one if there is none.
 [[nodiscard]] raft::Caller recorded_caller(std::span<const std::byte> command);
+
+// Returns    a command that has no caller, with this one.
+[[nodiscard]] raft::SharedBytes with_caller(std::span<const std::byte> command,
+                                            const raft::Caller& caller);
 
 // Returns    the answer to a command that is newer than the cluster.
 [[nodiscard]] raft::Refused refusal_before_upgrade();

@@ -109,7 +109,7 @@ Task<> PieceReader::read(raft::SnapshotReader& in, bool sinks_block) {
 void PieceReader::finish(const std::function<bool(net::Unpacker&)>& unpack) {
   Outline state = std::move(outlines_.front());
   net::Unpacker in = state.unpacker();
-  if (!unpack(in)) fail(in.error());
+  if (!unpack(in)) fail(in.error() + std::string(kAdviceOnFields));
 }
 
 void PieceReader::take(std::span<const std::byte> piece) {
@@ -164,7 +164,7 @@ void PieceReader::end_value() {
         (around.sink->container() == net::ValueType::array || around.done % 2 == 0)) {
       Outline& item = outlines_.back();
       net::Unpacker in = item.unpacker();
-      if (!around.sink->unpack_item(in)) fail(in.error());
+      if (!around.sink->unpack_item(in)) fail(in.error() + std::string(kAdviceOnFields));
       item.bytes.clear();
       item.sinks.clear();
     }

@@ -20,6 +20,11 @@ namespace coracle::service_detail {
 using net::outline_detail::ItemSink;
 using net::outline_detail::Outline;
 
+// Follows the message about stored data that its struct cannot read.
+inline constexpr std::string_view kAdviceOnFields =
+    "; fields are stored by their position, so add new fields only at the end of a struct, and "
+    "keep the order and the types of the others";
+
 // Its sources are used, and destroyed, on worker threads.
 [[nodiscard]] std::unique_ptr<raft::StateImage> image_in_pieces(Outline state);
 

@@ -86,7 +86,11 @@ class RandomScript::Planner {
     if (kinds.empty()) return faults;
     const Duration pause_max = one_in(2) ? 2s : 8s;  // between faults: a busy run or a quieter one
     begin_ = from + span(0ms, 2s);
+    const bool migrates = setup_.migrates && has_older_binaries();
+    const Duration upgrade_at = migrates ? span(0ms, setup_.time / 2) : setup_.time;
+    if (migrates) all_stay_until_ = upgrade_at + pause_max + 10s;
     while (begin_ < setup_.time) {
+      if (begin_ >= upgrade_at) draw_rolling_upgrade(faults);
       const bool is_short = one_in(4);
       end_ = begin_ + span(is_short ? 1ms : 100ms, is_short ? 100ms : 6000ms);
       server_ = 1 + random_.below(setup_.servers);
@@ -322,7 +326,7 @@ class RandomScript::Planner {
         at_end(fmt::format("voters {} all", server_));
         return start_at(end_);
       default:
-        if (may_lose_another()) draw_stop(kind);
+        if (begin_ >= all_stay_until_ && may_lose_another()) draw_stop(kind);
     }
   }
 
@@ -367,6 +371,18 @@ class RandomScript::Planner {
     const std::string older = fmt::format(" release={}", release_);
     at_begin(fmt::format("program {}{}", server_, is_newer ? kNewestProgram : older));
     start_at(end_);
+  }
+
+  // All servers that lack the newest program get it, so that further faults hit the migration.
+  void draw_rolling_upgrade(std::vector<Fault>& faults) {
+    for (server_ = 1; server_ <= setup_.servers; ++server_) {
+      if (upgraded_.contains(server_) || replaced_.contains(server_)) continue;
+      end_ = begin_ + span(1ms, 300ms);
+      fault_ = Fault{.kind = FaultKind::upgrade};
+      draw_program();
+      faults.push_back(std::move(fault_));
+      begin_ = end_;
+    }
   }
 
   // Any server may be asked. The commands come one by one for a while, or all at once.
@@ -620,6 +636,7 @@ class RandomScript::Planner {
   Random& random_;
   std::set<ServerId> flipped_;  // once each, because there is only one copy to repair from
   std::set<ServerId> stopped_;  // for good
+  Duration all_stay_until_{};   // because an upgrade is finalized only with all members
   std::set<ServerId> replaced_;
   std::uint64_t release_;
   std::set<ServerId> upgraded_;  // those with the newest program

@@ -30,7 +30,9 @@ RandomScript::RandomScript(const RandomSetup& setup)
   }
   is_new_ = setup.time > Planner::kFounding && one_in(6);
   const bool only_upgrades = setup.kinds.size() == 1;
-  if (setup.kinds.contains(FaultKind::upgrade) && (one_in(3) || only_upgrades)) {
+  if (setup.kinds.contains(FaultKind::upgrade) && setup.migrates && setup.seed % 2 == 1) {
+    release_ = kNewestRelease - 1;  // also in the first seeds, which run in two processes
+  } else if (setup.kinds.contains(FaultKind::upgrade) && (one_in(3) || only_upgrades)) {
     release_ = is_new_ || !one_in(4) ? 1 + random.below(kNewestRelease - 1) : 0;
   }
   Planner planner(setup, random, release_);

@@ -49,6 +49,7 @@ struct RandomSetup {
   double operations_per_second = 20;  // of all clients, at most; 0 for no clients
   bool is_service = false;            // the servers run a HostedService
   bool has_outside = false;           // which may add hosts
+  bool migrates = false;              // its upgrade begins a migration
 };
 
 // Returns    how many servers a seed has by default: 3, 5 or 7.

@@ -10,9 +10,13 @@
 #include <utility>
 
 #include <coracle/net/sim/network.h>
+#include <coracle/raft/client.h>
+#include <coracle/raft/server_status.h>
+#include <coracle/runtime/quote.h>
 #include <coracle/runtime/random.h>
 #include <coracle/runtime/sim/simulation.h>
 #include <coracle/runtime/sleep.h>
+#include <coracle/runtime/timeout.h>
 
 namespace coracle::raft::sim {
 namespace {
@@ -21,6 +25,8 @@ using namespace std::chrono_literals;
 
 constexpr std::uint16_t kServicePort = 7000;
 constexpr Duration kPatience = 60s;  // for one call of `use`
+constexpr Duration kMigrationPatience = 60s;
+constexpr Duration kAnswerPatience = 5s;
 
 std::string text_of(const std::exception_ptr& failure) {
   try {
@@ -63,9 +69,75 @@ class RehearsalRun {
     const std::uint64_t enough =
         rounds_ + 2;  // the current call, and one with the new program only
     while (rounds_ < enough) run(100ms);
+    if (await_migrations()) compare_replicas();
   }
 
  private:
+  // Crashes one server while a migration runs.
+  //   Returns    whether the service can have migrations.
+  bool await_migrations() {
+    const TimePoint deadline = world_.now() + kMigrationPatience;
+    for (bool has_crashed = false;; run(10ms)) {
+      std::optional<std::vector<MigrationStatus>> statuses;
+      as_operator([&]() -> Task<> { statuses = co_await ask_for_migrations(); });
+      if (!statuses) return false;
+      const auto unfinished = std::ranges::find_if(
+          *statuses, [](const MigrationStatus& status) { return status.next != 0; });
+      if (unfinished == statuses->end()) return true;
+      const std::string which = "the migration to version " + std::to_string(unfinished->next);
+      if (!unfinished->failure.empty()) fail(which + " has thrown " + quote(unfinished->failure));
+      if (world_.now() > deadline) fail(which + " has not finished within a minute");
+      if (unfinished->calls == 0 || std::exchange(has_crashed, true)) continue;
+      const ServerId id = 1 + random_.below(plan_.servers);
+      end(id, /*at_once=*/true);
+      start(id, plan_.after);
+      run(2s);
+    }
+  }
+
+  // Returns    nothing if a server has no migrations, or does not say.
+  Task<std::optional<std::vector<MigrationStatus>>> ask_for_migrations() {
+    std::vector<MigrationStatus> statuses;
+    for (const net::HostPort& server : servers()) {
+      try {
+        net::RpcClient client =
+            co_await with_timeout(kAnswerPatience, net::RpcClient::connect(server));
+        const auto status =
+            co_await with_timeout(kAnswerPatience, client.call_reserved<ServerStatus>("status"));
+        if (!status.migration) co_return std::nullopt;
+        statuses.push_back(*status.migration);
+      } catch (const Error&) {
+        co_return std::nullopt;
+      }
+    }
+    co_return statuses;
+  }
+
+  // Then `use` gets a whole call with the migrated state.
+  void compare_replicas() {
+    bool differs = false;
+    as_operator([&]() -> Task<> {
+      Client client(servers());
+      differs = (co_await client.verify()).differs();
+    });
+    if (differs) fail("the servers have different states after the upgrade");
+    for (const std::uint64_t enough = rounds_ + 2; rounds_ < enough;) run(100ms);
+  }
+
+  void as_operator(const std::function<Task<>()>& work) {
+    if (operator_ == nullptr) operator_ = &world_.add_host("operator");
+    operator_->start([&work] { return work(); });
+    while (operator_->running()) run(1ms);
+    if (operator_->failure() != nullptr) fail(text_of(operator_->failure()));
+  }
+
+  [[nodiscard]] std::vector<net::HostPort> servers() const {
+    std::vector<net::HostPort> all;
+    all.reserve(addresses_.size());
+    for (const auto& [id, address] : addresses_) all.emplace_back(address);
+    return all;
+  }
+
   bool one_in(std::uint64_t n) { return random_.below(n) == 0; }
 
   void start(ServerId id, const UpgradeRehearsal::Serve& serve) {
@@ -108,12 +180,10 @@ class RehearsalRun {
   }
 
   Task<> use_again_and_again() {
-    std::vector<net::HostPort> servers;
-    servers.reserve(addresses_.size());
-    for (const auto& [id, address] : addresses_) servers.emplace_back(address);
+    const std::vector<net::HostPort> all = servers();
     for (;;) {
       round_began_ = world_.now();
-      co_await plan_.use(servers);
+      co_await plan_.use(all);
       ++rounds_;
       co_await yield();
     }
@@ -133,6 +203,7 @@ class RehearsalRun {
   std::vector<coracle::sim::Host*> hosts_;
   std::map<ServerId, net::Address> addresses_;
   coracle::sim::Host* user_ = nullptr;
+  coracle::sim::Host* operator_ = nullptr;
   std::set<ServerId> upgraded_;
   std::uint64_t rounds_ = 0;
   TimePoint round_began_{};

@@ -33,9 +33,11 @@ struct UpgradeRehearsal {
 
 // Performs a rolling upgrade, in random order: some servers are killed, some lose power, some shut
 // down gracefully, and some are downgraded to the earlier binary for a while. Now and then, a
-// server is cut off from the others.
+// server is cut off from the others. If the service has migrations, the rehearsal waits for them,
+// compares the states of all servers, and calls `use` once more.
 //   Throws     std::runtime_error, which names the seed, when `use` throws or does not return
-//              within a minute of simulated time, or when a server ends by itself.
+//              within a minute of simulated time, or when a server ends by itself. Also when a
+//              migration throws, takes over a minute, or leaves the states different.
 void rehearse_upgrade(const UpgradeRehearsal& rehearsal, std::uint64_t seed);
 
 }  // namespace coracle::raft::sim

@@ -135,6 +135,20 @@ add_test(NAME apps:sqlite_jobs COMMAND /usr/bin/python3 -B
 set_tests_properties(apps:sqlite_jobs PROPERTIES TIMEOUT 900)
 coracle_test_part(long:examples PROGRAMS jobs sqlite_jobs TESTS apps:sqlite_jobs)
 
+coracle_app(tickets_1 SOURCES tickets_1.cc USES service)
+set(tickets_test /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/tickets_test.py
+  $<TARGET_FILE:tickets_1> $<TARGET_FILE:tickets>)
+add_test(NAME apps:tickets COMMAND ${tickets_test} Tickets)
+add_test(NAME apps:field_types COMMAND /usr/bin/python3 -B
+  ${CMAKE_CURRENT_SOURCE_DIR}/field_types_test.py ${CMAKE_CXX_COMPILER} ${PROJECT_BINARY_DIR}/include)
+set_tests_properties(apps:tickets apps:field_types PROPERTIES TIMEOUT 1800)
+coracle_test_part(long:examples PROGRAMS tickets tickets_1 TESTS apps:tickets apps:field_types)
+if(NOT CORACLE_SANITIZE AND NOT CMAKE_CROSSCOMPILING)  # which are slow enough to cause elections
+  add_test(NAME apps:tickets_under_load COMMAND ${tickets_test} UnderLoad)
+  set_tests_properties(apps:tickets_under_load PROPERTIES TIMEOUT 1800 RUN_SERIAL ON)
+  coracle_test_part(long:slow PROGRAMS tickets tickets_1 TESTS apps:tickets_under_load)
+endif()
+
 # A sanitizer keeps freed memory, and an emulator adds its own.
 if(NOT CORACLE_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
   add_test(NAME apps:replay_memory COMMAND /usr/bin/python3 -B

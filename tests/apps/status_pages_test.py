@@ -167,7 +167,8 @@ class StatusPages(unittest.TestCase):
             for number in (1, 2, 3):  # only the leader has some of them
                 printed |= printed_metrics(cluster.get(number, "/metrics")[2])
         self.maxDiff = None
-        self.assertEqual(printed, documented_metrics())
+        self.assertEqual(printed, {name: form for name, form in documented_metrics().items()
+                                   if "_migrat" not in name})  # tickets_test.py reads these
 
     def test_prometheus_accepts_the_metrics(self):
         unpacked = subprocess.run([os.path.join(ROOT, "cmake", "unpack"), "prometheus"],

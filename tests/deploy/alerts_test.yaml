@@ -347,6 +347,7 @@ tests:
       - {series: 'up{job="coracle", instance="db1"}', values: "1x80"}
       - {series: 'coracle_raft_differing_replicas{job="coracle", instance="db1"}', values: "0x40 1x40"}
       - {series: 'coracle_service_exceptions_total{job="coracle", method="a"}', values: "0x40 1x40"}
+      - {series: 'coracle_service_migration_failed{job="coracle", instance="db1"}', values: "0x40 1x40"}
     promql_expr_test:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 9m
@@ -356,6 +357,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="CoracleReplicasDiffer"}', value: 1}
           - {labels: '{alertname="CoracleServiceThrows"}', value: 1}
+          - {labels: '{alertname="CoracleMigrationFails"}', value: 1}
 
   - name: a read replica, and a voter of 0.4
     interval: 1m

@@ -99,6 +99,7 @@ coracle_test(tls_tests
 if(TARGET coracle_http)
   coracle_test(http_tests
     SOURCES
+      http/dates_test.cc
       http/http_client_test.cc
       http/http_curl_test.cc
       http/http_files_test.cc

@@ -324,6 +324,15 @@ groups:
             Its client got internal_error, and a command may have changed a part of the state. The
             log event command_threw names the entry: replay it as docs/operate/bugs.md says.
 
+      - alert: CoracleMigrationFails
+        expr: max by (job) (coracle_service_migration_failed) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: a migration has thrown an exception, and stays unfinished"
+          description: >-
+            The service goes on, and repeats the call. `coracle status` shows the exception. See
+            "A migration fails" in docs/operate/bugs.md.
+
       - alert: CoracleDiskFails
         expr: >-
           sum by (job, instance) (increase(

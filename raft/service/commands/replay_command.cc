@@ -16,11 +16,15 @@
 #include <coracle/raft/service/call_guard.h>
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/commands/entry_json.h>
+#include <coracle/raft/service/migration_commands.h>
 #include <coracle/raft/service/struct_machine.h>
 #include <coracle/runtime/core/leaf.h>
 #include <coracle/runtime/core/scope_guard.h>
+#include <coracle/runtime/duration_text.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
+#include <coracle/runtime/quote.h>
+#include <coracle/runtime/wall_time.h>
 
 namespace coracle::service_detail {
 namespace {
@@ -35,6 +39,7 @@ struct ReplayFlags {
   std::optional<std::string> query;
   std::string request = "{}";
   bool changes = false;
+  bool migrates = false;
 };
 
 // Prints each record of an image as a line, or else the value whose pieces they are.
@@ -119,7 +124,8 @@ class Replay final : private raft::StateMachine {
 
   [[nodiscard]] raft::Membership members_at(raft::LogIndex index) const;
   Task<> begin(const raft::SnapshotFolder& folder, raft::LogIndex last);
-  Task<> apply_next();
+  Task<> apply_next(raft::Entry entry, raft::Release release);
+  Task<> migrate();
   Task<> commit(raft::LogIndex index);
   Task<std::string> answer();
   Task<> print_state();
@@ -147,7 +153,11 @@ raft::Membership Replay::members_at(raft::LogIndex index) const {
 Task<> Replay::carry_out(const raft::SnapshotFolder& folder) {
   const raft::LogIndex last = flags_.until.value_or(log_.scan().terms().last_index());
   co_await begin(folder, last);
-  while (applied_ < last) co_await apply_next();
+  while (applied_ < last) {
+    raft::Entry entry = co_await log_.read(applied_ + 1);
+    co_await apply_next(std::move(entry), members_at(applied_).release);
+  }
+  if (flags_.migrates) co_await migrate();
   if (flags_.state) co_await print_state();
   if (!query_ || flags_.changes) co_return;
   const std::string json = co_await answer();
@@ -189,7 +199,32 @@ Task<> Replay::begin(const raft::SnapshotFolder& folder, raft::LogIndex last) {
   co_await commit(0);
 }
 
-Task<> Replay::apply_next() {
+// Goes on as a leader would, once the upgrade to this binary is finalized.
+Task<> Replay::migrate() {
+  const raft::TermRuns& terms = log_.scan().terms();
+  const raft::MigrationStatus& status = call_.migration.value();
+  const raft::Release release{.behaviour = service_.version};
+  MigrationCommands commands(service_, first_version_in(configurations_, terms.beginning().index));
+  if (status.next == 0) fmt::print(stderr, "No migration is left to run.\n");
+  while (const std::uint64_t version = status.next) {
+    const TimePoint began = now();
+    while (status.next == version) {
+      raft::Entry part{.term = terms.last().term + 1,
+                       .kind = raft::EntryKind::command,
+                       .log_time = wall_time_now().time_since_epoch().count(),
+                       .data = commands.next(status)};
+      co_await apply_next(std::move(part), release);
+      if (!status.has_failed) continue;
+      throw Error(ENOTRECOVERABLE, "migrate",
+                  fmt::format("to version {} (call {} has thrown {})", version, status.calls + 1,
+                              quote(status.failure)));
+    }
+    fmt::print(stderr, "The migration to version {} has finished in {}.\n", version,
+               print_duration(std::chrono::ceil<std::chrono::milliseconds>(now() - began)));
+  }
+}
+
+Task<> Replay::apply_next(raft::Entry entry, raft::Release release) {
   co_await YieldPoint();
   const raft::LogIndex index = applied_ + 1;
   const bool is_shown = index >= flags_.from.value_or(0);
@@ -197,11 +232,10 @@ Task<> Replay::apply_next() {
     const std::string json = co_await answer();
     fmt::print("{{\"index\":{},\"answer\":{}}}\n", applied_, json);
   }
-  raft::Entry entry = co_await log_.read(index);
   const bool is_tick = entry.kind == raft::EntryKind::tick;
   if (std::ranges::binary_search(skipped_, index)) entry = raft::as_skipped(index, entry);
   if (is_shown && (flags_.replies || flags_.changes)) line_.emplace(service_, index, entry);
-  const raft::Release release = members_at(applied_++).release;
+  applied_ = index;
   const auto applied = co_await as("apply", applier_.apply(index, std::span(&entry, 1), release));
   if (is_tick && applied.front().is_skipped && applied.front().result.empty())
     fmt::print(stderr, "Skipping entry {} changes nothing: it fires no timer.\n", index);
@@ -254,6 +288,8 @@ Task<> Replay::print_state() {
 
 Task<> replay_directory(const Definition& service, const ReplayFlags& flags) {
   if (flags.changes && !flags.query) throw FlagError("--changes", "it needs --query");
+  if (flags.migrates && service.migrations_in == nullptr)
+    throw FlagError("--migrate", "this service has no migrations");
   try {
     static_cast<void>(co_await list_directory(flags.directory));
   } catch (const Error& error) {
@@ -291,6 +327,8 @@ void add_replay(Flags& program, const Definition& service) {
       .one_word();
   command.add("--replies", flags->replies,
               "Prints each command that is applied, with its reply, events and timers");
+  command.add("--migrate", flags->migrates,
+              "Then runs the migrations that this binary has for the state, as a rehearsal");
   command.add("--state", flags->state, "Prints the state in the end");
   command.add("--query", flags->query, "Prints the answer to the query with this name in the end");
   command.add("--request", flags->request, "The fields of that query, as JSON");

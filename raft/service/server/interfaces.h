@@ -12,6 +12,8 @@ namespace coracle::service_detail {
 void add_rpc_methods(const Definition& service, raft::ServiceServer& server);
 void add_http_routes(const Definition& service, Duration key_lifetime, raft::ServiceServer& server);
 void add_event_streams(const Shape& event, raft::ServiceServer& server);
+// Adds the task and the metrics for migrations, if the service can have any.
+void add_migrations(const Definition& service, raft::ServiceServer& server);
 
 struct Answered {
   raft::SharedBytes reply{};

@@ -84,6 +84,8 @@ class Schemas {
 
  private:
   static Json integer(const Shape& shape) {
+    if (shape.is_date())
+      return {{"type", "string"}, {"format", shape.has_whole_days() ? "date" : "date-time"}};
     if (shape.is_quoted) return {{"type", "string"}, {"pattern", "^-?[0-9]+$"}};
     const bool is_small = shape.highest <= std::numeric_limits<std::int32_t>::max();
     Json all{{"type", "integer"}, {"format", is_small ? "int32" : "int64"}};

@@ -74,6 +74,7 @@ ServiceServer::ServiceServer(const service_detail::Definition& service, Node& no
 void ServiceServer::start(TaskGroup& tasks, ServerSetup setup) {
   setup_ = std::move(setup);
   tasks_ = &tasks;
+  add_migrations(service_, *this);
   for (const auto& extend : service_.on_start) extend(*this);
 }
 

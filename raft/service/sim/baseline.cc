@@ -6,7 +6,10 @@
 #include <map>
 
 #include <coracle/raft/client_codec.h>
+#include <coracle/raft/service/migration_commands.h>
 #include <coracle/raft/service/sim/crash_report.h>
+#include <coracle/raft/service/sim/layout.h>
+#include <coracle/raft/service/sim/model.h>
 #include <coracle/raft/service/sim/report.h>
 #include <coracle/raft/service/sim/simulated_program.h>
 #include <coracle/raft/service/struct_machine.h>
@@ -15,9 +18,6 @@ namespace coracle::service_detail {
 namespace {
 
 constexpr std::string_view kBaselineFormat = "coracle baseline 1";
-
-// Each part of the stored types: its path by position, with its kind; and its path by name.
-using Layout = std::map<std::string, std::string>;
 
 struct Baseline {
   std::string format{};
@@ -32,77 +32,32 @@ CORACLE_FIELDS(Baseline, format, service, version, commands, layout, runs)
 std::map<std::string, std::uint64_t> commands_of(const Definition& service) {
   std::map<std::string, std::uint64_t> commands;
   for (const Method& method : service.methods) {
-    if (service.state != nullptr && method.kind != Method::Kind::query)
+    if (service.state != nullptr && method.kind != Method::Kind::query &&
+        method.name != kFirstVersionCommand)
       commands[method.name] = method.since;
   }
   return commands;
-}
-
-void add_parts(Layout& layout, const Shape& shape, const std::string& path, const std::string& name,
-               std::set<const Shape*> around = {}) {
-  layout[fmt::format("{}:{}", path, static_cast<int>(shape.kind))] = name;
-  if (!around.insert(&shape).second) return;
-  for (std::size_t at = 0; at < std::max(shape.parts.size(), shape.names.size()); ++at) {
-    const std::string own = at < shape.names.size() ? "." + std::string(shape.names[at]) : "";
-    const bool is_by_name = !own.empty() && shape.kind != Shape::Kind::record;
-    add_parts(layout, shape.part(at), path + (is_by_name ? "/" + own : "." + std::to_string(at)),
-              name + own, around);
-  }
-}
-
-Layout layout_of(const Definition& service) {
-  Layout layout;
-  if (service.state == nullptr) return layout;
-  const auto add = [&layout](const Type& type, const std::string& name) {
-    add_parts(layout, type.shape(), name, name);
-  };
-  if (service.has_struct()) add(*service.state, "state");
-  if (service.event != nullptr) add(*service.event, "event");
-  for (const Method& method : service.methods) {
-    if (method.kind == Method::Kind::query) continue;
-    add(method.request, method.name + ".request");
-    add(method.reply, method.name + ".reply");
-  }
-  return layout;
-}
-
-void check_layout(const Definition& service, const Baseline& baseline) {
-  const Layout own = layout_of(service);
-  for (const auto& [path, name] : baseline.layout) {
-    // check_run() finds out whether a database can store the state.
-    if (service.open_database && (name == "state" || name.starts_with("state."))) continue;
-    if (!own.contains(path))
-      throw Mistake("stored data contains `" + name + "`, so it must keep its place and its type");
-  }
-  // An old server can skip a new field, but not a new enumerator or alternative.
-  for (const auto& [path, name] : own) {
-    const Method* const method = service.find(path.substr(0, path.find(".request")));
-    const std::size_t choice = path.rfind("/.");
-    if (method == nullptr || method->kind != Method::Kind::command || choice == std::string::npos ||
-        baseline.layout.contains(path))
-      continue;
-    const auto has_prefix = [&](const std::string& prefix) {
-      const auto found = baseline.layout.lower_bound(prefix);
-      return found != baseline.layout.end() && found->first.starts_with(prefix);
-    };
-    if (has_prefix(path.substr(0, choice + 1)) &&
-        !has_prefix(path.substr(0, path.find_first_of(".:", choice + 2)) + ":")) {
-      throw Mistake("old servers cannot read `" + name +
-                    "`: keep the old type for this command, and add a new command");
-    }
-  }
 }
 
 void check_commands(const Definition& service, const Baseline& baseline) {
   auto added = commands_of(service);
   for (const auto& [name, since] : baseline.commands) {
     const auto kept = added.extract(name);
+    if (!kept && is_for_migrations(name))
+      throw Mistake(
+          fmt::format("logs contain the migration to version {}, so it must stay", since));
     if (!kept || kept.mapped() != since)
       throw Mistake("logs contain the command " + quote(name) +
                     ", so it must stay, with the same since()");
   }
   for (const auto& [name, since] : added) {
     if (since > baseline.version && since <= service.version) continue;
+    if (is_for_migrations(name)) {
+      throw Mistake(
+          fmt::format("released servers of version {0} lack the new migration({1}), and would stop "
+                      "at it: make it migration({2}), with version({2})",
+                      baseline.version, since, baseline.version + 1));
+    }
     throw Mistake(fmt::format("the new command {0} needs since({1}), and the service version({1})",
                               quote(name), baseline.version + 1));
   }
@@ -128,6 +83,47 @@ raft::SharedBytes with_new_fields(const Definition& service, const Replica& repl
       return service.command_for(*method, request.get(), recorded_caller(command.data));
   }
   return command.data;
+}
+
+// Returns    the log, followed by the migrations of an upgrade to this program.
+Task<Run> upgraded(const Definition& service, const std::vector<Logged>& log) {
+  constexpr std::size_t kPartsMax = 1000;
+  Run run{.log = log, .operations = {}, .dissent = {}};
+  Replica replica = co_await Replica::open(service);
+  for (Logged& command : run.log) command.done = co_await replica.apply_one(command);
+  MigrationCommands commands(service, log.front().behaviour);
+  const auto& machine = static_cast<const StructMachine&>(replica.machine());
+  for (;;) {
+    const raft::MigrationStatus status = machine.migration_status().value();
+    if (status.next == 0 || status.has_failed) co_return run;
+    if (run.log.size() - log.size() == kPartsMax)
+      throw Mistake(fmt::format("the migration to version {} has not finished after {} calls",
+                                status.next, status.calls));
+    Logged part = run.log.back();
+    ++part.at.index;
+    ++part.fencing_token;
+    part.behaviour = service.version;
+    part.timer.reset();
+    part.data = commands.next(status);
+    part.text = text_of_command(service, part.data);
+    net::Unpacker in(part.data);
+    const Method* const method = take_method(service, in);
+    part.method = method == nullptr ? "" : method->name;
+    keep_for_crash(service, run.log, part, Progress::begun);
+    part.done = co_await replica.apply_one(part);
+    run.log.push_back(std::move(part));
+  }
+}
+
+// The data of a release is what a new migration will meet.
+std::string check_migrations(const Definition& service, const Baseline& baseline,
+                             const std::vector<Logged>& log) {
+  if (service.migrations_in == nullptr || service.version == baseline.version || log.empty())
+    return {};
+  Run run;
+  const std::string mistake =
+      mistake_found_by([&]() -> Task<> { run = co_await upgraded(service, log); });
+  return mistake.empty() ? Judge(service, run).verdict() : mistake;
 }
 
 // A struct is compared as this program writes it, because it may have got new fields.
@@ -198,23 +194,26 @@ std::string check_baseline(const Definition& service, std::string_view content, 
         std::ranges::all_of(baseline->runs, &std::vector<Logged>::empty))
       throw Mistake("the baseline has no commands");
     check_commands(service, *baseline);
-    check_layout(service, *baseline);
+    check_layout(service, baseline->layout);
   });
   for (std::size_t run = 0; run < baseline->runs.size() && mistake.empty(); ++run) {
     const std::string prefix = author == Author::release ? "" : seed_prefix(seed + run);
     const CrashReport report(prefix);
     mistake = mistake_found_by(
         [&] { return check_run(service, *baseline, baseline->runs[run], author); });
+    if (mistake.empty()) mistake = check_migrations(service, *baseline, baseline->runs[run]);
     if (!mistake.empty()) mistake.insert(0, prefix);
   }
-  return mistake;
+  const std::string cause = mistake.empty() ? "" : moved_field(service, baseline->layout);
+  return cause.empty() ? mistake : cause + "\n  The check has found: " + mistake;
 }
 
 std::set<std::string> commands_without_success(const Definition& service,
                                                std::string_view content) {
   std::set<std::string> names;
   for (const Method& method : service.methods) {
-    if (method.kind != Method::Kind::query) names.insert(method.name);
+    if (method.kind != Method::Kind::query && !is_for_migrations(method.name))
+      names.insert(method.name);
   }
   const auto baseline = unpacked<Baseline>(std::as_bytes(std::span(content)));
   for (const std::vector<Logged>& log : baseline.runs) {

@@ -43,8 +43,43 @@ struct Run {
 [[nodiscard]] Task<> play_on(const Definition& service, std::vector<Logged>& log,
                              std::optional<Logged>& unfinished);
 
-//   Throws     Mistake, for the first command that shows one.
-//   Borrows    both until it returns.
-[[nodiscard]] Task<> judge(const Definition& service, const Run& run);
+// Judges the commands of a run as they come, so that the run can end at its first mistake. What
+// servers and clients have seen is known only later, and is judged at the end.
+//   Requires   no current loop.
+class Judge {
+ public:
+  // The command at which the model has found a mistake, and the states around it.
+  struct Culprit {
+    std::size_t position = 0;
+    std::optional<SavedState> before{};
+    std::optional<SavedState> after{};
+  };
+
+  //   Borrows    both for its lifetime. Between calls, `run` may grow.
+  Judge(const Definition& service, const Run& run);
+
+  // Judges the new commands.
+  //   Returns    a mistake, which verdict() may trace back to an earlier one; else an empty text.
+  [[nodiscard]] const std::string& follow();
+  // The run has ended.
+  //   Returns    the first mistake; an empty text if there is none.
+  [[nodiscard]] const std::string& verdict();
+  [[nodiscard]] const std::optional<Culprit>& culprit() const { return culprit_; }
+
+ private:
+  class Model;
+
+  void let_model_run();
+
+  const Definition& service_;
+  const Run& run_;
+  std::size_t followed_ = 0;
+  bool model_waits_ = false;
+  bool run_has_ended_ = false;
+  std::string early_mistake_;
+  std::optional<std::string> verdict_;
+  std::optional<Culprit> culprit_;
+  CheckingHost host_;
+};
 
 }  // namespace coracle::service_detail

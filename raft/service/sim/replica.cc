@@ -6,8 +6,8 @@
 #include <coracle/raft/durable_state_machine.h>
 #include <coracle/raft/service/sim/crash_report.h>
 #include <coracle/raft/service/sim/report.h>
+#include <coracle/raft/service/struct_machine.h>
 #include <coracle/runtime/error.h>
-#include <coracle/runtime/sim/simulation.h>
 #include <coracle/runtime/timeout.h>
 
 namespace coracle::service_detail {
@@ -187,19 +187,26 @@ Task<> Replica::restore(const SavedState& state) {
   }
 }
 
-std::string mistake_found_by(const std::function<Task<>()>& check) {
-  sim::Simulation world(1);
-  world.trace().keep_last(1);
-  sim::Host& host = world.add_host("model");
-  host.options().log_sink = [](std::string_view /*line*/) {};
-  host.start([&check] { return check(); });
+std::optional<raft::Migrations> Replica::migrations() const {
+  if (service_->state == nullptr) return std::nullopt;
+  return static_cast<const StructMachine&>(*machine_).migrations();
+}
+
+CheckingHost::CheckingHost(std::function<Task<>()> check) : check_(std::move(check)) {
+  world_.trace().keep_last(1);
+  host_.options().log_sink = [](std::string_view /*line*/) {};
+  host_.start([this] { return check_(); });
+}
+
+std::string CheckingHost::run(const bool& pauses) {
+  const auto has_stopped = [&] { return pauses || !host_.running(); };
   try {
-    if (!world.run_until([&] { return !host.running(); }, std::chrono::hours(24 * 365 * 50)))
+    if (!world_.run_until(has_stopped, std::chrono::hours(24 * 365 * 50)))
       return "the state machine hangs";
   } catch (const sim::Livelock&) {
     return CrashReport::latest_activity() + " hangs: it keeps yielding, and no time passes";
   }
-  return host.failure() == nullptr ? "" : describe_exception(host.failure());
+  return host_.failure() == nullptr ? "" : describe_exception(host_.failure());
 }
 
 }  // namespace coracle::service_detail

@@ -10,6 +10,7 @@
 
 #include <coracle/raft/log/bytes_codec.h>
 #include <coracle/raft/service/definition.h>
+#include <coracle/runtime/sim/simulation.h>
 
 namespace coracle::service_detail {
 
@@ -88,6 +89,8 @@ class Replica {
   [[nodiscard]] Task<> restore(const SavedState& state);
 
   [[nodiscard]] const raft::StateMachine& machine() const { return *machine_; }
+  // Returns    nothing if the service can have no migrations.
+  [[nodiscard]] std::optional<raft::Migrations> migrations() const;
   // Returns    what image() has thrown last; empty if it never has.
   [[nodiscard]] const std::string& image_failure() const { return image_failure_; }
 
@@ -102,8 +105,24 @@ class Replica {
   std::string image_failure_;
 };
 
-// Runs `check` on a simulated host of its own.
-//   Returns    the message of what it throws; else an empty text.
-[[nodiscard]] std::string mistake_found_by(const std::function<Task<>()>& check);
+// Runs a check on a simulated host of its own.
+class CheckingHost {
+ public:
+  explicit CheckingHost(std::function<Task<>()> check);
+
+  // Lets the check go on until it has ended, or `pauses` is true.
+  //   Returns    the message of what it throws; else an empty text.
+  //   Requires   no current loop.
+  [[nodiscard]] std::string run(const bool& pauses = false);
+
+ private:
+  const std::function<Task<>()> check_;
+  sim::Simulation world_{1};
+  sim::Host& host_ = world_.add_host("model");
+};
+
+[[nodiscard]] inline std::string mistake_found_by(std::function<Task<>()> check) {
+  return CheckingHost(std::move(check)).run();
+}
 
 }  // namespace coracle::service_detail

@@ -6,6 +6,7 @@
 
 #include <coracle/net/json.h>
 #include <coracle/raft/client_codec.h>
+#include <coracle/raft/service/commands/entry_json.h>
 #include <coracle/raft/service/sim/crash_report.h>
 #include <coracle/raft/service/struct_machine.h>
 #include <coracle/runtime/duration_text.h>
@@ -23,13 +24,28 @@ std::string shortened(std::string_view text) {
   return shown;
 }
 
+raft::SharedBytes joined_pieces(const SavedState& state) {
+  std::string bytes;
+  for (const auto& record : state.records)
+    bytes += std::get<0>(unpacked<std::tuple<std::string>>(record));
+  return raft::SharedBytes(bytes);
+}
+
 std::string text_of_state(const Definition& service, const SavedState& state) {
+  if (service.state != nullptr) return text_of(joined_pieces(state), *service.state);
   std::string text;
-  for (const auto& record : state.records) {
-    text += service.state == nullptr ? text_of(record, TypeOf<net::Packed>::kType)
-                                     : std::get<0>(unpacked<std::tuple<std::string>>(record));
-  }
-  return service.state == nullptr ? text : text_of(std::as_bytes(std::span(text)), *service.state);
+  for (const auto& record : state.records) text += text_of(record, TypeOf<net::Packed>::kType);
+  return text;
+}
+
+// That of a StateMachine is the list of its records.
+std::string json_of_state(const Definition& service, const std::optional<SavedState>& state) {
+  if (!state) return "null";
+  if (service.state != nullptr) return json_of(joined_pieces(*state), service.state->shape());
+  std::string list;
+  for (const auto& record : state->records)
+    list += (list.empty() ? "" : ",") + json_of(record, TypeOf<net::Packed>::kType.shape());
+  return "[" + list + "]";
 }
 
 std::string line_of(const Definition& service, const Logged& command, Progress progress) {
@@ -133,6 +149,14 @@ std::string history_line(const Definition& service, std::span<const Logged> log,
     line.effects = text_of(service, command.done.effects);
   }
   return net::print_json(line) + "\n";
+}
+
+std::string with_states(const Definition& service, std::string_view line,
+                        const std::optional<SavedState>& before,
+                        const std::optional<SavedState>& after) {
+  return fmt::format("{},\"state_before\":{},\"state_after\":{}}}\n",
+                     line.substr(0, line.rfind('}')), json_of_state(service, before),
+                     json_of_state(service, after));
 }
 
 void keep_for_crash(const Definition& service, std::span<const Logged> log, const Logged& command,

@@ -49,6 +49,10 @@ enum class Progress : std::uint8_t { begun, done };
 // Returns    the line of `--history` for a command that is in this log, or follows it.
 [[nodiscard]] std::string history_line(const Definition& service, std::span<const Logged> log,
                                        const Logged& command, Progress progress);
+// Returns    such a line, with the whole state before and after its command.
+[[nodiscard]] std::string with_states(const Definition& service, std::string_view line,
+                                      const std::optional<SavedState>& before,
+                                      const std::optional<SavedState>& after);
 // Gives such a command to the CrashReport.
 void keep_for_crash(const Definition& service, std::span<const Logged> log, const Logged& command,
                     Progress progress);

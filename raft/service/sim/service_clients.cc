@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include <coracle/raft/client_service.h>
+#include <coracle/raft/service/loss_watch.h>
 #include <coracle/raft/service/sim/crash_report.h>
 #include <coracle/raft/service/sim/no_encryption.h>
 #include <coracle/raft/service/sim/report.h>
@@ -114,7 +115,10 @@ Task<> ServiceClients::with_state(std::string name,
 Task<std::optional<Operation>> ServiceClients::draw() {
   std::optional<Operation> drawn;
   const std::function use = [&](const raft::StateMachine& machine) {
+    const LossWatch watch;
     const raft::ServiceRequest request = service_.draw(machine, rng());
+    if (const std::string lost = watch.mistake("a request of random_request()"); !lost.empty())
+      return history_.note(lost);
     const Method* const method = service_.find(*request.type);
     if (method == nullptr || method->kind == Method::Kind::timer) {
       return history_.note("random_request() has made a " +

@@ -226,6 +226,14 @@ void ServiceHistory::assign_unanswered() {
 
 // ---- Judging ----
 
+void ServiceHistory::let_model_follow() {
+  if (!is_open_) return;
+  const std::string& mistake = judge_.follow();
+  if (mistake.empty()) return;
+  mistake_ = mistake;
+  close();
+}
+
 void ServiceHistory::note(const std::string& mistake) {
   if (mistake_.empty()) mistake_ = mistake + (is_open_ ? latest_of(service_, run_.log) : "");
   close();
@@ -234,19 +242,22 @@ void ServiceHistory::note(const std::string& mistake) {
 // The model comes first: what has ended the run may follow from an earlier mistake.
 std::string ServiceHistory::verdict() {
   close();
-  if (!models_verdict_) {
+  if (!std::exchange(is_judged_, true)) {
     if (!has_own_code_) assign_unanswered();
     if (mistake_.empty())
       mistake_ = mistake_found_by([this] { return play_on(service_, run_.log, unfinished_); });
-    models_verdict_ = mistake_found_by([this] { return judge(service_, run_); });
   }
-  return models_verdict_->empty() ? mistake_ : *models_verdict_;
+  return judge_.verdict().empty() ? mistake_ : judge_.verdict();
 }
 
 std::string ServiceHistory::lines() const {
   std::string lines;
-  for (const Logged& each : run_.log)
-    lines += history_line(service_, run_.log, each, Progress::done);
+  const std::optional<Judge::Culprit>& culprit = judge_.culprit();
+  for (const Logged& each : run_.log) {
+    const std::string line = history_line(service_, run_.log, each, Progress::done);
+    const bool is_culprit = culprit && &each == &run_.log[culprit->position - 1];
+    lines += is_culprit ? with_states(service_, line, culprit->before, culprit->after) : line;
+  }
   if (unfinished_) lines += history_line(service_, run_.log, *unfinished_, Progress::begun);
   return lines;
 }

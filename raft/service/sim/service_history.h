@@ -60,6 +60,9 @@ class ServiceHistory {
   [[nodiscard]] bool has_own_code() const { return has_own_code_; }
 
   // ---- Judging ----
+  // Has the model judge the commands that are new.
+  //   Requires   no current loop.
+  void let_model_follow();
   // Keeps the first mistake, and closes the history.
   void note(const std::string& mistake);
   [[nodiscard]] bool has_mistake() const { return !mistake_.empty(); }
@@ -107,7 +110,8 @@ class ServiceHistory {
   std::map<std::string, std::vector<std::size_t>> keyed_;  // positions, by key
   std::map<std::size_t, const Encoding*> unclaimed_;       // commands of sessions, by position
   std::string mistake_;
-  std::optional<std::string> models_verdict_;
+  Judge judge_{service_, run_};
+  bool is_judged_ = false;
   bool is_open_ = true;
   bool has_own_code_ = false;
 };

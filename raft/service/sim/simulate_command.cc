@@ -266,6 +266,14 @@ Task<int> shrink(const SimulateFlags& flags) {
 
 // ---- Many seeds ----
 
+std::string roughly(std::chrono::duration<double> span) {
+  constexpr double kUnitsMax = 100;
+  const double seconds = span.count();
+  if (seconds < kUnitsMax) return fmt::format("{:.0f} s", seconds);
+  if (seconds / 60 < kUnitsMax) return fmt::format("{:.0f} min", seconds / 60);
+  return fmt::format("{:.1f} h", seconds / 3600);
+}
+
 class Tally {
  public:
   explicit Tally(const SimulateFlags& flags)
@@ -285,7 +293,10 @@ class Tally {
       std::fflush(stdout);
     }
     if (!shows_progress_) return;
-    fmt::print(stderr, "\r{} of {} seeds, {} failed", done_, flags_.seeds, failed_);
+    const double share_left =
+        static_cast<double>(flags_.seeds - done_) / static_cast<double>(done_);
+    fmt::print(stderr, "\r{} of {} seeds, {} failed, about {} left\033[K", done_, flags_.seeds,
+               failed_, roughly((now() - began_) * share_left));
     std::fflush(stderr);
   }
 
@@ -319,6 +330,7 @@ class Tally {
 
   const SimulateFlags& flags_;
   const bool shows_progress_;
+  const TimePoint began_ = now();
   std::uint64_t done_ = 0;
   std::uint64_t failed_ = 0;
   bool has_shrunk_ = false;

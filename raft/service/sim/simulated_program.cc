@@ -1,6 +1,7 @@
 #include <coracle/raft/service/sim/simulated_program.h>
 
 #include <coracle/raft/service/commands/commands.h>
+#include <coracle/raft/service/migration_commands.h>
 #include <coracle/raft/service/server/run_server.h>
 #include <coracle/raft/service/sim/crash_report.h>
 #include <coracle/raft/service/sim/simulated_service.h>
@@ -26,6 +27,7 @@ raft::sim::RandomScript script_for(const Definition& service, raft::sim::RandomS
   if (service.make_workload) return raft::sim::RandomScript(setup);
   setup.is_service = true;
   setup.has_outside = !service.on_simulation.empty();
+  setup.migrates = service.find(name_of_migration(service.version)) != nullptr;
   const raft::Options options = configured(service, {});
   if (!options.pre_vote || !options.check_quorum || !options.sticky_leader)
     setup.kinds.erase(FaultKind::cut);

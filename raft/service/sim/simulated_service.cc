@@ -9,6 +9,7 @@
 #include <coracle/raft/service/sim/crash_report.h>
 #include <coracle/raft/service/sim/no_encryption.h>
 #include <coracle/raft/service/sim/report.h>
+#include <coracle/raft/service/struct_machine.h>
 #include <coracle/raft/sim/random_script_text.h>
 #include <coracle/raft/sim/simulated_server.h>
 #include <coracle/runtime/core/scope_guard.h>
@@ -37,6 +38,7 @@ SimulatedService::SimulatedService(const Definition& service) : service_(service
   service_.configure_log.emplace_back(
       [](raft::DiskLogOptions& log) { log.segment_bytes = raft::sim::kSegmentBytes; });
   if (!service.simulates_on_start) service_.on_start.clear();
+  service_.pause_between_parts = 500ms;  // for commands and faults
   for (Method& method : service_.methods) {
     if (!method.encode) continue;
     method.encode = [this, &method, encode = method.encode](const void* request,
@@ -167,6 +169,7 @@ void SimulatedService::watch_log(coracle::sim::Host& host, bool is_server) {
 }
 
 void SimulatedService::after_pass(const raft::sim::SimulatedServer* server) {
+  history_.let_model_follow();
   if (history_.has_mistake()) throw Mistake("the service has made a mistake");
   if (server != nullptr && server->node != nullptr) history_.look_at(server->node->state().log());
   if (server != nullptr) accounts_.after_pass(server->id);
@@ -232,6 +235,15 @@ void SimulatedService::settle(const std::vector<raft::ServerId>& servers) {
     if (!cluster_->run_until(has_all, cluster_->stretched(15s)))
       throw std::runtime_error(
           fmt::format("server {} has not applied entry {}", cluster_->name(id), last));
+  }
+  if (service_.migrations_in != nullptr && !servers.empty()) {
+    const std::uint64_t version = cluster_->state(servers.front()).release().behaviour;
+    const auto has_finished = [version](const raft::StateMachine& machine) {
+      const std::uint64_t next =
+          static_cast<const StructMachine&>(machine).migration_status().value().next;
+      return next == 0 || next > version;
+    };
+    check_at_end({"each migration finishes", has_finished, 1min});
   }
   for (const SimulationPlan::FinalCheck& check : plan_.checks) check_at_end(check);
 }

@@ -68,6 +68,31 @@ std::string line_of(const raft::ReplicaComparison& found) {
   return text + "\n";
 }
 
+std::string_view state_of_migration(const ServerStatus& status) {
+  const raft::MigrationStatus& migration = status.migration.value();
+  if (migration.next == 0) return "finished";
+  if (migration.has_failed) return "failed";
+  return migration.next > status.release.behaviour ? "waits_for_upgrade" : "running";
+}
+
+std::string line_of_migration(const ServerStatus& status) {
+  if (!status.migration) return {};
+  const auto& [finished, next, calls, has_failed, failure] = *status.migration;
+  if (next == 0) return fmt::format("migrated={}\n", finished);
+  return fmt::format("migrated={} migration={} state={} calls={}{}\n", finished, next,
+                     state_of_migration(status), calls,
+                     failure.empty() ? "" : " error=" + quote(failure));
+}
+
+Json json_of_migration(const ServerStatus& status) {
+  if (!status.migration) return Json(nullptr);
+  const auto& [finished, next, calls, has_failed, failure] = *status.migration;
+  return {{"finished", finished},
+          {"next", next == 0 ? Json(nullptr) : Json(next)},
+          {"state", state_of_migration(status)},
+          {"calls", calls}};
+}
+
 }  // namespace
 
 std::string describe(const ServerStatus& status) {
@@ -105,6 +130,7 @@ std::string describe_log(const ServerStatus& status) {
   if (!status.objection.empty()) text += fmt::format("objection=\"{}\"\n", status.objection);
   if (!status.read_replicas.empty())
     text += fmt::format("read_replicas={}\n", raft::print_ids(status.read_replicas));
+  text += line_of_migration(status);
   if (status.cluster != 0) text += fmt::format("cluster={}\n", status.cluster);
   text += fmt::format("release={} knows={}", status.release.number, status.known_release.number);
   if (status.release.behaviour > 1 || status.known_release.behaviour > 1) {
@@ -172,6 +198,7 @@ std::string to_json(const ServerStatus& status) {
       {"release_waits_for", status.release_waits_for},
       {"comparisons", comparisons},
       {"read_replicas", status.read_replicas},
+      {"migration", json_of_migration(status)},
       // As a text, because JavaScript and jq would round the number.
       {"cluster", status.cluster == 0 ? Json(nullptr) : Json(std::to_string(status.cluster))}};
   return all.print(2) + "\n";

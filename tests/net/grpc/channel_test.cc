@@ -261,6 +261,24 @@ TEST_F(GrpcChannels, InTheBackgroundConnectingCostsNoCall) {
   EXPECT_GT(on_b.calls, 10);
 }
 
+TEST_F(GrpcChannels, ANewConnectionWakesOnlyTheCallsThatItHasRoomFor) {
+  constexpr std::uint64_t kCalls = 400;
+  server_options.http2.streams_max = 2;
+  on_b.on_empty_call = taking(1h);
+  run([&](Client client, GrpcChannel& channel) -> Task<> {
+    co_await task_group([&](TaskGroup& group) -> Task<> {
+      group.spawn("connect", &GrpcChannel::connect_in_background, &channel);
+      co_await sleep_for(1s);
+      std::vector<Task<Empty>> calls;
+      calls.reserve(kCalls);
+      while (calls.size() < kCalls) calls.push_back(client.EmptyCall({}));
+      co_await when_all(std::move(calls));
+      group.cancel();
+    });
+    EXPECT_LT(Loop::current().resumptions(), 60 * kCalls);
+  });
+}
+
 TEST_F(GrpcChannels, AStreamThatWasRefusedIsRepeated) {
   set_latency(1s);
   server_options.http.idle_max = 10s;

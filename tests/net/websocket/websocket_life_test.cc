@@ -119,6 +119,19 @@ TEST(WebSockets, LoseNothingToCanceledReceivesOrConcurrentSends) {
   }
 }
 
+TEST(WebSockets, WakeOnlyTheNextOfManySenders) {
+  constexpr std::uint64_t kSenders = 500;
+  WebSocketWorld world({}, [](WebSocket& socket) { return expect_close(socket, 1000); });
+  world.talk([](WebSocket& socket) -> Task<> {
+    const std::string message(100'000, 'x');
+    std::vector<Task<>> sends;
+    sends.reserve(kSenders);
+    while (sends.size() < kSenders) sends.push_back(socket.send(message));
+    co_await when_all(std::move(sends));
+    EXPECT_LT(Loop::current().resumptions(), 30 * kSenders);
+  });
+}
+
 TEST(WebSockets, StayOpenWhileIdleAndNoticeACutNetwork) {
   WebSocketWorld world;
   world.talk([&](WebSocket& socket) -> Task<> {

@@ -25,8 +25,9 @@ CORACLE_FIELDS(Note, key, text)
 struct Count {
   std::string key{};
   bool twice = false;
+  std::optional<std::chrono::sys_seconds> plus{};
 };
-CORACLE_FIELDS(Count, key, twice)
+CORACLE_FIELDS(Count, key, twice, plus)
 struct Forget {
   std::string key;
 };
@@ -48,7 +49,8 @@ struct Notes {
   void apply(const Forget& forget, Step&) { texts.erase(forget.key); }
   void apply(Clear, Step&) { texts.clear(); }
   std::size_t query(const Count& count) const {
-    return texts.at(count.key).size() * (count.twice ? 2 : 1);
+    const auto seconds = count.plus.value_or(std::chrono::sys_seconds()).time_since_epoch().count();
+    return texts.at(count.key).size() * (count.twice ? 2 : 1) + static_cast<std::size_t>(seconds);
   }
 };
 CORACLE_FIELDS(Notes, texts)
@@ -166,6 +168,8 @@ TEST_F(ServiceApi, HasATypedClient) {
 TEST_F(ServiceApi, AnswersWithFittingStatuses) {
   EXPECT_EQ(ask(1, "POST /note", note_), "200 1");
   EXPECT_EQ(ask(2, "GET /tasks?key=%61&twice=True"), "200 2");
+  for (const std::string date : {"00:00:09Z", "01:00:09+01:00", "01:00:09%2B01:00"})
+    EXPECT_EQ(ask(2, "GET /tasks?key=a&plus=1970-01-01T" + date), "200 10");
   EXPECT_EQ(ask(3, "POST /tasks", R"({"key":"a"})"), "200 1");
   EXPECT_HAS(ask(1, "GET /tasks?twice=maybe"),
              R"(400 {"error":"bad_request","message":"field \"twice\")");
@@ -355,7 +359,8 @@ TEST_F(ServiceApi, DescribesItself) {
   EXPECT_EQ(paths, "/events/note/tasks");
   EXPECT_EQ(net::print_json(document.at("servers")), R"([{"url":"."}])");
   EXPECT_HAS(net::print_json(document.at("components")),
-             R"("Count":{"type":"object","properties":{"key":{"type":"string"},"twice":)");
+             R"("Count":{"type":"object","properties":{"key":{"type":"string"},"plus":)"
+             R"({"anyOf":[{"type":"string","format":"date-time"},{"type":"null"}]},"twice":)");
   const auto schemas =
       unpack<Object>(unpack<Object>(document.at("components").bytes).value().at("schemas").bytes);
   const std::string fields = R"("properties":{"key":{"type":"string"},"text":{"type":"string"}})";

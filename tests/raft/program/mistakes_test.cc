@@ -332,8 +332,8 @@ TEST(SimulatedService, MustNotGiveAnOldCommandANewEnumerator) {
   service_detail::Run run;
   run.log = log_of(next);
   EXPECT_EQ(run.log.at(0).done.effects.events.at(0).data, pack(std::variant<std::string, int>(1)));
-  EXPECT_TRUE(says(service_detail::mistake_found_by([&] { return judge(old.definition(), run); }),
-                   "this binary cannot read"));
+  EXPECT_TRUE(
+      says(service_detail::Judge(old.definition(), run).verdict(), "this binary cannot read"));
 }
 
 // Only a bug of Coracle could cause these histories.
@@ -345,7 +345,7 @@ TEST(SimulatedService, MustBeLinearizable) {
     operation.method = leases.definition().find(method);
     operation.request = pack(Holders());
     run.operations = {operation};
-    return service_detail::mistake_found_by([&] { return judge(leases.definition(), run); });
+    return std::string(service_detail::Judge(leases.definition(), run).verdict());
   };
   EXPECT_EQ(verdict("acquire", {.positions = {1}}), "");
   EXPECT_TRUE(says(verdict("acquire", {.positions = {1, 2}}), "applied 2 times"));

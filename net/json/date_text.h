@@ -1,0 +1,26 @@
+// Dates as JSON has them: in the format of RFC 3339. `date` is a Shape with `tick_nanoseconds`.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include <coracle/net/json/shape.h>
+
+namespace coracle::net::json_detail {
+
+// Returns    `2027-01-04T08:30:00.250Z`, with as many digits as the ticks need, so that texts sort
+//            as their dates do; `2027-01-04` for whole days. Nothing outside the years 0000 to
+//            9999.
+[[nodiscard]] std::optional<std::string> print_date(std::int64_t ticks, const Shape& date);
+
+// Takes any offset, and also `t`, `z`, and a space in place of `T`. It never rounds.
+//   Returns    the ticks; nothing if `why` says what is wrong.
+[[nodiscard]] std::optional<std::int64_t> parse_date(std::string_view text, const Shape& date,
+                                                     std::string& why);
+
+// Returns    `expected a date such as "2027-01-04"`.
+[[nodiscard]] std::string expected_date(const Shape& date);
+
+}  // namespace coracle::net::json_detail

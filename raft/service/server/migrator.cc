@@ -1,0 +1,57 @@
+// The leader's task that proposes the parts of migrations, one at a time.
+#include <chrono>
+
+#include <coracle/raft/machine/machine_call.h>
+#include <coracle/raft/node/first_command.h>
+#include <coracle/raft/service/migration_commands.h>
+#include <coracle/raft/service/server/interfaces.h>
+#include <coracle/runtime/log.h>
+#include <coracle/runtime/sleep.h>
+
+namespace coracle::service_detail {
+namespace {
+
+// A command that repairs the data, or a later version, may cure a migration that has failed.
+constexpr Duration kRepeatFailedCallAfter = std::chrono::seconds(5);
+
+Task<> lead_migrations(const Definition& service, raft::Node& node, raft::Leadership leadership) {
+  const raft::MigrationStatus& status = raft::MachineCall::of(node).migration.value();
+  const raft::State& state = node.state();
+  const raft::ServerId self = state.identity().self;
+  MigrationCommands commands(
+      service, first_version_in(state.configurations(), state.log().beginning().index));
+  while (const std::uint64_t version = status.next) {
+    while (version > node.service_version()) co_await node.await_applied(state.applied_index() + 1);
+    log_info("node={} event=leads_migration version={} calls={}", self, version, status.calls);
+    while (status.next == version) {
+      const Duration pause =
+          status.has_failed ? kRepeatFailedCallAfter : service.pause_between_parts;
+      if (pause > Duration::zero()) co_await sleep_for(pause);
+      co_await leadership.propose(commands.next(status));
+    }
+    log_info("node={} event=finished_migration version={}", self, version);
+  }
+}
+
+Task<> migrate_while_leading(const Definition& service, raft::Node& node) {
+  co_await node.while_leading(
+      [&](raft::Leadership leadership) { return lead_migrations(service, node, leadership); });
+}
+
+}  // namespace
+
+void add_migrations(const Definition& service, raft::ServiceServer& server) {
+  const raft::MachineCall& call = raft::MachineCall::of(server.node());
+  if (!call.migration) return;
+  raft::FirstCommand::set(server.node(), first_command_of(service));
+  server.tasks().spawn("migrations", migrate_while_leading, std::cref(service),
+                       std::ref(server.node()));
+  server.metrics().add([&status = *call.migration](net::MetricWriter& out) {
+    out.gauge("coracle_service_migrated_version",
+              "The service version up to which all migrations have finished", status.finished);
+    out.gauge("coracle_service_migration_failed", "1 while a migration is held up by an exception",
+              status.has_failed ? 1 : 0);
+  });
+}
+
+}  // namespace coracle::service_detail
