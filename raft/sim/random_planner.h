@@ -357,7 +357,7 @@ class RandomScript::Planner {
 
   // It gets a newer program; or it goes back, if another member has not got one yet: then the
   // cluster cannot have gone on.
-  void draw_program() {
+  void draw_program(bool may_take_long = true) {
     if (!has_older_binaries() || replaced_.contains(server_)) return;
     const bool is_newer = !upgraded_.contains(server_);
     const std::vector<ServerId> servers = all();
@@ -366,7 +366,8 @@ class RandomScript::Planner {
     });
     if (!is_newer && !waits) return;
     is_newer ? void(upgraded_.insert(server_)) : void(upgraded_.erase(server_));
-    const bool is_orderly = is_newer && one_in(2);  // it would still announce the newer program
+    // In a downgrade, it would still announce the newer program.
+    const bool is_orderly = is_newer && may_take_long && one_in(2);
     at_begin(fmt::format("{} {}", is_orderly ? "try stop" : "crash", server_));
     const std::string older = fmt::format(" release={}", release_);
     at_begin(fmt::format("program {}{}", server_, is_newer ? kNewestProgram : older));
@@ -379,7 +380,7 @@ class RandomScript::Planner {
       if (upgraded_.contains(server_) || replaced_.contains(server_)) continue;
       end_ = begin_ + span(1ms, 300ms);
       fault_ = Fault{.kind = FaultKind::upgrade};
-      draw_program();
+      draw_program(/*may_take_long=*/false);
       faults.push_back(std::move(fault_));
       begin_ = end_;
     }
