@@ -16,6 +16,22 @@ constexpr std::size_t kJoinedFrameBytes = std::size_t{32} << 10;
 constexpr std::size_t kCopiedOnLoopBytesMax = std::size_t{8} << 20;
 constexpr std::string_view kNoMemory = "the server has no memory for the next message";
 
+// A sender may be the task of another connection. If the process dies, the socket can go first.
+class SendersTurn {
+ public:
+  explicit SendersTurn(Mutex::Guard guard) : guard_(std::move(guard)) {}
+  SendersTurn(const SendersTurn&) = delete;
+  SendersTurn& operator=(const SendersTurn&) = delete;
+  ~SendersTurn() {
+    if (!Loop::current().tearing_down()) guard_.unlock();
+  }
+
+ private:
+  union {
+    Mutex::Guard guard_;
+  };
+};
+
 }  // namespace
 
 // A call of send(), for which run() waits.
@@ -92,7 +108,7 @@ Task<HeldBytes::Part> WebSocketCore::await_memory(std::string_view payload) {
 }
 
 Task<> WebSocketCore::await_closing() {
-  const Mutex::Guard turn = co_await await_memory_.lock();
+  const SendersTurn turn(co_await await_memory_.lock());
   while (!is_closing_) co_await advanced_.wait();
 }
 
@@ -114,7 +130,7 @@ Task<> WebSocketCore::send_in_turn(Frame frame) {
 // Senders come here in the order of their frames.
 Task<> WebSocketCore::await_written(std::uint64_t frame) {
   if (finished_ >= frame || !writes_backlog_) co_return;
-  const Mutex::Guard turn = co_await await_write_.lock();
+  const SendersTurn turn(co_await await_write_.lock());
   while (finished_ < frame && writes_backlog_) co_await advanced_.wait();
 }
 

@@ -40,6 +40,13 @@ Task<std::optional<bool>> ping(net::RpcClient& server) {
   }
 }
 
+// While a long queue moves, there is nothing to ask. Another operation would ask after each batch
+// of results, and each answer wakes the whole queue.
+Task<> await_standstill(const KnownServer& server) {
+  while (server.is_crowded() && now() < server.progressed_at + kLateAfter)
+    co_await sleep_until(server.progressed_at + kLateAfter);
+}
+
 }  // namespace
 
 Task<LeaderInfo> ask_who_leads(net::RpcClient& server, std::optional<Term> after) {
@@ -123,6 +130,7 @@ TimePoint AttemptWatch::judge(const Attempt& attempt, bool has_led, GivingUp& ve
 // On the connection of the operation: another one could hide that this one is dead.
 Task<> AttemptWatch::keep_pinging(KnownServer& server) {
   const Mutex::Guard turn = co_await server.pinging.lock();
+  co_await await_standstill(server);
   const ScopeGuard at_end([&server] { server.pinged_at = kNever; });
   const Duration pause = std::min(kPingEvery, options_.attempt_timeout / 4);
   for (;;) {
@@ -151,6 +159,7 @@ Task<> AttemptWatch::keep_pinging(KnownServer& server) {
 // Asks one server after the other, without giving up the earlier ones: some may hang, too.
 Task<> AttemptWatch::keep_informed(const KnownServer& except) {
   const Mutex::Guard turn = co_await asking_.lock();
+  co_await await_standstill(except);
   const ScopeGuard at_end([this] { news_.reset(); });
   for (;;) {
     std::vector<KnownServer*> others = servers_.in_order();

@@ -35,6 +35,8 @@ template <class T>
 inline constexpr bool kIsTemplate = false;
 template <template <class...> class Outer, class... Inner>
 inline constexpr bool kIsTemplate<Outer<Inner...>> = true;
+template <template <class, auto, auto...> class Outer, class Inner, auto size, auto... more>
+inline constexpr bool kIsTemplate<Outer<Inner, size, more...>> = true;
 template <class Clock, class Span>
 inline constexpr bool kIsTemplate<std::chrono::time_point<Clock, Span>> = false;
 template <class Count, class Period>

@@ -58,7 +58,7 @@ struct TypeOf<void> : TypeOf<std::monostate> {};
 // Borrows a value of any type.
 struct Value {
   template <class T>
-  explicit Value(const T& value) : type(TypeOf<T>::kType), address(&value) {}
+  explicit Value(const T& value) : type(TypeOf<T>::kType), address(std::addressof(value)) {}
   Value(const Type& of, const void* at) : type(of), address(at) {}
 
   [[nodiscard]] raft::SharedBytes packed() const;

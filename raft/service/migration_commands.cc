@@ -7,18 +7,6 @@
 #include <coracle/raft/client_codec.h>
 
 namespace coracle::service_detail {
-namespace {
-
-// Binaries from before the first migration lack this command, so it has that version as its
-// since().
-raft::SharedBytes first_version_command(const Definition& service, std::uint64_t version) {
-  const std::uint64_t first_migration = next_migration(service, {});
-  return raft::pack(std::tuple(kFirstVersionCommand,
-                               first_migration == 0 ? version : first_migration,
-                               FirstVersion{version}));
-}
-
-}  // namespace
 
 std::string name_of_migration(std::uint64_t version) {
   return std::string(kMigrationPrefix) + std::to_string(version);
@@ -34,18 +22,17 @@ std::uint64_t next_migration(const Definition& service, const raft::Migrations& 
   return next;
 }
 
+// Binaries from before the first migration lack this command, so it has that version as its
+// since().
 raft::SharedBytes first_command_of(const Definition& service) {
   if (service.migrations_in == nullptr || service.version == 1) return {};
-  return first_version_command(service, service.version);
-}
-
-std::uint64_t first_version_in(const raft::Configurations& log, raft::LogIndex beginning) {
-  return beginning == 0 && (!log.empty() || log.is_restored()) ? log.at(1).release.behaviour : 1;
+  const std::uint64_t first_migration = next_migration(service, {});
+  return raft::pack(std::tuple(kFirstVersionCommand,
+                               first_migration == 0 ? service.version : first_migration,
+                               FirstVersion{service.version}));
 }
 
 raft::SharedBytes MigrationCommands::next(const raft::MigrationStatus& status) {
-  if (const std::uint64_t first = std::exchange(first_version_, 1); status.next <= first)
-    return first_version_command(service_, first);
   const std::string name = name_of_migration(status.next);
   const Method* const method = service_.find(name);
   const bool goes_on = std::exchange(version_, status.next) == status.next && !status.has_failed;

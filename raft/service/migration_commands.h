@@ -6,7 +6,6 @@
 #include <string>
 #include <string_view>
 
-#include <coracle/raft/log/configurations.h>
 #include <coracle/raft/service/definition.h>
 
 namespace coracle::service_detail {
@@ -37,18 +36,11 @@ CORACLE_FIELDS(MigrationPart, calls)
 // Returns    the command with which a new cluster's log begins; no bytes if it needs none.
 [[nodiscard]] raft::SharedBytes first_command_of(const Definition& service);
 
-// Returns    the service version of the first entry, if a log that begins after `beginning` has it;
-//            else 1.
-[[nodiscard]] std::uint64_t first_version_in(const raft::Configurations& log,
-                                             raft::LogIndex beginning);
-
 // Makes the commands for one leader, or for a rehearsal.
 class MigrationCommands {
  public:
-  // `first_version` is for a cluster whose first binary had no migrations.
   //   Borrows    `service` for its lifetime.
-  explicit MigrationCommands(const Definition& service, std::uint64_t first_version = 1)
-      : service_(service), first_version_(first_version) {}
+  explicit MigrationCommands(const Definition& service) : service_(service) {}
 
   // The parts begin with one call, and double. So a test with few records has several parts, too.
   //   Requires   a `status.next`.
@@ -56,7 +48,6 @@ class MigrationCommands {
 
  private:
   const Definition& service_;
-  std::uint64_t first_version_;
   std::uint64_t version_ = 0;  // of the last part
   std::uint64_t calls_ = 0;
 };

@@ -19,12 +19,6 @@ void throw_if_refused(const net::RpcFault& fault) {
   throw raft::Refused(fault.code.substr(kRefusedPrefix.size()), text);
 }
 
-// The words of Unpacker::skip_unknown_fields(), in all releases.
-bool is_about_unknown_fields(const net::RpcFault& fault) {
-  return fault.code.starts_with(kRefusedPrefix) && fault.code.ends_with(".bad_request") &&
-         fault.text.find(" more than the known fields") != std::string::npos;
-}
-
 // A command or query. It has all its fields until a server refuses that: a default may be another
 // one in each process, such as the name of its host.
 class MethodCall final : public raft::client_detail::Call {
@@ -61,7 +55,7 @@ class MethodCall final : public raft::client_detail::Call {
         // A server of 0.4 refuses the third parameter, and a newer one may be on the client's list.
         if (local_ && error.fault().code == net::kBadParams)
           throw net::RpcError(raft::kLocalReadRefused, "the server is older than Coracle 0.5");
-        if (!is_about_unknown_fields(error.fault()) || !omit_defaults()) throw;
+        if (!omit_unknown_fields(error.fault())) throw;
       }
     }
   }
@@ -74,9 +68,10 @@ class MethodCall final : public raft::client_detail::Call {
 
  private:
   // Returns    whether that changes the request.
-  bool omit_defaults() {
+  bool omit_unknown_fields(const net::RpcFault& refusal) {
+    if (refusal.code != std::string(kRefusedPrefix) + "bad_request") return false;
     const raft::SharedBytes sent = request_.bytes;
-    request_.bytes = without_trailing_defaults(sent, method_.request);
+    request_.bytes = without_unknown_defaults(sent, method_.request, refusal.text);
     return request_.bytes != sent;
   }
 

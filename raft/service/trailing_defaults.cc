@@ -1,23 +1,55 @@
 // Only the decoder knows which fields are required, and what a missing field becomes: an outer
-// struct may give an inner one other defaults. So this drops one field after the other, and asks
-// it.
+// struct may give an inner one other defaults. So this drops the fields, and asks it.
 #include <coracle/raft/service/trailing_defaults.h>
 
 #include <algorithm>
-#include <map>
+#include <charconv>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include <coracle/raft/service/definition.h>
+#include <coracle/runtime/quote.h>
 
 namespace coracle::service_detail {
 namespace {
 
-// How many fields each struct keeps.
-using KeptFields = std::map<const Shape*, std::size_t>;
+struct UnknownTail {
+  const Shape* of = nullptr;
+  std::uint32_t fields = 0;
+};
 
-// Copies the next value. Adds the structs that it meets to `kept`, with all their fields.
-void copy_kept(net::Unpacker& in, const Shape& outer, KeptFields& kept, net::Packer& out) {
+// `step`: as the codecs pass it to Unpacker::fail_in().
+const Shape& part_called(const Shape& shape, std::string_view step) {
+  using Kind = Shape::Kind;
+  if (shape.kind == Kind::list) return shape.part(0);
+  if (shape.kind == Kind::map) return shape.part(step.starts_with("key") ? 0 : 1);
+  if (shape.kind == Kind::variant) return shape.part(step);
+  const auto name_of = [&shape](std::size_t at) {
+    return "field " +
+           (shape.kind == Kind::record ? quote(shape.names[at]) : std::to_string(at + 1));
+  };
+  std::size_t at = 0;
+  while (at < shape.parts.size() && name_of(at) != step) ++at;
+  return shape.part(at);
+}
+
+UnknownTail unknown_tail_in(std::string_view refusal, const Shape& request) {
+  constexpr std::string_view kBetweenSteps = ": ";
+  const std::size_t end = refusal.find(" more than the known fields");
+  if (end == std::string_view::npos) return {};
+  refusal = refusal.substr(0, end);
+  UnknownTail tail{&request.without_optional()};
+  for (std::size_t size = 0; (size = refusal.find(kBetweenSteps)) != std::string_view::npos;) {
+    tail.of = &part_called(*tail.of, refusal.substr(0, size)).without_optional();
+    refusal.remove_prefix(size + kBetweenSteps.size());
+  }
+  std::from_chars(refusal.data(), refusal.data() + refusal.size(), tail.fields);
+  return tail;
+}
+
+// Copies the next value.
+void copy_without(UnknownTail tail, net::Unpacker& in, const Shape& outer, net::Packer& out) {
   using Kind = Shape::Kind;
   const Shape& shape = outer.without_optional();
   net::ValueHeader head;
@@ -30,19 +62,17 @@ void copy_kept(net::Unpacker& in, const Shape& outer, KeptFields& kept, net::Pac
   } else if (shape.kind == Kind::map && in.map(count)) {
     out.map(count);
     for (std::size_t at = 0; at < 2 * std::size_t{count}; ++at)
-      copy_kept(in, shape.part(at % 2), kept, out);
+      copy_without(tail, in, shape.part(at % 2), out);
   } else if (shape.kind == Kind::variant && in.array(count) && in.string(tag)) {
     out.array(count);
     out.string(tag);
-    copy_kept(in, shape.part(tag), kept, out);
+    copy_without(tail, in, shape.part(tag), out);
   } else if (in.array(count)) {
-    const bool is_list = shape.kind == Kind::list;
-    const std::size_t copied =
-        is_list ? count : std::min<std::size_t>(count, kept.emplace(&shape, count).first->second);
-    out.array(copied);
-    for (std::size_t at = 0; at < copied; ++at)
-      copy_kept(in, shape.part(is_list ? 0 : at), kept, out);
-    in.skip(count - copied);
+    const std::uint32_t dropped = &shape == tail.of ? std::min(count, tail.fields) : 0;
+    out.array(count - dropped);
+    for (std::size_t at = 0; at < count - dropped; ++at)
+      copy_without(tail, in, shape.part(shape.kind == Kind::list ? 0 : at), out);
+    in.skip(dropped);
   }
 }
 
@@ -56,28 +86,16 @@ std::optional<raft::SharedBytes> encoded_again(std::span<const std::byte> bytes,
 
 }  // namespace
 
-raft::SharedBytes without_trailing_defaults(const raft::SharedBytes& request, const Type& type) {
-  const std::optional<raft::SharedBytes> whole = encoded_again(request, type);
-  if (!whole) return request;
-  KeptFields kept;
-  const auto shortened = [&]() -> std::optional<raft::SharedBytes> {
-    std::vector<std::byte> bytes;
-    net::Packer out(bytes);
-    net::Unpacker in(*whole);
-    copy_kept(in, type.shape(), kept, out);
-    if (encoded_again(bytes, type) != whole) return std::nullopt;
-    return raft::SharedBytes(bytes);
-  };
-  if (!shortened()) return request;  // a Codec of the user's writes something else than its shape
-  for (auto& [shape, fields] : kept) {
-    while (fields > 0) {
-      --fields;
-      if (shortened()) continue;
-      ++fields;
-      break;
-    }
-  }
-  return shortened().value_or(request);
+raft::SharedBytes without_unknown_defaults(const raft::SharedBytes& request, const Type& type,
+                                           std::string_view refusal) {
+  const UnknownTail tail = unknown_tail_in(refusal, type.shape());
+  if (tail.fields == 0) return request;
+  std::vector<std::byte> shorter;
+  net::Packer out(shorter);
+  net::Unpacker in(request);
+  copy_without(tail, in, type.shape(), out);
+  const std::optional<raft::SharedBytes> value = encoded_again(shorter, type);
+  return value && value == encoded_again(request, type) ? raft::SharedBytes(shorter) : request;
 }
 
 }  // namespace coracle::service_detail

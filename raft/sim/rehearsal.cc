@@ -80,7 +80,9 @@ class RehearsalRun {
     for (bool has_crashed = false;; run(10ms)) {
       std::optional<std::vector<MigrationStatus>> statuses;
       as_operator([&]() -> Task<> { statuses = co_await ask_for_migrations(); });
-      if (!statuses) return false;
+      if (!statuses && !has_migrations_) return false;
+      if (!statuses && world_.now() > deadline) fail("a server does not report its migrations");
+      if (!statuses) continue;
       const auto unfinished = std::ranges::find_if(
           *statuses, [](const MigrationStatus& status) { return status.next != 0; });
       if (unfinished == statuses->end()) return true;
@@ -105,6 +107,7 @@ class RehearsalRun {
         const auto status =
             co_await with_timeout(kAnswerPatience, client.call_reserved<ServerStatus>("status"));
         if (!status.migration) co_return std::nullopt;
+        has_migrations_ = true;
         statuses.push_back(*status.migration);
       } catch (const Error&) {
         co_return std::nullopt;
@@ -205,6 +208,7 @@ class RehearsalRun {
   coracle::sim::Host* user_ = nullptr;
   coracle::sim::Host* operator_ = nullptr;
   std::set<ServerId> upgraded_;
+  bool has_migrations_ = false;  // as a server has said
   std::uint64_t rounds_ = 0;
   TimePoint round_began_{};
 };

@@ -34,7 +34,8 @@ struct UpgradeRehearsal {
 // Performs a rolling upgrade, in random order: some servers are killed, some lose power, some shut
 // down gracefully, and some are downgraded to the earlier binary for a while. Now and then, a
 // server is cut off from the others. If the service has migrations, the rehearsal waits for them,
-// compares the states of all servers, and calls `use` once more.
+// compares the states of all servers, and calls `use` once more. For that, the servers must answer
+// an operator without TLS or a token.
 //   Throws     std::runtime_error, which names the seed, when `use` throws or does not return
 //              within a minute of simulated time, or when a server ends by itself. Also when a
 //              migration throws, takes over a minute, or leaves the states different.

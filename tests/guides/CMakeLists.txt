@@ -67,7 +67,7 @@ coracle_guide(callers docs/guide/callers.md USES program)
 coracle_guide(leases docs/guide/leases-and-watches.md USES program)
 coracle_guide(database docs/guide/state-in-a-database.md USES program)
 coracle_guide(large_state docs/guide/large-state.md USES program)
-coracle_guide(modeling docs/guide/modeling-your-state.md USES json)
+coracle_guide(modeling docs/guide/modeling-your-state.md USES http)
 coracle_guide(upgrades docs/guide/versioning-your-service.md USES program)
 
 # The commands for operators work on the service of docs/guide/raft.md.

@@ -326,6 +326,7 @@ groups:
 
       - alert: CoracleMigrationFails
         expr: max by (job) (coracle_service_migration_failed) == 1
+        for: 1m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: a migration has thrown an exception, and stays unfinished"

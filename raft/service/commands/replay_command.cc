@@ -204,7 +204,7 @@ Task<> Replay::migrate() {
   const raft::TermRuns& terms = log_.scan().terms();
   const raft::MigrationStatus& status = call_.migration.value();
   const raft::Release release{.behaviour = service_.version};
-  MigrationCommands commands(service_, first_version_in(configurations_, terms.beginning().index));
+  MigrationCommands commands(service_);
   if (status.next == 0) fmt::print(stderr, "No migration is left to run.\n");
   while (const std::uint64_t version = status.next) {
     const TimePoint began = now();

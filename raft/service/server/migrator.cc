@@ -1,4 +1,5 @@
 // The leader's task that proposes the parts of migrations, one at a time.
+#include <algorithm>
 #include <chrono>
 
 #include <coracle/raft/machine/machine_call.h>
@@ -14,14 +15,20 @@ namespace {
 // A command that repairs the data, or a later version, may cure a migration that has failed.
 constexpr Duration kRepeatFailedCallAfter = std::chrono::seconds(5);
 
+bool has_begun(const raft::MigrationStatus& status) {
+  return status.calls > 0 || status.has_failed;
+}
+
 Task<> lead_migrations(const Definition& service, raft::Node& node, raft::Leadership leadership) {
   const raft::MigrationStatus& status = raft::MachineCall::of(node).migration.value();
   const raft::State& state = node.state();
   const raft::ServerId self = state.identity().self;
-  MigrationCommands commands(
-      service, first_version_in(state.configurations(), state.log().beginning().index));
+  MigrationCommands commands(service);
   while (const std::uint64_t version = status.next) {
-    while (version > node.service_version()) co_await node.await_applied(state.applied_index() + 1);
+    // A server with an earlier binary may lack even the migration to an earlier version.
+    const std::uint64_t awaited = std::max(version, state.knows().behaviour);
+    while (!has_begun(status) && node.service_version() < awaited)
+      co_await node.await_applied(state.applied_index() + 1);
     log_info("node={} event=leads_migration version={} calls={}", self, version, status.calls);
     while (status.next == version) {
       const Duration pause =

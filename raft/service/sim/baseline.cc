@@ -87,16 +87,17 @@ raft::SharedBytes with_new_fields(const Definition& service, const Replica& repl
 
 // Returns    the log, followed by the migrations of an upgrade to this program.
 Task<Run> upgraded(const Definition& service, const std::vector<Logged>& log) {
-  constexpr std::size_t kPartsMax = 1000;
+  constexpr std::size_t kPartsMax = 1000;  // a migration that has had both counts as endless
+  constexpr std::uint64_t kCallsMax = 20'000;
   Run run{.log = log, .operations = {}, .dissent = {}};
   Replica replica = co_await Replica::open(service);
   for (Logged& command : run.log) command.done = co_await replica.apply_one(command);
-  MigrationCommands commands(service, log.front().behaviour);
+  MigrationCommands commands(service);
   const auto& machine = static_cast<const StructMachine&>(replica.machine());
   for (;;) {
     const raft::MigrationStatus status = machine.migration_status().value();
     if (status.next == 0 || status.has_failed) co_return run;
-    if (run.log.size() - log.size() == kPartsMax)
+    if (run.log.size() - log.size() >= kPartsMax && status.calls >= kCallsMax)
       throw Mistake(fmt::format("the migration to version {} has not finished after {} calls",
                                 status.next, status.calls));
     Logged part = run.log.back();

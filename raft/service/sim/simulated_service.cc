@@ -5,6 +5,7 @@
 
 #include <coracle/raft/disk_options.h>
 #include <coracle/raft/rpc_transport.h>
+#include <coracle/raft/service/migration_commands.h>
 #include <coracle/raft/service/server/run_server.h>
 #include <coracle/raft/service/sim/crash_report.h>
 #include <coracle/raft/service/sim/no_encryption.h>
@@ -23,6 +24,8 @@ static_assert(raft::sim::kApiDrain == kApiDrain,
 namespace {
 
 using namespace std::chrono_literals;
+
+constexpr Duration kPauseBetweenParts = 500ms;  // of a migration, for commands and faults
 using net::sim::Network;
 
 constexpr std::uint16_t kApiPort = 7080;
@@ -38,7 +41,7 @@ SimulatedService::SimulatedService(const Definition& service) : service_(service
   service_.configure_log.emplace_back(
       [](raft::DiskLogOptions& log) { log.segment_bytes = raft::sim::kSegmentBytes; });
   if (!service.simulates_on_start) service_.on_start.clear();
-  service_.pause_between_parts = 500ms;  // for commands and faults
+  service_.pause_between_parts = kPauseBetweenParts;
   for (Method& method : service_.methods) {
     if (!method.encode) continue;
     method.encode = [this, &method, encode = method.encode](const void* request,
@@ -238,6 +241,10 @@ void SimulatedService::settle(const std::vector<raft::ServerId>& servers) {
   }
   if (service_.migrations_in != nullptr && !servers.empty()) {
     const std::uint64_t version = cluster_->state(servers.front()).release().behaviour;
+    // From now on, a migration in small parts gets as many calls as one in the usual parts.
+    if (const Method* const migration = service_.find(name_of_migration(version)))
+      service_.pause_between_parts =
+          std::min(kPauseBetweenParts, migration->calls_per_part * kPauseBetweenParts / 1000);
     const auto has_finished = [version](const raft::StateMachine& machine) {
       const std::uint64_t next =
           static_cast<const StructMachine&>(machine).migration_status().value().next;

@@ -72,7 +72,10 @@ std::string_view state_of_migration(const ServerStatus& status) {
   const raft::MigrationStatus& migration = status.migration.value();
   if (migration.next == 0) return "finished";
   if (migration.has_failed) return "failed";
-  return migration.next > status.release.behaviour ? "waits_for_upgrade" : "running";
+  const bool waits =
+      migration.calls == 0 &&
+      status.release.behaviour < std::max(migration.next, status.known_release.behaviour);
+  return waits ? "waits_for_upgrade" : "running";
 }
 
 std::string line_of_migration(const ServerStatus& status) {

@@ -132,6 +132,30 @@ TEST(WebSockets, WakeOnlyTheNextOfManySenders) {
   });
 }
 
+// For AddressSanitizer.
+TEST(WebSockets, MayGoBeforeTheirSendersInACrash) {
+  WebSocket* newer = nullptr;
+  int senders = 0;
+  WebSocketWorld world({}, [&](WebSocket& socket) -> Task<> {
+    const bool is_older = std::exchange(newer, &socket) == nullptr;
+    co_await sleep_for(is_older ? 1s : 1h);
+    const std::string message(10'000'000, 'x');
+    ++senders;
+    for (;;) co_await newer->send(message);
+  });
+  const auto stall = [&]() -> Task<> {
+    TcpStream stream = co_await TcpStream::connect(world.at_b);
+    const std::string request = handshake();
+    co_await stream.write(request);
+    co_await sleep_for(1h);
+  };
+  world.a.start([&]() -> Task<> { co_await when_all(stall(), stall()); });
+  world.world.run_for(5s);
+  EXPECT_EQ(senders, 1);
+  EXPECT_EQ(world.handlers, 2);
+  world.b.crash();
+}
+
 TEST(WebSockets, StayOpenWhileIdleAndNoticeACutNetwork) {
   WebSocketWorld world;
   world.talk([&](WebSocket& socket) -> Task<> {

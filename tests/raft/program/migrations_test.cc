@@ -139,13 +139,18 @@ TEST_F(Migration, RunsIfTheClusterBeganWithAPinnedOrMixedVersion) {
   EXPECT_EQ(settled().sum, 11 * kRecords);
 }
 
-TEST_F(Migration, CountsAsFinishedIfTheFirstBinaryHadNone) {
+TEST_F(Migration, ForAnOldVersionWaitsUntilNoServerCanLackIt) {
   begin_with(v2_without_);
-  take_snapshot(2);
-  cluster_.start_all(v2_);
-  const Seen seen = settled();
-  EXPECT_EQ(seen.sum, kRecords);
-  EXPECT_TRUE(seen.has_2);
+  cluster_.start(1, v3_);
+  cluster_.start(2, v3_);
+  for (int restarts = 0; cluster_.leader() == 3 && restarts < 5; ++restarts)
+    cluster_.start(3, v2_without_);
+  ASSERT_NE(cluster_.leader(), 3U);
+  cluster_.world.run_for(5s);
+  EXPECT_TRUE(cluster_.host(3).running());
+  EXPECT_PRED_FORMAT2(IsSubstring, "migration=2 state=waits_for_upgrade", status_of(1));
+  cluster_.start(3, v3_);
+  EXPECT_EQ(settled().sum, 11 * kRecords);
 }
 
 TEST_F(Migration, ForAnOldVersionGivesTheSameStateAfterAReplayAndAfterASnapshot) {
@@ -243,6 +248,12 @@ TEST_F(Migration, KeepsItsProgressInADatabase) {
 
 // ---- In the tools ----
 
+std::string baseline_of(const Program& service, std::string_view script) {
+  service_detail::SimulatedService load(service.definition());
+  EXPECT_EQ(play_here(1, script, load), "");
+  return make_baseline(service.definition(), {load.log()});
+}
+
 TEST_F(Migration, RunsInTheSimulator) {
   Service<Current> watched = current(2, {2});
   int commands_meanwhile = 0;
@@ -255,6 +266,19 @@ TEST_F(Migration, RunsInTheSimulator) {
   EXPECT_EQ(in_database<CurrentDatabase>(2).simulate({.seeds = 2, .time = 10s}), "");
 }
 
+TEST_F(Migration, InTinyPartsHasTimeEnoughInTheSimulator) {
+  Service<Current> service = current(2, {});
+  service.migration(
+      2,
+      [](Current&, const std::optional<int>& after, Step&) {
+        return after == 1100 ? std::nullopt : std::optional(after.value_or(0) + 1);
+      },
+      /*calls_per_part=*/1);
+  EXPECT_EQ(service.simulate({.seeds = 1, .time = 10s}), "");
+  EXPECT_EQ(
+      check_baseline(service.definition(), baseline_of(v1_, "cluster 3\nclients 2\nrun 1s\n")), "");
+}
+
 TEST_F(Migration, HasItsMistakesNamedByTheSimulator) {
   flaw = Flaw::random;
   EXPECT_TRUE(finds(v2_, "not deterministic: .*coracle.migration.2"));
@@ -265,12 +289,6 @@ TEST_F(Migration, HasItsMistakesNamedByTheSimulator) {
   flaw = Flaw::forgets_member;
   EXPECT_TRUE(finds(in_database<CurrentDatabase>(2), "snapshots lack the member `migrations`"));
   EXPECT_TRUE(finds(current(1, {2}), "migration\\(2\\), so the service needs version\\(2\\)"));
-}
-
-std::string baseline_of(const Program& service, std::string_view script) {
-  service_detail::SimulatedService load(service.definition());
-  EXPECT_EQ(play_here(1, script, load), "");
-  return make_baseline(service.definition(), {load.log()});
 }
 
 TEST_F(Migration, IsTriedOnTheDataOfABaseline) {

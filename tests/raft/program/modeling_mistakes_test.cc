@@ -23,6 +23,12 @@ struct Opaque {
   std::vector<Incomparable> values;
   bool operator==(const Opaque&) const = default;
 };
+template <class T, std::size_t size>
+struct Fixed {
+  std::array<T, size> values;
+  bool operator==(const Fixed& other) const { return values == other.values; }
+};
+static_assert(!service_detail::SafelyComparable<Fixed<Incomparable, 2>>);
 struct Ratio {
   double value = 0;
   bool operator==(const Ratio&) const = default;

@@ -14,13 +14,15 @@ namespace {
 using namespace std::chrono_literals;
 
 // clang-format off
-struct OldItem { int count = 0; };                    CORACLE_FIELDS(OldItem, count)
+struct OldItem { int count = 0; static constexpr std::string_view kTag = "item"; };
+CORACLE_FIELDS(OldItem, count)
 struct OldOrder { std::vector<OldItem> items; std::string host; };
 CORACLE_FIELDS(OldOrder, items, host)
 struct OldTotal {};                                   CORACLE_FIELDS(OldTotal)
 
 std::string own_host;
-struct Item { int count = 0; int size = 42; };        CORACLE_FIELDS(Item, count, size)
+struct Item { int count = 0; int size = 42; static constexpr std::string_view kTag = "item"; };
+CORACLE_FIELDS(Item, count, size)
 struct Order { std::vector<Item> items; std::string host = own_host; std::string coupon{}; };
 CORACLE_FIELDS(Order, items, host, coupon)
 struct Total { bool with_tax = true; };               CORACLE_FIELDS(Total, with_tax)
@@ -84,19 +86,22 @@ TEST_F(NewerClient, IsRefusedIfItUsesANewField) {
   EXPECT_EQ(cluster_.call(new_, Total()), 0);
 }
 
-TEST_F(NewerClient, SendsAllFieldsToAServerThatKnowsThem) {
-  cluster_.start_all(new_);
-  std::string host;
-  EXPECT_EQ(cluster_.run([&]() -> Task<> {
-    ServiceClient client(new_, cluster_.servers);
-    own_host = "client";
-    const Order order;
-    auto calling = client.call(order);
-    own_host = "";  // as the server has it
-    host = co_await std::move(calling);
-  }),
-            "");
-  EXPECT_EQ(host, "client");
+TEST_F(NewerClient, SendsAllFieldsThatAServerKnows) {
+  for (const Service<Shop>* binary : {&old_, &new_}) {
+    cluster_.start_all(*binary);
+    std::string host;
+    EXPECT_EQ(cluster_.run([&]() -> Task<> {
+      ServiceClient client(new_, cluster_.servers);
+      own_host = "client";
+      const Order order{.items = {{1}}};
+      auto calling = client.call(order);
+      if (binary == &new_) own_host = "";  // as the server has it
+      host = co_await std::move(calling);
+      own_host = "";
+    }),
+              "");
+    EXPECT_EQ(host, "client");
+  }
 }
 
 struct Required {
@@ -110,58 +115,79 @@ struct Plain {
   std::optional<int> second{};
   static auto fields(auto& self) { return std::tie(self.first, self.second); }
 };
-struct Nested {
-  Item preset{.size = 7};
-  std::map<int, std::variant<int, std::string>> choices{};
-  std::optional<Required> required{};
-  std::set<int> numbers{};
-  std::vector<Plain> plain{};
-  int last = 0;
+struct Preset {
+  Item item{.size = 7};
 };
-CORACLE_FIELDS(Nested, preset, choices, required, numbers, plain, last)
+CORACLE_FIELDS(Preset, item)
 
-template <class Request>
+// Returns    what is sent after a server that knows the request as `Known` has refused it.
+template <class Known, class Request>
 std::string sent_for(const Request& request) {
   const service_detail::Value value(request);
-  return net::json_detail::to_text(without_trailing_defaults(value.packed(), value.type),
+  const SharedBytes whole = value.packed();
+  net::Unpacker in = net::json_detail::wary_unpacker(whole, net::UnknownFields::refuse);
+  Known known{};
+  EXPECT_FALSE(net::unpack_value(in, known));
+  return net::json_detail::to_text(without_unknown_defaults(whole, value.type, in.error()),
                                    net::json_detail::shape_of<net::Packed>());
 }
 
-TEST(TrailingDefaults, AreThoseThatTheDecoderFillsIn) {
-  EXPECT_EQ(sent_for(Item{}), "[]");
-  EXPECT_EQ(sent_for(Item{.size = 0}), "[0,0]");
-  EXPECT_EQ(sent_for(Required{}), "[0]");
-  EXPECT_EQ(sent_for(Nested{.preset = {1, 7}}), "[[1]]");
-  EXPECT_EQ(sent_for(Nested{.preset = {1, 42}}), "[[1,42]]");
-  EXPECT_EQ(sent_for(Nested{
-                .choices = {{1, "a"}}, .required = Required(), .numbers = {0}, .plain = {{}, {5}}}),
-            R"([[],{"1":["string","a"]},[0],[0],[[0],[5]]])");
+// clang-format off
+struct OldPreset { OldItem item; };     CORACLE_FIELDS(OldPreset, item)
+struct Renamed { OldItem thing; };      CORACLE_FIELDS(Renamed, thing)
+// clang-format on
+
+TEST(UnknownFields, AreOmittedIfTheDecoderFillsThemIn) {
+  EXPECT_EQ(sent_for<OldItem>(Item{}), "[0]");
+  EXPECT_EQ(sent_for<OldTotal>(Item{}), "[]");
+  EXPECT_EQ(sent_for<OldItem>(Item{.size = 0}), "[0,0]");
+  EXPECT_EQ(sent_for<OldItem>(Required{}), "[0]");
+  EXPECT_EQ(sent_for<OldTotal>(Required{}), "[0,0]");
+  EXPECT_EQ(sent_for<OldPreset>(Preset{.item = {1, 7}}), "[[1]]");
+  EXPECT_EQ(sent_for<OldPreset>(Preset{.item = {1, 42}}), "[[1,42]]");
+  EXPECT_EQ(sent_for<Renamed>(Preset{}), "[[0,7]]");
+  EXPECT_EQ(sent_for<std::vector<OldItem>>(std::vector<Plain>{{}, {5}}), "[[0],[5]]");
+  using OldDeep = std::pair<int, std::map<int, std::optional<std::variant<int, OldItem>>>>;
+  using Deep = std::pair<int, std::map<int, std::optional<std::variant<int, Item>>>>;
+  EXPECT_EQ(sent_for<OldDeep>(Deep{1, {{2, Item{3}}, {4, 5}, {6, std::nullopt}}}),
+            R"([1,{"2":["item",[3]],"4":["integer",5],"6":null}])");
 }
 
-// Counts how often a task of the client is resumed.
-TEST_F(NewerClient, DoesNoMoreForACommandIfItHasABacklog) {
-  constexpr int kCommands = 12'000;
-  cluster_.start_all(new_);
-  std::map<int, std::uint64_t> resumptions;
-  const Order order{.items = {{1}}};
-  const auto send = [&order](ServiceClient<Shop>& client, int times) -> Task<> {
-    for (; times > 0; --times) co_await client.call(order);
+// Returns    how often a task of the client is resumed for 12,000 calls, with so many at once.
+template <class Request>
+std::uint64_t resumptions_for(TypedWorld& cluster, const Service<Shop>& shop,
+                              const Request& request, int at_once) {
+  constexpr int kCalls = 12'000;
+  std::uint64_t resumptions = 0;
+  const auto send = [&request](ServiceClient<Shop>& client, int times) -> Task<> {
+    for (; times > 0; --times) co_await client.call(request);
   };
-  EXPECT_EQ(cluster_.run([&]() -> Task<> {
-    ServiceClient client(new_, cluster_.servers);
-    co_await client.call(order);
-    for (const int at_once : std::array{1000, kCommands}) {
-      const std::uint64_t before = Loop::current().resumptions();
-      std::vector<Task<>> tasks;
-      tasks.reserve(kCommands);
-      for (int each = 0; each < at_once; ++each) tasks.push_back(send(client, kCommands / at_once));
-      co_await when_all(std::move(tasks));
-      resumptions[at_once] = Loop::current().resumptions() - before;
-    }
+  EXPECT_EQ(cluster.run([&]() -> Task<> {
+    ServiceClient client(shop, cluster.servers);
+    co_await client.call(request);
+    const std::uint64_t before = Loop::current().resumptions();
+    std::vector<Task<>> tasks;
+    tasks.reserve(kCalls);
+    for (int each = 0; each < at_once; ++each) tasks.push_back(send(client, kCalls / at_once));
+    co_await when_all(std::move(tasks));
+    resumptions = Loop::current().resumptions() - before;
   }),
             "");
-  EXPECT_LT(resumptions[kCommands], 2 * resumptions[1000]);
-  EXPECT_EQ(cluster_.call(new_, Total()), 2 * kCommands + 1);
+  return resumptions;
+}
+
+TEST_F(NewerClient, DoesNoMoreForACommandIfItHasABacklog) {
+  cluster_.start_all(new_);
+  const Order order{.items = {{1}}};
+  EXPECT_LT(resumptions_for(cluster_, new_, order, 12'000),
+            2 * resumptions_for(cluster_, new_, order, 1000));
+  EXPECT_EQ(cluster_.call(new_, Total()), 2 * 12'001);
+}
+
+TEST_F(NewerClient, DoesNoMoreForAQueryIfItHasABacklog) {
+  cluster_.start_all(new_);
+  EXPECT_LT(resumptions_for(cluster_, new_, Total(), 12'000),
+            3 * resumptions_for(cluster_, new_, Total(), 1000));  // a late answer costs more
 }
 
 TEST_F(NewerClient, GivesUpWritesThatWaitForTheirTurn) {
