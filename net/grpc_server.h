@@ -83,7 +83,7 @@ class GrpcWriter {
   explicit GrpcWriter(GrpcContext& call) : call_(&call) {}
 
   // Encodes the reply at once, and waits while the client does not read. If the server lacks
-  // memory, a client that leaves a large reply unread for `silence_max` loses its call.
+  // memory, a client that leaves a large reply unread for 15 s loses its call.
   //   Throws     GrpcError if the server has no memory for a large reply. Let it pass.
   //   Canceled   throws; the message is sent whole, or not at all.
   [[nodiscard]] Task<> send(const Reply& reply) const { return call_->send(reply); }

@@ -109,8 +109,9 @@ class HttpRequest {
   [[nodiscard]] HttpHeaders trailers() const;
 
   // Waits until `held_bytes_max` has room for a response of about this size, and keeps that room
-  // until the response, or the next gRPC reply, exists. So many clients of a large response take
-  // turns instead of being refused. Others wait meanwhile: make the response next.
+  // for what the handler sends next: the response, or the next part, event, gRPC reply or
+  // WebSocket::send(). So many clients of a large response take turns instead of being refused.
+  // Others wait meanwhile: make the response next.
   //   Canceled   throws.
   [[nodiscard]] Task<> reserve_response(std::size_t bytes);
 
@@ -159,6 +160,7 @@ class HttpResponseStream {
   void add_trailer(std::string_view name, std::string_view value);
 
   // Sends a part of the body. Waits while the client does not read, so that memory stays bounded.
+  // In HTTP/1.1 a part is one chunk, unless the body is compressed or has a Content-Length.
   //   Returns    once the stream has accepted all of it.
   //   Throws     Error when the client has gone, or reads nothing for `silence_max`, or asked only
   //              for the headers (HEAD). Let it pass: that ends the handler.

@@ -227,6 +227,7 @@ class HttpServer : public ConnectionServer {
     std::function<Task<HttpResponse>(HttpRequest&)> respond;
     std::function<Task<>(HttpRequest&, HttpResponseStream&)> stream;
     std::string route{};  // its name in statistics: `GET /hello/{name}`
+    bool is_grpc = false;
   };
 
   // Makes a coroutine of a filter that is a plain function.

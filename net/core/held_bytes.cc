@@ -113,12 +113,18 @@ void HeldBytes::Share::exempt() {
   update(bytes_, common_);
 }
 
+std::optional<std::uint32_t> HeldBytes::Share::awaited_traffic() {
+  if (output_ != nullptr) return output_->bytes_read();
+  if (received_ != nullptr) return is_receiving_ ? std::optional(*received_) : std::nullopt;
+  if (is_receiving_ || stream_.unsent_bytes() > 0) return stream_.traffic();
+  return std::nullopt;
+}
+
 void HeldBytes::Share::note_progress() {
-  const std::uint32_t traffic = received_ != nullptr ? *received_ : stream_.traffic();
-  const bool is_awaited = is_receiving_ || (received_ == nullptr && stream_.unsent_bytes() > 0);
-  if (is_awaited && progressed_at_ != kNever && traffic - traffic_ < kProgressBytes) return;
-  traffic_ = traffic;
-  progressed_at_ = now();
+  const std::optional<std::uint32_t> traffic = awaited_traffic();
+  if (traffic && progressed_at_ != kNever && *traffic - traffic_ < kProgressBytes) return;
+  traffic_ = traffic.value_or(0);
+  progressed_at_ = traffic ? now() : kNever;
 }
 
 void HeldBytes::Share::break_connection() {
@@ -128,7 +134,11 @@ void HeldBytes::Share::break_connection() {
     log_warn("{} peer={} reason=\"{}: {} bytes are waiting\" count={}", all_.event_,
              stream_.peer_name(), all_.fault_, bytes_ + common_, count);
   }
-  if (received_ == nullptr) stream_.stop_sending(ENOBUFS);
+  if (output_ != nullptr) {
+    output_->stop_sending();
+  } else if (received_ == nullptr) {
+    stream_.stop_sending(ENOBUFS);
+  }
   if (give_up_) give_up_();
 }
 
@@ -239,7 +249,7 @@ void HeldBytes::expired() {
     if (holder->is_broken_) continue;
     holder->note_progress();
     const Duration allowed = holder->is_receiving_ ? kProgressTime : kProgressTimeOfReaders;
-    if (is_lacking && now() - holder->progressed_at_ >= allowed) holder->break_connection();
+    if (is_lacking && holder->progressed_at_ <= now() - allowed) holder->break_connection();
   }
   watch();
 }

@@ -16,6 +16,7 @@
 #include <functional>
 #include <list>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -27,6 +28,21 @@
 #include <coracle/runtime/time.h>
 
 namespace coracle::net {
+
+namespace held_detail {
+
+// The sending side of one of many streams on a connection.
+class Output {
+ public:
+  // Returns    a count that grows as the client reads; nothing if no bytes wait for it.
+  [[nodiscard]] virtual std::optional<std::uint32_t> bytes_read() = 0;
+  virtual void stop_sending() = 0;
+
+ protected:
+  ~Output() = default;
+};
+
+}  // namespace held_detail
 
 class HeldBytes final : private TimerNode {
   struct Wish;
@@ -138,6 +154,8 @@ class HeldBytes::Share {
   [[nodiscard]] bool holds_much() const { return counted_ + common_ > 0; }
   // For one of many streams: only `received` counts as its progress, and only `give_up` ends it.
   void share_connection(const std::uint32_t& received) { received_ = &received; }
+  // The same for what it sends.
+  void share_connection(held_detail::Output& output) { output_ = &output; }
   // From now on this connection neither counts, nor waits, nor is refused or broken.
   void exempt();
   // Returns    whether more than half of bytes_max() is in use.
@@ -163,6 +181,8 @@ class HeldBytes::Share {
   // Changes what it holds, and lets others have what has become free.
   void update(std::size_t bytes, std::size_t common);
   void count(std::size_t bytes, std::size_t common);
+  // Returns    a count of what the client has sent or read; nothing if the server awaits neither.
+  [[nodiscard]] std::optional<std::uint32_t> awaited_traffic();
   void note_progress();
   void break_connection();
 
@@ -174,7 +194,8 @@ class HeldBytes::Share {
   std::size_t common_ = 0;
   std::size_t largest_ = 0;  // that it has added at once, and may still hold
   const std::uint32_t* received_ = nullptr;
-  TimePoint progressed_at_ = kNever;  // not looked at yet
+  held_detail::Output* output_ = nullptr;
+  TimePoint progressed_at_ = kNever;  // not awaited at the last look
   std::uint32_t traffic_ = 0;         // of the stream, at that time
   bool is_receiving_ = false;
   bool is_broken_ = false;
@@ -217,6 +238,19 @@ class HeldBytes::Part {
   std::size_t bytes_ = 0;
   const void* common_ = nullptr;
 };
+
+namespace held_detail {
+
+// Ends a reservation.
+//   Returns    room for `bytes` in its place; none if it was too small to have waited for any.
+[[nodiscard]] inline HeldBytes::Part use_up(HeldBytes::Part& reservation, HeldBytes::Share& share,
+                                            std::size_t bytes) {
+  const HeldBytes::Part reserved = std::move(reservation);
+  if (reserved.bytes() <= HeldBytes::kFreeBytes) return {};
+  return {share, bytes};
+}
+
+}  // namespace held_detail
 
 // A connection's shares of the three budgets.
 struct HeldShares {

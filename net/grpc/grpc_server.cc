@@ -79,10 +79,11 @@ class GrpcServerCall final : public GrpcContext {
     if (is_full()) co_await exchange_.await_output(/*until_end=*/false);
     const std::size_t bytes =
         co_await run_aside(WorkerPool::messages, [&] { return message.ByteSizeLong(); });
-    exchange_.take_room_of_response().release();
-    if (memory_.handling.refuses(bytes, &message)) throw_no_memory("reply");
+    HeldBytes::Part room = exchange_.use_reserved_room(bytes);
+    const bool has_room = room.bytes() > 0;
+    if (!has_room && memory_.handling.refuses(bytes, &message)) throw_no_memory("reply");
     const HeldBytes::Part original(memory_.handling, bytes, &message);
-    HeldBytes::Part room = co_await memory_.sending.reserve(bytes);
+    if (!has_room) room = co_await memory_.sending.reserve(bytes);
     std::string frame =
         co_await run_aside(WorkerPool::messages, [&] { return grpc_frame(message, bytes); });
     co_await send_frame(std::move(frame), std::move(room));
@@ -307,10 +308,11 @@ void GrpcServer::set_serving(std::string_view service, bool is_serving) {
 }
 
 void GrpcServer::add_method(const std::string& path, Handler handler, std::size_t bytes_max) {
-  http_.post(path, [this, method = Method{std::move(handler), bytes_max}](
-                       HttpRequest& request, HttpResponseStream& response) mutable {
+  auto stream = [this, method = Method{std::move(handler), bytes_max}](
+                    HttpRequest& request, HttpResponseStream& response) mutable {
     return answer(method, request, response);
-  });
+  };
+  http_.add("POST", path, {.respond = {}, .stream = std::move(stream), .is_grpc = true});
 }
 
 Task<> GrpcServer::answer(Method& method, HttpRequest& request, HttpResponseStream& response) {

@@ -46,7 +46,8 @@ class HttpConnection final : public HttpExchange {
   // http_connection_sending.cc:
   Task<> send_whole(HttpResponse& response, std::optional<std::uint64_t> length) override;
   void begin_body(const HttpResponse& head, std::optional<std::uint64_t> length) override;
-  Task<> write_piece(std::string_view piece) override;
+  Task<> write_piece(std::string_view piece, std::size_t rest) override;
+  void abandon_part() override;
   Task<std::size_t> write_piece_of(HttpResponse& head, File& file, std::uint64_t offset,
                                    std::uint64_t bytes) override;
   Task<> write_comment() override;
@@ -54,7 +55,7 @@ class HttpConnection final : public HttpExchange {
   Task<> end_body(std::string_view rest) override;
   void append_head(const HttpResponse& response, std::optional<std::uint64_t> length);
   void append_connection(int status);
-  void append_part(std::string_view part);
+  void append_piece(std::string_view piece, std::size_t rest);
   [[nodiscard]] Task<> write(std::string_view text);
   [[noreturn]] void fail_writing(const SlowReader& reader);
   [[nodiscard]] Task<> deliver_rest();
@@ -67,6 +68,7 @@ class HttpConnection final : public HttpExchange {
   std::size_t sent_ahead_ = 0;  // bytes of the next status line
   std::uint64_t writes_ = 0;
   bool has_unsent_head_ = false;
+  bool is_inside_chunk_ = false;
   bool offers_upgrade_ = false;
   bool may_be_http2_ = options_.http2 != nullptr && !stream_.protocol().starts_with("http/1");
   const bool must_be_http2_ = may_be_http2_ && stream_.protocol() == "h2";  // RFC 9113, section 3.4

@@ -152,14 +152,24 @@ void HttpConnection::fail_writing(const SlowReader& reader) {
   throw TimedOut("write", peer_name());
 }
 
-void HttpConnection::append_part(std::string_view part) {
+void HttpConnection::append_piece(std::string_view piece, std::size_t rest) {
   if (!std::exchange(has_unsent_head_, false)) out_.clear();
-  if (progress_ == Sending::chunks && !part.empty()) {
-    append_number(out_, part.size(), 16);
-    out_.append("\r\n").append(part).append("\r\n");
+  if (progress_ == Sending::chunks && !piece.empty()) {
+    if (!std::exchange(is_inside_chunk_, rest > 0)) {
+      append_number(out_, piece.size() + rest, 16);
+      out_.append("\r\n");
+    }
+    out_.append(piece).append(rest > 0 ? "" : "\r\n");
   } else if (progress_ != Sending::head_only) {
-    out_.append(part);
+    out_.append(piece);
   }
+}
+
+// The client would take any further byte, also a comment or a probe, for the rest of the chunk.
+void HttpConnection::abandon_part() {
+  if (progress_ != Sending::chunks) return;
+  expect(Next::reset);
+  stream_.stop_sending(EPIPE);
 }
 
 // Decides how the client will recognize the end of the body. The head waits for the first part.
@@ -173,8 +183,8 @@ void HttpConnection::begin_body(const HttpResponse& head, std::optional<std::uin
   has_unsent_head_ = true;
 }
 
-Task<> HttpConnection::write_piece(std::string_view piece) {
-  append_part(piece);
+Task<> HttpConnection::write_piece(std::string_view piece, std::size_t rest) {
+  append_piece(piece, rest);
   return write(out_);
 }
 
@@ -194,7 +204,7 @@ Task<std::size_t> HttpConnection::write_piece_of(HttpResponse& head, File& file,
 }
 
 Task<> HttpConnection::end_body(std::string_view rest) {
-  append_part(rest);
+  append_piece(rest, 0);
   if (progress_ == Sending::chunks) {
     out_.append("0\r\n");
     for (const auto& [name, value] : trailers_.view()) {

@@ -51,7 +51,7 @@ std::unique_ptr<WebSocketCore> HttpConnection::switch_protocols(HttpResponse& he
   stream_.report_end_to(nullptr);
   client_finished_.set();  // ends its task
   return std::make_unique<WebSocketCore>(stream_, reader_.take_rest(), std::move(terms), options,
-                                         &memory_);
+                                         &memory_, &response_room_);
 }
 
 }  // namespace coracle::net

@@ -39,13 +39,18 @@ Task<> HttpExchange::upgrade(HttpResponse& /*head*/, WebSocketHandler /*handler*
   throw HttpError(400, "this is a WebSocket, which needs HTTP/1.1");
 }
 
-// Answers a request that cannot be understood. Where the next one begins is unknown then.
-Task<> HttpExchange::refuse(int status, std::string_view reason, HttpHeaders known) {
+void HttpExchange::report_malformed(HttpServer& server, const std::string& peer, int status,
+                                    std::string_view reason) {
   count_refusal("bad_message");
-  if (const std::uint64_t count = server_.refused_.count()) {
-    log_info("http_refused peer={} status={} reason=\"{}\" count={}", peer_name(), status, reason,
+  if (const std::uint64_t count = server.refused_.count()) {
+    log_info("http_refused peer={} status={} reason={} count={}", peer, status, quote(reason, 300),
              count);
   }
+}
+
+// Answers a request that cannot be understood. Where the next one begins is unknown then.
+Task<> HttpExchange::refuse(int status, std::string_view reason, HttpHeaders known) {
+  report_malformed(server_, peer_name(), status, reason);
   expect(Next::drop);
   head_ = HttpHead();
   head_.headers = known;
@@ -65,7 +70,7 @@ void HttpExchange::begin_request() {
   must_continue_ = head_.expects_continue;
   patience_ = options_.silence_max;
   progress_ = Sending::nothing;
-  is_event_stream_ = handler_sees_stop_ = is_overloaded_ = has_expired_ = false;
+  is_event_stream_ = handler_sees_stop_ = is_overloaded_ = has_expired_ = has_grpc_route_ = false;
   streams_.reset();
   expiry_ = kNever;
   if (trailers_.view().begin() != trailers_.view().end()) trailers_ = HttpHeaderList();
@@ -82,6 +87,7 @@ Task<> HttpExchange::answer() {
     const HttpRoutes::Action* action = server_.routes_->find(request_, allowed);
     if (action != nullptr) {
       registered_route_ = action->route;
+      has_grpc_route_ = action->is_grpc;
       RequestsByName& routes = BackEnd::current().statistics().http_routes;
       counted = CountedRequest(routes.of(action->route), request_.arrived_);
     }

@@ -24,6 +24,10 @@ class HttpExchange {
     return server.options_;
   }
 
+  // Counts and logs a request that cannot be understood. `status`: 0 if it gets no response.
+  static void report_malformed(HttpServer& server, const std::string& peer, int status,
+                               std::string_view reason);
+
   [[nodiscard]] const std::string& peer_name() const { return stream_.peer_name(); }
   [[nodiscard]] const Stream& stream() const { return stream_; }
 
@@ -31,6 +35,9 @@ class HttpExchange {
   // answers;
   //            empty if there is none.
   [[nodiscard]] std::string_view registered_route() const { return registered_route_; }
+
+  // Returns    whether its route is a method of a GrpcServer.
+  [[nodiscard]] bool has_grpc_route() const { return has_grpc_route_; }
 
   // For HttpRequest:
   [[nodiscard]] virtual std::string_view version() const = 0;
@@ -65,6 +72,9 @@ class HttpExchange {
   [[nodiscard]] bool count_response(std::size_t bytes);
   void set_room_of_response(HeldBytes::Part room) { response_room_ = std::move(room); }
   [[nodiscard]] HeldBytes::Part take_room_of_response() { return std::move(response_room_); }
+  [[nodiscard]] HeldBytes::Part use_reserved_room(std::size_t bytes) {
+    return held_detail::use_up(response_room_, memory_.sending, bytes);
+  }
   [[nodiscard]] HttpResponse describe_dropped_response() const;
 
   // See HttpServerOptions::lasting_connections_max. The second throws HttpError(503) if not.
@@ -141,7 +151,10 @@ class HttpExchange {
   [[nodiscard]] virtual Task<> send_whole(HttpResponse& response,
                                           std::optional<std::uint64_t> length) = 0;
   virtual void begin_body(const HttpResponse& head, std::optional<std::uint64_t> length) = 0;
-  [[nodiscard]] virtual Task<> write_piece(std::string_view piece) = 0;
+  // `rest`: how many more bytes of the same part follow.
+  [[nodiscard]] virtual Task<> write_piece(std::string_view piece, std::size_t rest) = 0;
+  // These bytes will not come.
+  virtual void abandon_part() {}
   [[nodiscard]] virtual Task<std::size_t> write_piece_of(HttpResponse& head, File& file,
                                                          std::uint64_t offset, std::uint64_t bytes);
   [[nodiscard]] virtual Task<> write_comment() = 0;
@@ -206,6 +219,7 @@ class HttpExchange {
   TimePoint expiry_ = kNever;
   std::optional<bool> streams_;
   bool has_expired_ = false;
+  bool has_grpc_route_ = false;
 };
 
 }  // namespace coracle::net

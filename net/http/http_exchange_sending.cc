@@ -137,6 +137,8 @@ Task<> HttpExchange::write_part(HttpResponse& head, std::string_view part) {
   if (progress_ == Sending::upgraded) throw Error(EPIPE, "write", "a body after a WebSocket");
   if (progress_ == Sending::nothing) begin_stream(head, part.size());
   check_fits(part.size());
+  const HeldBytes::Part room = part.empty() ? HeldBytes::Part() : use_reserved_room(part.size());
+  const bool has_pieces = deflater_ == nullptr && part.size() > kPartBytes;
   do {
     std::string_view piece = part.substr(0, kPartBytes);
     part.remove_prefix(piece.size());
@@ -146,7 +148,12 @@ Task<> HttpExchange::write_part(HttpResponse& head, std::string_view part) {
       deflater_->append(compressed, piece);
       piece = compressed;
     }
-    co_await write_piece(piece);
+    try {
+      co_await write_piece(piece, has_pieces ? part.size() : 0);
+    } catch (const Canceled&) {
+      if (has_pieces) abandon_part();
+      throw;
+    }
     if (progress_ == Sending::head_only) throw Error(EPIPE, "write", "the client wants no body");
     if (deflater_ != nullptr && !part.empty()) co_await yield();
   } while (!part.empty());
@@ -155,6 +162,7 @@ Task<> HttpExchange::write_part(HttpResponse& head, std::string_view part) {
 // A small file goes out together with the head.
 Task<> HttpExchange::write_file(HttpResponse& head, File& file, std::uint64_t offset,
                                 std::uint64_t bytes) {
+  response_room_.release();  // a file needs no memory
   if (bytes > kPartBytes) co_await write_part(head, {});
   for (std::size_t sent = 0; bytes > 0; offset += sent, bytes -= sent) {
     sent = co_await write_piece_of(head, file, offset, bytes);
@@ -191,6 +199,7 @@ Task<> HttpExchange::write_event(HttpResponse& head, std::string fields, std::st
       group_->spawn("comment on events", &HttpExchange::send_comments, this);
     }
   }
+  const HeldBytes::Part room = use_reserved_room(data.size());
   is_inside_event_ = true;
   const ScopeGuard at_end([this] { is_inside_event_ = false; });
   std::string& text = fields.append("data: ");

@@ -95,8 +95,7 @@ Task<> Http2Exchange::await_input() {
     const std::uint64_t by_all = session.received_bytes();
     const bool in_time = co_await changed.wait_until(deadline_after(now(), options_.silence_max));
     if (in_time) continue;
-    if (session.received_bytes() - by_all < least_per_period() ||
-        (memory_.receiving.holds_much() && memory_.receiving.is_room_lacking())) {
+    if (session.received_bytes() - by_all < least_per_period()) {
       report_refusal("silence_max", peer_name());
       throw HttpError(408, "the body of the request did not arrive in time");
     }
@@ -138,7 +137,7 @@ void Http2Exchange::begin_body(const HttpResponse& head, std::optional<std::uint
   send_status(head, length, progress_ != Sending::head_only);
 }
 
-Task<> Http2Exchange::write_piece(std::string_view piece) {
+Task<> Http2Exchange::write_piece(std::string_view piece, std::size_t /*rest*/) {
   if (progress_ == Sending::head_only) co_return;
   is_writing_ = true;
   const ScopeGuard at_end([this] { is_writing_ = false; });
@@ -183,11 +182,29 @@ Task<> Http2Exchange::await_output(bool until_end) {
     const bool may_pause =
         !call_type_.empty() ||
         std::cmp_less((now() - moved_at) / kTimePerByte, std::min(sent_ever(), kReadAheadBytesMax));
-    if (may_pause && !(memory_.sending.holds_much() && memory_.sending.is_room_lacking())) continue;
-    report_refusal(may_pause ? "held_bytes_max" : "silence_max", peer_name());
-    reset(Http2Code::enhance_your_calm);
-    session.flush();
+    if (may_pause) continue;
+    report_refusal("silence_max", peer_name());
+    stop_sending();
   }
+}
+
+// The traffic of the connection counts as its own as long as it waits only for other streams: its
+// window is open, or the client has not yet got the bytes that have closed it.
+std::optional<std::uint32_t> Http2Exchange::bytes_read() {
+  if (unsent_bytes() == 0 || is_closed()) return std::nullopt;
+  const std::uint32_t traffic = stream_.traffic();  // may fall a little during a write
+  const auto change = static_cast<std::int32_t>(traffic - std::exchange(traffic_, traffic));
+  const auto moved = static_cast<std::uint32_t>(std::max(change, 0));
+  const auto arrived = static_cast<std::uint32_t>(std::min<std::size_t>(moved, ahead_));
+  of_others_ += has_window() ? moved : arrived;
+  const auto sent = static_cast<std::uint32_t>(sent_ever());
+  ahead_ = std::exchange(sent_, sent) == sent ? ahead_ - arrived : stream_.unacknowledged_bytes();
+  return sent + of_others_;
+}
+
+void Http2Exchange::stop_sending() {
+  reset(Http2Code::enhance_your_calm);
+  session.flush();
 }
 
 }  // namespace coracle::net

@@ -6,13 +6,15 @@
 
 namespace coracle::net {
 
-class Http2Exchange final : public Http2Stream, public HttpExchange {
+class Http2Exchange final : public Http2Stream, public HttpExchange, private held_detail::Output {
  public:
   Http2Exchange(Http2Session& of, std::int32_t id, HttpServer& server, Stream& stream,
                 Event& stopping)
       : Http2Stream(of, id), HttpExchange(server, stream, stopping) {
-    for (HeldBytes::Share* share : {&memory_.receiving, &memory_.sending, &memory_.handling})
-      share->share_connection(received().body_bytes);
+    Output& output = *this;
+    memory_.receiving.share_connection(received().body_bytes);
+    memory_.sending.share_connection(output);
+    memory_.handling.share_connection(output);
   }
 
   // It is too large for the fast path of malloc.
@@ -51,20 +53,27 @@ class Http2Exchange final : public Http2Stream, public HttpExchange {
   [[nodiscard]] std::size_t least_per_period() const {
     return static_cast<std::size_t>(Duration(options_.silence_max) / kTimePerByte) + 1;
   }
+  [[nodiscard]] std::optional<std::uint32_t> bytes_read() override;
+  void stop_sending() override;
   void on_close() override;
   void on_sent() override { unsent_room_.release(); }
   void send_status(const HttpResponse& head, std::optional<std::uint64_t> length, bool has_body);
 
   Task<> send_whole(HttpResponse& response, std::optional<std::uint64_t> length) override;
   void begin_body(const HttpResponse& head, std::optional<std::uint64_t> length) override;
-  Task<> write_piece(std::string_view piece) override;
+  Task<> write_piece(std::string_view piece, std::size_t rest) override;
   Task<> write_comment() override {
-    return write_piece(progress_ == Sending::chunks ? ":\n\n" : "");
+    return write_piece(progress_ == Sending::chunks ? ":\n\n" : "", 0);
   }
   Task<> end_body(std::string_view rest) override;
 
   std::string_view call_type_;  // the Content-Type of a call
   HeldBytes::Part unsent_room_;
+  // At the last call of bytes_read():
+  std::uint32_t traffic_ = 0;  // of the connection
+  std::uint32_t sent_ = 0;
+  std::size_t ahead_ = 0;        // on their way, up to the last byte of this stream
+  std::uint32_t of_others_ = 0;  // that were read while it waited behind them
 };
 
 }  // namespace coracle::net

@@ -23,6 +23,9 @@ class Http2ServerSession final : public Http2Session {
   std::uint32_t traffic() override { return stream_.traffic(); }
   std::size_t unacknowledged_bytes() override { return stream_.unacknowledged_bytes(); }
   void on_request(std::int32_t id) override;
+  void on_violation(std::string_view reason) override {
+    HttpExchange::report_malformed(server_, peer_name(), /*status=*/0, reason);
+  }
   void retire();
   void note_fullness();
   void retire_if_blocked();

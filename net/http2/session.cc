@@ -129,12 +129,53 @@ struct Http2Session::Callbacks {
     return 0;
   }
 
+  // Only this text names the header. It also has the value, which may be a secret.
+  static int error(Raw /*raw*/, int code, const char* text, std::size_t size, void* own) {
+    constexpr std::string_view kBefore = "name: [";
+    const std::string_view all(text, size);
+    const std::size_t begin = all.find(kBefore);
+    if (code != NGHTTP2_ERR_HTTP_HEADER || begin == std::string_view::npos) return 0;
+    const std::string_view rest = all.substr(begin + kBefore.size());
+    session(own).bad_header_ = rest.substr(0, std::min<std::size_t>(rest.find(']'), 100));
+    return 0;
+  }
+
+  static int invalid_frame(Raw /*raw*/, Frame /*frame*/, int code, void* own) {
+    Http2Session& self = session(own);
+    const std::string name = std::exchange(self.bad_header_, {});
+    if (code != NGHTTP2_ERR_HTTP_HEADER && code != NGHTTP2_ERR_HTTP_MESSAGING) return 0;
+    ++self.explained_resets_;
+    self.on_violation(name.empty()
+                          ? "a header is missing, or the headers contradict each other"
+                          : "the header " + name + " is malformed, or not allowed in HTTP/2");
+    return 0;
+  }
+
+  // Of other violations, only nghttp2's reset tells. This class sends none with these codes.
+  static void report_reset(Http2Session& self, std::uint32_t code) {
+    if (code == NGHTTP2_PROTOCOL_ERROR && self.explained_resets_ > 0) {
+      --self.explained_resets_;
+    } else if (code == NGHTTP2_PROTOCOL_ERROR) {
+      self.on_violation("PROTOCOL_ERROR, such as a body that does not match its Content-Length");
+    } else if (code == NGHTTP2_FLOW_CONTROL_ERROR || code == NGHTTP2_STREAM_CLOSED) {
+      self.on_violation(nghttp2_http2_strerror(code));
+    }
+  }
+
   // A ping would overtake the announcement.
   static int sent(Raw raw, Frame frame, void* own) {
-    if (frame->hd.type == NGHTTP2_RST_STREAM) ++session(own).overhead_;
+    if (frame->hd.type == NGHTTP2_RST_STREAM) {
+      ++session(own).overhead_;
+      report_reset(session(own), frame->rst_stream.error_code);
+    }
     if (frame->hd.type == NGHTTP2_DATA && session(own).overhead_ > -1000) --session(own).overhead_;
     if (frame->hd.type == NGHTTP2_GOAWAY) {
       note_goaway(session(own), frame->goaway, "it does not keep to HTTP/2: ");
+      if (const nghttp2_goaway& said = frame->goaway; said.error_code != NGHTTP2_NO_ERROR) {
+        const std::string_view detail = view_of(said.opaque_data, said.opaque_data_len);
+        session(own).on_violation(detail.empty() ? nghttp2_http2_strerror(said.error_code)
+                                                 : detail);
+      }
       if (session(own).has_announced_end_) nghttp2_submit_ping(raw, 0, kLastPing.data());
     }
     if (Http2Stream* const from = ends_stream(frame) ? stream(own, frame->hd.stream_id) : nullptr) {
@@ -174,6 +215,9 @@ struct Http2Session::Callbacks {
     nghttp2_session_callbacks_set_on_begin_headers_callback(all, without_exceptions<begin_headers>);
     nghttp2_session_callbacks_set_on_header_callback(all, without_exceptions<header>);
     nghttp2_session_callbacks_set_on_invalid_header_callback2(all, invalid_header);
+    nghttp2_session_callbacks_set_error_callback2(all, without_exceptions<error>);
+    nghttp2_session_callbacks_set_on_invalid_frame_recv_callback(all,
+                                                                 without_exceptions<invalid_frame>);
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(all, without_exceptions<data>);
     nghttp2_session_callbacks_set_on_frame_recv_callback(all, without_exceptions<received>);
     nghttp2_session_callbacks_set_on_frame_send_callback(all, without_exceptions<sent>);
@@ -234,7 +278,10 @@ void Http2Session::receive(std::string_view bytes) {
   const auto result = nghttp2_session_mem_recv(
       raw_, reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size());
   has_given_up_ = result < 0;
-  if (has_given_up_) end(EPROTO, nghttp2_strerror(static_cast<int>(result)));
+  if (!has_given_up_) return;
+  const std::string_view reason = nghttp2_strerror(static_cast<int>(result));
+  on_violation(reason);
+  end(EPROTO, reason);
 }
 
 void Http2Session::produce(std::string& out) {
@@ -247,6 +294,7 @@ void Http2Session::produce(std::string& out) {
     if (size <= 0) break;
     out.append(view_of(bytes, static_cast<std::size_t>(size)));
   }
+  if (out.empty()) explained_resets_ = 0;
   if (out.empty() && !has_ended() && nghttp2_session_want_read(raw_) == 0 &&
       nghttp2_session_want_write(raw_) == 0)
     end(why_.empty() ? ECONNRESET : EPROTO);

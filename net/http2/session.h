@@ -102,6 +102,7 @@ class Http2Stream {
   std::ptrdiff_t provide(std::span<char> into, std::uint32_t& flags);
   void resume();
   void widen_if_fast();
+  void report_progress();
 
   std::int32_t id_;
   std::size_t place_;  // among the streams of its session
@@ -117,6 +118,7 @@ class Http2Stream {
   std::optional<HttpHeaders> end_;
   std::optional<Http2Code> reset_code_;
   TimePoint bulk_at_ = Loop::current().work_began();  // when another 32 KiB were consumed
+  TimePoint reported_at_ = bulk_at_;
   bool has_wide_window_ = false;
   bool is_deferred_ = false;
   bool has_sent_end_ = false;
@@ -187,6 +189,8 @@ class Http2Session : private TimerNode {
   [[nodiscard]] virtual std::size_t unacknowledged_bytes() = 0;
   virtual void on_request(std::int32_t /*id*/) {}
   virtual void on_end() {}
+  // nghttp2 has ended a stream or the connection, because the peer has broken a rule of HTTP/2.
+  virtual void on_violation(std::string_view /*reason*/) {}
   [[nodiscard]] Http2Stream* find(std::int32_t id);
   void watch();
   void expired() override;
@@ -213,6 +217,8 @@ class Http2Session : private TimerNode {
   bool pings_too_often_ = false;
   int error_ = 0;
   std::string why_;
+  std::string bad_header_;    // its name, until its frame is rejected
+  int explained_resets_ = 0;  // that are not sent yet
 };
 
 }  // namespace coracle::net

@@ -138,7 +138,18 @@ void Http2Stream::consume(std::size_t bytes) {
        consumed_since_bulk_ -= kUnsentBytesMax)
     widen_if_fast();
   nghttp2_session_consume_stream(session.raw_, id_, bytes);
+  if (Loop::current().work_began() - reported_at_ >= kQuietAfter) report_progress();
   if (session.queued_frames() > 0) session.flush();
+}
+
+// nghttp2 waits until half of the window is consumed. To its peer, a slow reader would look stalled
+// for that long.
+void Http2Stream::report_progress() {
+  reported_at_ = Loop::current().work_began();
+  const std::int32_t consumed =
+      nghttp2_session_get_stream_effective_recv_data_length(session.raw_, id_) -
+      static_cast<std::int32_t>(input().size());
+  if (consumed > 0) nghttp2_submit_window_update(session.raw_, 0, id_, consumed);
 }
 
 void Http2Stream::widen_if_fast() {

@@ -19,10 +19,12 @@ constexpr int kLooks = 4;
 }  // namespace
 
 WebSocketCore::WebSocketCore(Stream& stream, std::string early, WebSocketTerms terms,
-                             const WebSocketOptions& options, HeldShares* held)
+                             const WebSocketOptions& options, HeldShares* held,
+                             HeldBytes::Part* reserved)
     : stream_(stream),
       terms_(std::move(terms)),
       held_(held),
+      reservation_(reserved),
       options_(options),
       reader_({.is_masked = !terms_.is_client,
                .may_be_compressed = terms_.window_bits != 0,

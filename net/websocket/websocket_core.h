@@ -22,10 +22,12 @@ namespace coracle::net {
 
 class WebSocketCore final : private TimerNode {
  public:
-  // `early`: what has arrived after the handshake. `held`: for a server.
-  //   Borrows    `stream` and `held` for its lifetime.
+  // `early`: what has arrived after the handshake. `held` and `reserved`: for a server; the second
+  // is what HttpRequest::reserve_response() gets.
+  //   Borrows    `stream`, `held` and `reserved` for its lifetime.
   WebSocketCore(Stream& stream, std::string early, WebSocketTerms terms,
-                const WebSocketOptions& options, HeldShares* held = nullptr);
+                const WebSocketOptions& options, HeldShares* held = nullptr,
+                HeldBytes::Part* reserved = nullptr);
   ~WebSocketCore();
 
   // Runs the handler, and closes the WebSocket.
@@ -104,6 +106,7 @@ class WebSocketCore final : private TimerNode {
   const WebSocketTerms terms_;
 
   HeldShares* const held_;
+  HeldBytes::Part* const reservation_;
   const WebSocketOptions options_;  // without its texts
   TimerHeap& timers_ = Loop::current().timers();
 

@@ -53,7 +53,9 @@ class WebSocketCore::Sender {
 Task<> WebSocketCore::send(Opcode opcode, std::string_view payload) {
   const Sender sender(*this);
   HeldBytes::Part room;
-  if (held_ != nullptr && payload.size() > kJoinedFrameBytes) room = co_await await_memory(payload);
+  if (held_ != nullptr) room = held_detail::use_up(*reservation_, held_->sending, payload.size());
+  if (held_ != nullptr && room.bytes() == 0 && payload.size() > kJoinedFrameBytes)
+    room = co_await await_memory(payload);
   const std::optional<MaskKey> mask = next_mask();
   const auto encode = [&] { return make_frame(opcode, payload, mask, terms_.window_bits); };
   const bool takes_long =
@@ -88,6 +90,7 @@ Task<> WebSocketCore::send(const WebSocketBroadcast& message) {
     if (frames.compressed.empty()) frames.compressed = std::move(compressed);  // or post() has
   }
   std::optional<Frame> frame = is_closing_ ? std::nullopt : frame_for(message);
+  if (held_ != nullptr) reservation_->release();
   if (!frame) refuse_to_send();
   co_await send_in_turn(*std::move(frame));
 }

@@ -12,7 +12,7 @@ import sys
 import unittest
 
 import services_test
-from services_test import PATIENCE, ROOT, WithService
+from services_test import PATIENCE, ROOT, WithService, free_ports
 
 
 def coded(text):
@@ -70,6 +70,7 @@ class Cluster(WithEtcd):
         lease = self.etcdctl("lease", "grant", "600").split()[1]
         self.etcdctl("put", "b", "2", "--lease", lease)
         self.assertIn("Unimplemented", self.etcdctl("auth", "enable"))
+        self.assertTrue(self.etcdctl("--user", "root:secret", "get", "a").endswith("a\n1\n"))
         leader = int(self.v3("maintenance/status", {})["leader"])
         others = set(self.api) - {leader}
         for count in range(1, 31):  # a follower shows its own writes
@@ -102,13 +103,25 @@ class Cluster(WithEtcd):
         self.assertEqual(next(strict)["error"]["message"], "etcdserver: no leader")
         self.assertEqual(json.load(self.open("/v3/kv/put", span("a"), 1, wish))["code"], 14)
         self.assertEqual(self.v3("kv/range", span("a", serializable=True))["count"], "1")
+        self.assertEqual(json.load(self.open("/v3/kv/put", span("")))["code"], 3)
         self.cluster.stop(1)
         self.assertEqual(next(patient)["error"],
                          {"grpc_code": 14, "http_code": 503, "http_status": "Service Unavailable",
                           "message": "etcdserver: server stopped"})
         self.start(1)  # it may not know yet that its last write is committed
         self.ask("/livez")
-        self.assertEqual(self.open("/v3/kv/range", span("a", serializable=True)).status, 503)
+        early = self.open("/v3/kv/range", span("a", serializable=True))
+        self.assertEqual((early.status, json.load(early)["message"]),
+                         (503, "there is no connection available"))
+
+    def test_clients_get_past_a_server_that_cannot_catch_up(self):
+        self.begin(1)
+        self.cluster.ports[2], self.api[2] = free_ports(2)
+        self.start(2, ["--join"])  # and nobody adds it
+        self.ask("/livez", None, 2)
+        for _ in range(6):
+            self.assertEqual(self.etcdctl("put", "a", "1", servers=(1, 2)).splitlines()[-1], "OK")
+        self.assertEqual(self.v3("kv/range", span("a"))["kvs"][0]["version"], "6")
 
 
 class Alone(WithEtcd):
@@ -144,10 +157,27 @@ class Alone(WithEtcd):
             self.txn(put("a", "x" * 200_000))
         versions = []
         while len(versions) < 100:
-            events = next(watch)["events"]
+            response = next(watch)
+            events = response["events"]
             self.assertLess(len(events), 20)
+            self.assertEqual(response["header"]["revision"], events[-1]["kv"]["mod_revision"])
             versions += (int(each["kv"]["version"]) for each in events)
         self.assertEqual(versions, list(range(1, 101)))
+
+    def test_only_grpc_methods_may_be_called_by_any_name(self):
+        self.begin(1)
+
+        def status(version, path):
+            return subprocess.check_output(
+                ["curl", "-si", "--noproxy", "*", version, "-H", "Host: etcd.example",
+                 "-H", "Content-Type: application/grpc", "--data-binary", "@-",
+                 f"http://127.0.0.1:{self.api[1]}{path}"], input=bytes(5)).decode("latin-1")
+
+        http2, method = "--http2-prior-knowledge", "/etcdserverpb.Maintenance/Status"
+        self.assertIn("grpc-status: 0", status(http2, method))
+        self.assertIn("grpc-status: 12", status(http2, "/other.Service/Method"))
+        self.assertIn("grpc-status: 7", status(http2, "/v3/kv/range"))
+        self.assertIn("HTTP/1.1 403", status("--http1.1", method))
 
     def test_compaction_makes_room(self):
         self.begin(1, ["--quota", "1MB"])

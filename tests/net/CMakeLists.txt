@@ -135,7 +135,8 @@ if(TARGET coracle_http)
 endif()
 
 if(TARGET coracle_http2)
-  coracle_test(http2_tests SOURCES http2/floods_test.cc http2/http2_test.cc USES http2 net_sim tls)
+  coracle_test(http2_tests SOURCES http2/floods_test.cc http2/http2_test.cc http2/readers_test.cc
+    USES http2 net_sim tls)
 endif()
 
 if(TARGET coracle_grpc)

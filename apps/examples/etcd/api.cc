@@ -59,6 +59,7 @@ Task<pb::DeleteRangeResponse> Api::delete_range(Client& client,
 // Flags may differ between servers, so their limits are checked here, and not in apply().
 Task<pb::TxnResponse> Api::txn(Client& client, const pb::TxnRequest& request) {
   if (count_operations(request) > member.settings.operations_max) fail(kTooManyOperations);
+  check_form(request);  // also without a leader
   bool puts = false;
   bool deletes = false;
   bool may_be_stale = request.success_size() + request.failure_size() > 0;
@@ -72,9 +73,9 @@ Task<pb::TxnResponse> Api::txn(Client& client, const pb::TxnRequest& request) {
     const Write write{encode(request)};
     if (write.txn.size() > member.settings.request_bytes_max.bytes) fail(kTooLarge);
     if (puts) co_await member.check_quota(write.txn.size());
-    response = decode<pb::TxnResponse>(co_await member.commit(client, write));
+    response = decode<pb::TxnResponse>(co_await member.commit(write));
   } else {
-    Task<> barrier = may_be_stale ? member.node.local_read_barrier() : member.catch_up(client);
+    Task<> barrier = may_be_stale ? member.node.local_read_barrier() : member.catch_up();
     co_await std::move(barrier);
     response = co_await read(client, request);
   }
@@ -96,10 +97,10 @@ Task<pb::TxnResponse> Api::read(Client& client, const pb::TxnRequest& request) {
       [&] { return evaluate(request, std::exchange(copy, {})); });
 }
 
-Task<pb::CompactionResponse> Api::compact(Client& client, const pb::CompactionRequest& request) {
+Task<pb::CompactionResponse> Api::compact(Client&, const pb::CompactionRequest& request) {
   const Compact command{request.revision()};
   pb::CompactionResponse response;
-  *response.mutable_header() = member.header(co_await member.commit(client, command));
+  *response.mutable_header() = member.header(co_await member.commit(command));
   for (raft::LogIndex applied = 0;
        request.physical() && member.store().history.swept < request.revision();)
     applied = co_await member.node.await_applied(applied + 1);
@@ -112,21 +113,21 @@ Task<> Api::watch(Client& client, const WatchStreams& streams) {
 
 // ---- Leases ----
 
-Task<pb::LeaseGrantResponse> Api::grant(Client& client, const pb::LeaseGrantRequest& request) {
+Task<pb::LeaseGrantResponse> Api::grant(Client&, const pb::LeaseGrantRequest& request) {
   Grant command{.id = request.id(), .seconds = request.ttl()};
   if (command.id == 0) command.id = 1 + static_cast<LeaseId>(coracle::rng().below(INT64_MAX));
   co_await member.check_quota(0);
-  const std::int64_t seconds = co_await member.commit(client, command);
+  const std::int64_t seconds = co_await member.commit(command);
   auto response = co_await blank<pb::LeaseGrantResponse>();
   response.set_id(command.id);
   response.set_ttl(seconds);
   co_return response;
 }
 
-Task<pb::LeaseRevokeResponse> Api::revoke(Client& client, const pb::LeaseRevokeRequest& request) {
+Task<pb::LeaseRevokeResponse> Api::revoke(Client&, const pb::LeaseRevokeRequest& request) {
   const Revoke command{request.id()};
   pb::LeaseRevokeResponse response;
-  *response.mutable_header() = member.header(co_await member.commit(client, command));
+  *response.mutable_header() = member.header(co_await member.commit(command));
   co_return response;
 }
 
@@ -151,7 +152,7 @@ Task<> Api::keep_alive(Client& client, const Renewals& streams) {
       if (waiting.ids.empty()) co_return;
       const Renew command = std::exchange(waiting, {});
       changed.notify_all();
-      const std::vector<std::int64_t> seconds = co_await member.commit(client, command);
+      const std::vector<std::int64_t> seconds = co_await member.commit(command);
       auto response = co_await blank<pb::LeaseKeepAliveResponse>();
       for (std::size_t at = 0; at < seconds.size(); ++at) {
         response.set_id(command.ids[at]);
@@ -163,11 +164,11 @@ Task<> Api::keep_alive(Client& client, const Renewals& streams) {
   co_await when_any(when_all(receive(), renew()), member.guard_stream(client));
 }
 
-Task<pb::LeaseTimeToLiveResponse> Api::time_to_live(Client& client,
+Task<pb::LeaseTimeToLiveResponse> Api::time_to_live(Client&,
                                                     const pb::LeaseTimeToLiveRequest& request) {
   const TimeLeft command{request.id()};
-  const auto seconds = co_await member.commit(client, command);
-  if (request.keys()) co_await member.catch_up(client);
+  const auto seconds = co_await member.commit(command);
+  if (request.keys()) co_await member.catch_up();
   auto response = co_await blank<pb::LeaseTimeToLiveResponse>();
   response.set_id(request.id());
   response.set_ttl(seconds.first);
@@ -179,8 +180,8 @@ Task<pb::LeaseTimeToLiveResponse> Api::time_to_live(Client& client,
   co_return response;
 }
 
-Task<pb::LeaseLeasesResponse> Api::leases(Client& client, const pb::LeaseLeasesRequest&) {
-  co_await member.catch_up(client);
+Task<pb::LeaseLeasesResponse> Api::leases(Client&, const pb::LeaseLeasesRequest&) {
+  co_await member.catch_up();
   auto response = co_await blank<pb::LeaseLeasesResponse>();
   std::vector<std::pair<std::chrono::duration<double>, LeaseId>> by_expiry;
   for (const auto& [id, lease] : member.store().leases)
@@ -263,6 +264,11 @@ Task<pb::AlarmResponse> Api::alarm(Client&, const pb::AlarmRequest& request) {
 
 Task<pb::DefragmentResponse> Api::defragment(Client&, const pb::DefragmentRequest&) {
   return blank<pb::DefragmentResponse>();
+}
+
+// A client that has a password then goes on without it.
+Task<pb::AuthenticateResponse> Api::authenticate(Client&, const pb::AuthenticateRequest&) {
+  fail(kNoAuth);
 }
 
 }  // namespace etcd

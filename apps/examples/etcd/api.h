@@ -37,6 +37,7 @@ class Api {
   Task<pb::MoveLeaderResponse> move_leader(Client& client, const pb::MoveLeaderRequest& request);
   Task<pb::AlarmResponse> alarm(Client& client, const pb::AlarmRequest& request);
   Task<pb::DefragmentResponse> defragment(Client& client, const pb::DefragmentRequest& request);
+  Task<pb::AuthenticateResponse> authenticate(Client&, const pb::AuthenticateRequest&);
 
   Member member;
   Watches watches{member};

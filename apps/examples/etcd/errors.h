@@ -13,6 +13,7 @@ using Code = coracle::net::GrpcCode;
 struct Failure {
   Code code;
   const char* text;
+  const char* prefix = "etcdserver: ";
 };
 
 inline constexpr Failure kMalformed{Code::invalid_argument, "request is malformed"},
@@ -31,6 +32,7 @@ inline constexpr Failure kMalformed{Code::invalid_argument, "request is malforme
     kLeaseExists{Code::failed_precondition, "lease already exists"},
     kNotLeader{Code::failed_precondition, "not leader"},
     kBadTransferee{Code::failed_precondition, "bad leader transferee"},
+    kNoAuth{Code::failed_precondition, "authentication is not enabled"},
     kNoSpace{Code::resource_exhausted, "mvcc: database space exceeded"},
     kTooManyRequests{Code::resource_exhausted, "too many requests"},
     kResponseTooLarge{Code::resource_exhausted, "request touches too much data: split it"},
@@ -38,6 +40,10 @@ inline constexpr Failure kMalformed{Code::invalid_argument, "request is malforme
     kTimeout{Code::unavailable, "request timed out"},
     kLeaderFailed{Code::unavailable, "request timed out, possibly due to previous leader failure"},
     kUnimplemented{Code::unimplemented, "this server does not have that method"};
+
+// etcd serves no connection while it starts, and this is what its Go client then sees. After no
+// other error does that client repeat a write, at another server.
+inline constexpr Failure kStarting{Code::unavailable, "there is no connection available", ""};
 
 inline int http_status_of(Code code) {
   switch (code) {
@@ -52,7 +58,7 @@ inline int http_status_of(Code code) {
 
 // Only a Refused gets from apply() to the server that has the client, so all errors are one.
 [[noreturn]] inline void fail(const Failure& failure) {
-  throw coracle::raft::Refused(to_string(failure.code), std::string("etcdserver: ") + failure.text,
+  throw coracle::raft::Refused(to_string(failure.code), std::string(failure.prefix) + failure.text,
                                http_status_of(failure.code));
 }
 

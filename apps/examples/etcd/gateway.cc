@@ -81,24 +81,26 @@ auto handler_for(Api& api, Task<> (Api::*method)(Api::Client&, const Streams<Req
   return [&api, method](net::HttpRequest& client, net::HttpResponseStream& out) -> Task<> {
     const std::string body = co_await body_of(client);
     std::string_view rest = body;
-    std::string line;
+    bool has_begun = false;
     const Streams<Request, Response> streams{
         .receive = [&]() -> Task<std::optional<Request>> { co_return take_request<Request>(rest); },
         .send = [&](const Response& response) -> Task<> {
-          line = R"({"result":)" + co_await to_json(response) + "}\n";
+          const std::string line = R"({"result":)" + co_await to_json(response) + "}\n";
+          has_begun = true;
           co_await out.write(line);
         }};
     out.set_header("Content-Type", "application/json");
+    std::string last_line;
     try {
       co_await api.member.admit(client);
       co_return co_await (api.*method)(client, streams);
     } catch (const raft::Refused& refused) {
-      if (line.empty()) out.set_status(refused.status());
+      if (!has_begun) out.set_status(refused.status());
       const StreamError error{static_cast<int>(code_of(refused)), refused.status(),
                               refused.message(), std::string(net::http_reason(refused.status()))};
-      line = R"({"error":)" + net::print_json(error) + "}\n";
+      last_line = R"({"error":)" + net::print_json(error) + "}\n";
     }
-    co_await out.write(line);
+    co_await out.write(last_line);
   };
 }
 
@@ -139,6 +141,7 @@ void add_gateway(Api& api, net::HttpServer& server) {
   add("maintenance/transfer-leadership", &Api::move_leader);
   add("maintenance/alarm", &Api::alarm);
   add("maintenance/defragment", &Api::defragment);
+  add("auth/authenticate", &Api::authenticate);
   server.post("/v3/{other...}",
               [](net::HttpRequest&) -> net::HttpResponse { fail(kUnimplemented); });
 

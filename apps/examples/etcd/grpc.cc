@@ -122,6 +122,14 @@ struct MaintenanceService final : Adapter<pb::MaintenanceBase> {
   }
 };
 
+struct AuthService final : Adapter<pb::AuthBase> {
+  using Adapter::Adapter;
+  Task<pb::AuthenticateResponse> Authenticate(Context& call,
+                                              const pb::AuthenticateRequest& in) override {
+    return answer(&Api::authenticate, call, in);
+  }
+};
+
 }  // namespace
 
 void add_grpc(Api& api, net::HttpServer& server) {
@@ -136,6 +144,7 @@ void add_grpc(Api& api, net::HttpServer& server) {
   grpc.add(std::make_unique<LeaseService>(api));
   grpc.add(std::make_unique<ClusterService>(api));
   grpc.add(std::make_unique<MaintenanceService>(api));
+  grpc.add(std::make_unique<AuthService>(api));
 }
 
 }  // namespace etcd

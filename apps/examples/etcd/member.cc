@@ -8,7 +8,9 @@
 namespace etcd {
 namespace {
 
-constexpr Duration kPatience = std::chrono::seconds(7);  // as long as etcd's
+constexpr Duration kPatience = std::chrono::seconds(7);         // as long as etcd's
+constexpr Duration kPatienceAtStart = std::chrono::seconds(1);  // for clients that try elsewhere
+constexpr Duration kLeaderlessMin = std::chrono::seconds(3);    // etcd ends no stream sooner
 constexpr Duration kPause = std::chrono::milliseconds(10);
 
 bool needs_leader(const net::HttpRequest& client) {
@@ -59,9 +61,12 @@ pb::ResponseHeader Member::header(Revision revision) const {
 
 Task<> Member::admit(const net::HttpRequest& client) {
   bool is_ready = has_caught_up_.is_set();
-  if (!is_ready) is_ready = co_await has_caught_up_.wait_until(coracle::now() + kPatience);
-  if (!is_ready) fail(kNoLeader);
-  check_leader(client);
+  if (!is_ready) {
+    const Duration patience = client.route().starts_with("/v3") ? kPatience : kPatienceAtStart;
+    is_ready = co_await has_caught_up_.wait_until(coracle::now() + patience);
+  }
+  if (!is_ready) fail(kStarting);
+  if (needs_leader(client) && node.status().leader == raft::kNobody) fail(kNoLeader);
 }
 
 Task<> Member::check_quota(std::size_t more_bytes) {
@@ -69,37 +74,34 @@ Task<> Member::check_quota(std::size_t more_bytes) {
   if (store().bytes() + more_bytes > settings.quota.bytes) fail(kNoSpace);
 }
 
-void Member::check_leader(const net::HttpRequest& client) const {
-  if (needs_leader(client) && node.status().leader == raft::kNobody) fail(kNoLeader);
-}
-
+// Go's client gives up its watches after kNoLeader, and resumes them after kStopped.
 Task<> Member::guard_stream(net::HttpRequest& client) {
   const Duration timeout = server_.setup().options.timing.timeout_max;
-  const Duration leaderless_max = needs_leader(client) ? 3 * timeout : Duration::max();
+  const Duration leaderless_max =
+      needs_leader(client) ? std::max(3 * timeout, kLeaderlessMin) : Duration::max();
   co_await when_any(client.stopping().wait(), node.await_no_leader(leaderless_max));
-  fail(client.stopping().is_set() ? kStopped : kNoLeader);
+  fail(needs_leader(client) && !client.stopping().is_set() ? kNoLeader : kStopped);
 }
 
-Task<> Member::catch_up(const net::HttpRequest& client) {
-  return persist(client, [this] { return node.read_barrier(); }, /*may_repeat=*/true);
+Task<> Member::catch_up() {
+  return persist([this] { return node.read_barrier(); }, /*may_repeat=*/true);
 }
 
 // etcd's clients never repeat a write, so the server does, as long as nothing can have happened.
-Task<> Member::persist(const net::HttpRequest& client, std::function<Task<>()> attempt,
-                       bool may_repeat) {
+Task<> Member::persist(std::function<Task<>()> attempt, bool may_repeat) {
   const coracle::TimePoint deadline = coracle::now() + kPatience;
   for (;; co_await coracle::sleep_for(kPause)) {
     try {
       co_return co_await attempt();
     } catch (const raft::NotLeader&) {
-      check_leader(client);
+      // An election ends soon.
     } catch (const raft::OutcomeUnknown&) {
       if (!may_repeat) fail(kLeaderFailed);
     } catch (const raft::ClusterOverloaded&) {
-      if (!may_repeat) fail(kTooManyRequests);
+      if (!may_repeat && coracle::now() >= deadline) fail(kTooManyRequests);
     } catch (const coracle::Error& error) {
-      if (error.code() == std::errc::no_space_on_device) fail(kNoSpace);
-      throw;
+      if (error.code() != std::errc::no_space_on_device) throw;
+      if (!may_repeat) fail(kNoSpace);
     }
     if (coracle::now() >= deadline) fail(kTimeout);
   }

@@ -56,19 +56,19 @@ class Member {
   [[nodiscard]] Task<> guard_stream(net::HttpRequest& client);
 
   // A barrier for a linearizable read.
-  [[nodiscard]] Task<> catch_up(const net::HttpRequest& client);
+  [[nodiscard]] Task<> catch_up();
 
   // Has the cluster apply a command. It is a barrier, after which store() shows what it has
   // changed.
   template <class Command>
-  auto commit(const net::HttpRequest& client, const Command& command)
+  auto commit(const Command& command)
       -> decltype(std::declval<raft::ServerOf<Store>&>().call(command)) {
     // These may be applied twice, and change nothing that a read shows.
     constexpr bool kIsHarmless =
         std::is_same_v<Command, Renew> || std::is_same_v<Command, TimeLeft>;
     decltype(std::declval<Store&>().apply(command, std::declval<raft::Step&>())) reply{};
     const auto attempt = [&]() -> Task<> { reply = co_await server_.call(command); };
-    co_await persist(client, attempt, /*may_repeat=*/kIsHarmless);
+    co_await persist(attempt, /*may_repeat=*/kIsHarmless);
     if (!kIsHarmless) co_await see_own_commands();
     co_await node.local_read_barrier();
     co_return reply;
@@ -78,8 +78,7 @@ class Member {
   const Settings& settings;
 
  private:
-  void check_leader(const net::HttpRequest& client) const;
-  Task<> persist(const net::HttpRequest& client, std::function<Task<>()> attempt, bool may_repeat);
+  Task<> persist(std::function<Task<>()> attempt, bool may_repeat);
   Task<> see_own_commands();
   Task<> announce();
 

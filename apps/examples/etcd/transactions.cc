@@ -62,28 +62,6 @@ void check_key(const auto& request) {
   if (request.key().empty()) fail(kEmptyKey);
 }
 
-void check_form(const pb::TxnRequest& txn) {
-  for (const pb::Compare& compare : txn.compare()) check_key(compare);
-  for (const Branch* branch : {&txn.success(), &txn.failure()}) {
-    for (const pb::RequestOp& operation : *branch) {
-      switch (operation.request_case()) {
-        case pb::RequestOp::kRequestRange: check_key(operation.request_range()); break;
-        case pb::RequestOp::kRequestPut: check_key(operation.request_put()); break;
-        case pb::RequestOp::kRequestDeleteRange: check_key(operation.request_delete_range()); break;
-        case pb::RequestOp::kRequestTxn: check_form(operation.request_txn()); break;
-        default: fail(kKeyNotFound);
-      }
-      const pb::PutRequest& put = operation.request_put();
-      if (put.ignore_value() && !put.value().empty()) fail(kValueProvided);
-      if (put.ignore_lease() && put.lease() != 0) fail(kLeaseProvided);
-      if (!pb::RangeRequest::SortOrder_IsValid(operation.request_range().sort_order()) ||
-          !pb::RangeRequest::SortTarget_IsValid(operation.request_range().sort_target()))
-        fail(kInvalidSort);
-    }
-    check_duplicates(*branch);
-  }
-}
-
 // ---- Which operations run ----
 
 bool holds(const pb::Compare& compare, const Record& record) {
@@ -224,6 +202,28 @@ void erase(const pb::DeleteRangeRequest& request, Revision at, History& history,
 }
 
 }  // namespace
+
+void check_form(const pb::TxnRequest& txn) {
+  for (const pb::Compare& compare : txn.compare()) check_key(compare);
+  for (const Branch* branch : {&txn.success(), &txn.failure()}) {
+    for (const pb::RequestOp& operation : *branch) {
+      switch (operation.request_case()) {
+        case pb::RequestOp::kRequestRange: check_key(operation.request_range()); break;
+        case pb::RequestOp::kRequestPut: check_key(operation.request_put()); break;
+        case pb::RequestOp::kRequestDeleteRange: check_key(operation.request_delete_range()); break;
+        case pb::RequestOp::kRequestTxn: check_form(operation.request_txn()); break;
+        default: fail(kKeyNotFound);
+      }
+      const pb::PutRequest& put = operation.request_put();
+      if (put.ignore_value() && !put.value().empty()) fail(kValueProvided);
+      if (put.ignore_lease() && put.lease() != 0) fail(kLeaseProvided);
+      if (!pb::RangeRequest::SortOrder_IsValid(operation.request_range().sort_order()) ||
+          !pb::RangeRequest::SortTarget_IsValid(operation.request_range().sort_target()))
+        fail(kInvalidSort);
+    }
+    check_duplicates(*branch);
+  }
+}
 
 std::uint64_t count_operations(const pb::TxnRequest& txn) {
   std::uint64_t nested = 0;

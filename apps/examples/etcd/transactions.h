@@ -25,6 +25,9 @@ void for_each_operation(const pb::TxnRequest& txn, const auto& visit) {
 // Returns    the length of its longest list, plus the largest such count of a nested transaction.
 [[nodiscard]] std::uint64_t count_operations(const pb::TxnRequest& txn);
 
+//   Throws     Refused if it is invalid, whatever the state is.
+void check_form(const pb::TxnRequest& txn);
+
 // Carries it out in at most one revision. The headers in the response have only the revision.
 //   Throws     Refused, and has changed nothing.
 [[nodiscard]] pb::TxnResponse execute(const pb::TxnRequest& txn, History& history,

@@ -212,16 +212,18 @@ class Watches::Call {
     if (watcher.is_behind()) behind_.push_back(&watcher);
     if (batch.changes.empty()) co_return co_await coracle::yield();
     watcher.is_quiet = false;
-    if (batch.bytes > kSmallBytesMax)
-      co_return co_await send_large(watcher, batch.changes, history);
     pb::WatchResponse response = response_for(watcher.id);
+    // Some clients resume after the revision of the header.
+    if (watcher.is_behind()) response.mutable_header()->set_revision(batch.next - 1);
+    if (batch.bytes > kSmallBytesMax)
+      co_return co_await send_large(watcher, response, batch.changes, history);
     for (const Batch::Change& change : batch.changes) change.copy_to(*response.add_events());
     co_await streams_.send(response);
   }
 
   // The copy of the history keeps alive what the changes point to.
-  Task<> send_large(const Watcher& watcher, std::span<const Batch::Change> rest,
-                    std::optional<History> kept) {
+  Task<> send_large(const Watcher& watcher, const pb::WatchResponse& blank,
+                    std::span<const Batch::Change> rest, std::optional<History> kept) {
     const std::size_t bytes_max =
         watcher.wish.fragment() ? all_.member_.settings.request_bytes_max.bytes : SIZE_MAX;
     while (!rest.empty()) {
@@ -229,7 +231,7 @@ class Watches::Call {
       std::size_t bytes = rest.front().bytes();
       while (count < rest.size() && bytes + rest[count].bytes() <= bytes_max)
         bytes += rest[count++].bytes();
-      pb::WatchResponse response = response_for(watcher.id);
+      pb::WatchResponse response = blank;
       response.set_fragment(count < rest.size());
       co_await client_.reserve_response(bytes);
       co_await coracle::run_blocking([&] {

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <cctype>
 
+#include <coracle/net/http/http_exchange.h>
 #include <coracle/net/websocket/handshake.h>
 #include <coracle/raft/service/server/interfaces.h>
 #include <coracle/runtime/quote.h>
@@ -17,10 +18,19 @@ std::string host_name_in(std::string_view host) {
   return name;
 }
 
+// No browser can make one, and gRPC's clients often name a service instead of a host. A method that
+// does not exist runs nothing, and its caller should hear that.
+bool is_grpc_call(const net::HttpRequest& request) {
+  return request.version() == "2" &&
+         request.header("Content-Type").value_or("").starts_with("application/grpc") &&
+         (net::HttpExchange::of(request).has_grpc_route() || request.route().empty());
+}
+
 // A web page can have its own name point to this machine (DNS rebinding). Its requests then reach a
 // loopback address, but still name that host.
 void check_hosts(const raft::ServerSetup& setup, net::HttpServer& api) {
   api.on_request([&setup](net::HttpRequest& request) -> std::optional<net::HttpResponse> {
+    if (is_grpc_call(request)) return std::nullopt;
     const std::string name = host_name_in(request.header("Host").value_or(""));
     const bool is_local = name.empty() || name == "localhost" || name.ends_with(".localhost");
     const bool is_address = name.starts_with('[') || net::Address::parse_host(name, 0);

@@ -275,8 +275,34 @@ TEST_F(GrpcCalls, RepliesThatAreSentAsideWaitForClientsThatDoNotRead) {
     const auto got = co_await read.receive();
     EXPECT_EQ(got.value().ByteSizeLong(), piece.ByteSizeLong());
     EXPECT_GT(since_begin(), 15s);
+    EXPECT_LT(since_begin(), 17s);
     co_await expect_outcome("RESOURCE_EXHAUSTED", unread.receive());
   });
+}
+
+TEST_F(GrpcCalls, RepliesThatAreSentAsideKeepTheirReservedRoom) {
+  constexpr std::size_t kBytes = 300'000;
+  server_options.http.held_bytes_max = 1 << 20;
+  int made = 0;
+  int most = 0;
+  on_b.on_duplex = [&](GrpcReader<proto::StreamRequest>, GrpcWriter<proto::Piece> out) -> Task<> {
+    co_await on_b.latest_call->request().reserve_response(kBytes);
+    most = std::max(most, ++made);
+    const auto piece = with_zeros<proto::Piece>(kBytes);
+    co_await out.send_aside(piece);
+    --made;
+  };
+  run([&](Client client) -> Task<> {
+    const auto watch = [&]() -> Task<> {
+      auto stream = co_await client.FullDuplexCall();
+      const auto got = co_await stream.receive();
+      EXPECT_GT(got.value().ByteSizeLong(), kBytes);
+    };
+    std::vector<Task<>> calls;
+    for (int i = 0; i < 100; ++i) calls.push_back(watch());
+    co_await when_all(std::move(calls));
+  });
+  EXPECT_LE(most, 6);
 }
 
 TEST_F(GrpcCalls, StreamsAreRefusedOnConnectionsThatMayNotLast) {

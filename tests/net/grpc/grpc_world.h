@@ -18,12 +18,14 @@ struct GrpcWorld : TwoHosts {
     }
     Task<> FullDuplexCall(GrpcContext& call, GrpcReader<proto::StreamRequest> requests,
                           GrpcWriter<proto::Piece> replies) override {
+      latest_call = &call;
       return on_duplex ? on_duplex(requests, replies)
                        : InteropService::FullDuplexCall(call, requests, replies);
     }
     std::function<Task<>(GrpcContext&)> on_empty_call;
     std::function<Task<>(GrpcReader<proto::StreamRequest>, GrpcWriter<proto::Piece>)> on_duplex;
     int calls = 0;
+    GrpcContext* latest_call = nullptr;  // of on_duplex
   };
 
   using TwoHosts::TwoHosts;

@@ -256,6 +256,45 @@ TEST(HttpMemory, SendsALargeEventInPieces) {
   });
 }
 
+TEST(HttpChunks, AreOneForEachWrite) {
+  const std::string large(100'000, 'x');
+  HttpWorld world([&](HttpServer& server) {
+    server.get("/", [&](HttpRequest&, HttpResponseStream& out) -> Task<> {
+      for (const std::string_view part : {std::string_view(large), {"a"}, {}, {large}})
+        co_await out.write(part);
+    });
+  });
+  const std::string chunk = "186a0\r\n" + large + "\r\n";
+  EXPECT_TRUE(body_of(world.ask(get("/"))) == chunk + "1\r\na\r\n" + chunk + "0\r\n\r\n");
+}
+
+// Neither a comment, nor a probe, nor a later part may be taken for the rest of the chunk.
+TEST(HttpChunks, AreFollowedByNothingIfTheirWriteIsCanceled) {
+  for (const Duration pause : {0s, 100s}) {
+    const std::string large(5'000'000, 'x');
+    HttpWorld world([&](HttpServer& server) {
+      server.get("/", [&](HttpRequest&, HttpResponseStream& out) -> Task<> {
+        co_await out.send_event("first");
+        const bool is_sent = co_await try_for(1s, out.write(large));
+        EXPECT_FALSE(is_sent);
+        co_await sleep_for(pause);
+        co_await out.write("later");
+      });
+    });
+    world.run_client([&](HttpClient&) -> Task<> {
+      TcpStream stream = co_await TcpStream::connect(world.at_b);
+      co_await stream.write(get("/"));
+      co_await sleep_for(2s);
+      Reader reader;
+      co_await reader.read_from(stream);
+      EXPECT_EQ(reader.code, std::errc::connection_reset);
+      const std::size_t size = reader.text.find("4c4b40\r\n");
+      EXPECT_TRUE(size == std::string::npos ||
+                  reader.text.find_first_not_of('x', size + 8) == std::string::npos);
+    });
+  }
+}
+
 // On virtual time, a call takes about a millisecond.
 TEST(HttpMemory, EncodesOnThreadsThatBlockingCallsCannotOccupy) {
   const std::vector<std::string> list(100, std::string(1000, 'x'));

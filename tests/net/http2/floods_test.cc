@@ -172,6 +172,35 @@ TEST_F(Http2Frames, MalformedRequestsEndOnlyTheirStream) {
   }
 }
 
+TEST_F(Http2Frames, ViolationsAreLoggedWithoutValues) {
+  const auto log_of = [this](const std::string& frames) {
+    logged.clear();
+    ask(kPreface + frames);
+    return logged;
+  };
+  const std::string too_long = ask_for(1, "/body", 4, field("content-length", "1"));
+  std::string many;
+  for (std::size_t id = 1; id < 40; id += 2) many += ask_for(id, "/", 5, field("A", "secret"));
+  for (const auto& [frames, reason] : std::vector<std::pair<std::string, std::string>>{
+           {ask_for(1, "/", 5, field("token", "secret\n")), "the header token is malformed"},
+           {ask_for(1, "/", 5, field("connection", "secret")), "the header connection is"},
+           {frame(kHeaders, 5, 1, "\x82\x86\x84" + field(":authority", "http://secret")),
+            "the header :authority is"},
+           {frame(kHeaders, 5, 1, "\x82\x86"), "a header is missing"},
+           {too_long + frame(kData, 1, 1, "secret"), "PROTOCOL_ERROR, such as a body"},
+           {frame(kData, 0, 0, "secret"), "DATA: stream_id == 0"}}) {
+    const std::string log = log_of(frames);
+    EXPECT_EQ(count_of(log, "http_refused"), 1) << log;
+    EXPECT_EQ(count_of(log, "status=0 reason=\"" + reason), 1) << log;
+    EXPECT_EQ(count_of(log, "secret"), 0) << log;
+  }
+  const std::string throttled = log_of(many);
+  EXPECT_EQ(count_of(throttled, "http_refused"), count_of(throttled, "the header A is"));
+  EXPECT_LT(count_of(throttled, "http_refused"), 6);
+  EXPECT_EQ(count_of(log_of(ask_for(1, "/wait/a") + reset_of(1, 1) + ask_for(3, "/")), "refused"),
+            0);
+}
+
 TEST_F(Http2Frames, FramesAfterTheLastGoawayCauseNoReset) {
   std::string bytes = frame(kGoaway, 0, 0, big_endian(0) + big_endian(0));
   while (bytes.size() < 200'000) bytes += frame(99, 0, 0, std::string(10'000, 'x'));

@@ -132,6 +132,36 @@ TEST(WebSockets, WakeOnlyTheNextOfManySenders) {
   });
 }
 
+TEST(WebSockets, SendInTheRoomThatTheyHaveReserved) {
+  constexpr std::size_t kBytes = 2'000'000;
+  for (const bool broadcasts : {false, true}) {
+    const auto handler = [&](HttpRequest& request, WebSocket& socket) -> Task<> {
+      co_await request.reserve_response(kBytes);
+      const std::string text(kBytes, 'x');
+      const WebSocketBroadcast message(text);
+      Task<> sending = broadcasts ? socket.send(message) : socket.send(text);
+      co_await std::move(sending);
+      co_await socket.receive();
+    };
+    HttpWorld world([&](HttpServer& server) { server.websocket("/", handler); },
+                    {.held_bytes_max = 1'000'000});
+    int whole = 0;
+    const WebSocketHandler read = [&](WebSocket& socket) -> Task<> {
+      const auto message = co_await socket.receive();
+      whole += static_cast<int>(message.has_value());
+      co_await sleep_for(10s);
+      EXPECT_EQ(whole, 6);
+    };
+    world.run_client([&](HttpClient& client) -> Task<> {
+      const std::string address = "ws://" + world.at_b.to_string() + "/";
+      std::vector<Task<>> all;
+      for (int i = 0; i < 6; ++i)
+        all.push_back(client.websocket(address, read, {.message_bytes_max = kBytes}));
+      co_await with_timeout(20s, when_all(std::move(all)));
+    });
+  }
+}
+
 // For AddressSanitizer.
 TEST(WebSockets, MayGoBeforeTheirSendersInACrash) {
   WebSocket* newer = nullptr;
