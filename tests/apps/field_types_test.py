@@ -51,8 +51,9 @@ void add(raft::Service<State>& service) { service.command<Add>("add"); }
 
 
 def errors_of(source):
-    compiled = subprocess.run([COMPILER, "-std=c++20", "-fsyntax-only", "-I", INCLUDE, "-xc++", "-"],
-                              input=HEAD + source, text=True, capture_output=True, check=False)
+    command = [COMPILER, "-std=c++20", "-fsyntax-only", "-I", INCLUDE, "-xc++", "-"]
+    compiled = subprocess.run(command, input=HEAD + source, text=True, capture_output=True,
+                              check=False)
     return re.findall(r"error: (.*)", compiled.stderr)
 
 
