@@ -241,12 +241,13 @@ class HeldBytes::Part {
 
 namespace held_detail {
 
-// Ends a reservation.
-//   Returns    room for `bytes` in its place; none if it was too small to have waited for any.
+// Ends a reservation. A small message, such as a prefix or a heartbeat, takes only its own size.
+//   Returns    room for `bytes`; none if the reservation was too small to have waited for any.
 [[nodiscard]] inline HeldBytes::Part use_up(HeldBytes::Part& reservation, HeldBytes::Share& share,
                                             std::size_t bytes) {
   const HeldBytes::Part reserved = std::move(reservation);
   if (reserved.bytes() <= HeldBytes::kFreeBytes) return {};
+  if (bytes <= HeldBytes::kFreeBytes) reservation = {share, reserved.bytes() - bytes};
   return {share, bytes};
 }
 

@@ -80,6 +80,7 @@ class GrpcServerCall final : public GrpcContext {
     const std::size_t bytes =
         co_await run_aside(WorkerPool::messages, [&] { return message.ByteSizeLong(); });
     HeldBytes::Part room = exchange_.use_reserved_room(bytes);
+    exchange_.take_room_of_response().release();
     const bool has_room = room.bytes() > 0;
     if (!has_room && memory_.handling.refuses(bytes, &message)) throw_no_memory("reply");
     const HeldBytes::Part original(memory_.handling, bytes, &message);

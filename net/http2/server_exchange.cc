@@ -188,18 +188,27 @@ Task<> Http2Exchange::await_output(bool until_end) {
   }
 }
 
-// The traffic of the connection counts as its own as long as it waits only for other streams: its
+// What the client reads of other streams counts, too, as long as this one waits only for them: its
 // window is open, or the client has not yet got the bytes that have closed it.
 std::optional<std::uint32_t> Http2Exchange::bytes_read() {
   if (unsent_bytes() == 0 || is_closed()) return std::nullopt;
-  const std::uint32_t traffic = stream_.traffic();  // may fall a little during a write
-  const auto change = static_cast<std::int32_t>(traffic - std::exchange(traffic_, traffic));
-  const auto moved = static_cast<std::uint32_t>(std::max(change, 0));
-  const auto arrived = static_cast<std::uint32_t>(std::min<std::size_t>(moved, ahead_));
-  of_others_ += has_window() ? moved : arrived;
-  const auto sent = static_cast<std::uint32_t>(sent_ever());
-  ahead_ = std::exchange(sent_, sent) == sent ? ahead_ - arrived : stream_.unacknowledged_bytes();
-  return sent + of_others_;
+  const Look before =
+      std::exchange(look_, {.traffic = stream_.traffic(),
+                            .sent = static_cast<std::uint32_t>(sent_ever()),
+                            .sent_by_all = static_cast<std::uint32_t>(session.sent_bytes())});
+  // The traffic may fall a little during a write.
+  const std::int32_t moved = std::max(static_cast<std::int32_t>(look_.traffic - before.traffic), 0);
+  const std::uint32_t arrived = std::min(static_cast<std::uint32_t>(moved), before.ahead);
+  look_.ahead = has_window() || look_.sent != before.sent
+                    ? static_cast<std::uint32_t>(stream_.unacknowledged_bytes())
+                    : before.ahead - arrived;
+  of_others_ += arrived + (has_window() ? look_.sent_by_all - before.sent_by_all : 0);
+  return look_.sent + of_others_;
+}
+
+void Http2Exchange::abandon_part() {
+  reset(Http2Code::internal_error);
+  session.flush();
 }
 
 void Http2Exchange::stop_sending() {

@@ -48,6 +48,14 @@ class Http2Exchange final : public Http2Stream, public HttpExchange, private hel
   [[nodiscard]] Task<> await_output(bool until_end);
 
  private:
+  // What bytes_read() has seen. The counts wrap around.
+  struct Look {
+    std::uint32_t traffic = 0;  // of the connection
+    std::uint32_t sent = 0;
+    std::uint32_t sent_by_all = 0;
+    std::uint32_t ahead = 0;  // bytes on their way that the client must get first
+  };
+
   [[nodiscard]] Task<> check_and_answer();
   [[nodiscard]] Task<> drop_rest();
   [[nodiscard]] std::size_t least_per_period() const {
@@ -62,6 +70,7 @@ class Http2Exchange final : public Http2Stream, public HttpExchange, private hel
   Task<> send_whole(HttpResponse& response, std::optional<std::uint64_t> length) override;
   void begin_body(const HttpResponse& head, std::optional<std::uint64_t> length) override;
   Task<> write_piece(std::string_view piece, std::size_t rest) override;
+  void abandon_part() override;
   Task<> write_comment() override {
     return write_piece(progress_ == Sending::chunks ? ":\n\n" : "", 0);
   }
@@ -69,11 +78,8 @@ class Http2Exchange final : public Http2Stream, public HttpExchange, private hel
 
   std::string_view call_type_;  // the Content-Type of a call
   HeldBytes::Part unsent_room_;
-  // At the last call of bytes_read():
-  std::uint32_t traffic_ = 0;  // of the connection
-  std::uint32_t sent_ = 0;
-  std::size_t ahead_ = 0;        // on their way, up to the last byte of this stream
-  std::uint32_t of_others_ = 0;  // that were read while it waited behind them
+  Look look_;
+  std::uint32_t of_others_ = 0;  // bytes that were read while it waited behind them
 };
 
 }  // namespace coracle::net

@@ -136,7 +136,9 @@ struct Http2Session::Callbacks {
     const std::size_t begin = all.find(kBefore);
     if (code != NGHTTP2_ERR_HTTP_HEADER || begin == std::string_view::npos) return 0;
     const std::string_view rest = all.substr(begin + kBefore.size());
-    session(own).bad_header_ = rest.substr(0, std::min<std::size_t>(rest.find(']'), 100));
+    if (rest.starts_with(']')) return 0;
+    const std::size_t end = rest.find_first_of("]:= \t", 1);  // the name may be a whole line
+    session(own).bad_header_ = rest.substr(0, std::min<std::size_t>(end, 100));
     return 0;
   }
 

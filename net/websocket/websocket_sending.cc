@@ -90,7 +90,8 @@ Task<> WebSocketCore::send(const WebSocketBroadcast& message) {
     if (frames.compressed.empty()) frames.compressed = std::move(compressed);  // or post() has
   }
   std::optional<Frame> frame = is_closing_ ? std::nullopt : frame_for(message);
-  if (held_ != nullptr) reservation_->release();
+  if (held_ != nullptr)
+    held_detail::use_up(*reservation_, held_->sending, frames.payload.size()).release();
   if (!frame) refuse_to_send();
   co_await send_in_turn(*std::move(frame));
 }

@@ -55,11 +55,16 @@ Task<LeaderInfo> ask_who_leads(net::RpcClient& server, std::optional<Term> after
 }
 
 Task<std::optional<GivingUp>> AttemptWatch::watch(Attempt& attempt) {
-  const Duration late =
+  Duration late =
       std::min({std::max(kLateAfter, 2 * usual_), kPingEvery, options_.attempt_timeout / 2});
-  const bool is_in_time = co_await attempt.answered.wait_until(
-      std::min(attempt.deadline, deadline_after(attempt.began, late)));
-  if (is_in_time) co_return std::nullopt;
+  // No answer is late while it waits in a queue that moves.
+  for (TimePoint since = attempt.began;; since = now(), late = std::min(2 * late, kPingEvery)) {
+    const bool is_in_time = co_await attempt.answered.wait_until(
+        std::min(attempt.deadline, deadline_after(since, late)));
+    if (is_in_time) co_return std::nullopt;
+    const bool moves = attempt.server.is_crowded() && attempt.server.progressed_at > since;
+    if (!moves || now() >= attempt.deadline) break;
+  }
   GivingUp verdict;
   co_await task_group([&](TaskGroup& questions) -> Task<> {
     questions.spawn("ping", &AttemptWatch::keep_pinging, this, std::ref(attempt.server));

@@ -18,6 +18,7 @@
 namespace coracle::raft {
 
 class Client;
+struct KnownServer;
 
 namespace client_detail {
 
@@ -42,6 +43,8 @@ class Call {
   [[nodiscard]] virtual bool is_forwarded() const { return false; }
   // Returns    how long a healthy server may hold back its answer.
   [[nodiscard]] virtual Duration wait_max() const { return {}; }
+
+  KnownServer* asked = nullptr;  // during send()
 };
 
 enum class CallKind : std::uint8_t {

@@ -48,7 +48,7 @@ Task<bool> Dispatcher::attempt(Operation& operation, KnownServer& server, Call& 
     if (const std::optional<bool>& is_done = std::get<0>(ended.results)) co_return *is_done;
     give_up(operation, attempt, client, std::get<1>(ended.results)->value());
   } catch (const net::RpcError& refusal) {
-    server.heard_at = now();
+    server.note_answer();
     operation.silent_in_a_row = 0;
     // Behind a load balancer, the next connection may lead to a member.
     if (is_no_member(server) && server.client == client) server.client.reset();
@@ -82,6 +82,7 @@ Task<bool> Dispatcher::send(Operation& operation, Attempt& attempt,
   co_await server.connect(options_, watch_.dial_until(attempt), client);
   if (!admits(operation, server)) co_return false;
   attempt.is_sent = true;
+  call.asked = &server;
   const ScopeGuard at_end([&server] { --server.in_flight; });
   ++server.in_flight;
   has_sent_write_ = has_sent_write_ || operation.writes();
@@ -91,8 +92,7 @@ Task<bool> Dispatcher::send(Operation& operation, Attempt& attempt,
   } else {
     co_await call.send(*client, once);
   }
-  server.heard_at = now();
-  if (server.is_crowded()) server.progressed_at = now();
+  server.note_answer();
   if (call.wait_max() == 0s) watch_.succeeded_in(server.heard_at - attempt.began);
   was_served_ = true;
   attempt.answered.set();

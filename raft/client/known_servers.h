@@ -42,6 +42,10 @@ struct KnownServer {
 
   // Returns    whether a ping may have to wait until the server has finished another call.
   [[nodiscard]] bool is_crowded() const { return in_flight >= net::RpcServerOptions().calls_max; }
+  void note_answer() {
+    heard_at = now();
+    if (is_crowded()) progressed_at = heard_at;
+  }
   // Returns    whether the server has closed a connection on which it has answered a moment ago.
   [[nodiscard]] bool seems_to_stop() const;
   [[nodiscard]] ClusterId cluster_id() const { return cluster ? cluster->id : 0; }

@@ -3,6 +3,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include <coracle/raft/client/known_servers.h>
 #include <coracle/raft/client/refusals.h>
 #include <coracle/raft/client_service.h>
 #include <coracle/raft/service/definition.h>
@@ -56,6 +57,7 @@ class MethodCall final : public raft::client_detail::Call {
         if (local_ && error.fault().code == net::kBadParams)
           throw net::RpcError(raft::kLocalReadRefused, "the server is older than Coracle 0.5");
         if (!omit_unknown_fields(error.fault())) throw;
+        asked->note_answer();
       }
     }
   }

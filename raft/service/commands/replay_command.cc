@@ -201,6 +201,7 @@ Task<> Replay::begin(const raft::SnapshotFolder& folder, raft::LogIndex last) {
 
 // Goes on as a leader would, once the upgrade to this binary is finalized.
 Task<> Replay::migrate() {
+  constexpr std::uint64_t kCallsBeforeReport = 100'000;  // its cursor may never advance
   const raft::TermRuns& terms = log_.scan().terms();
   const raft::MigrationStatus& status = call_.migration.value();
   const raft::Release release{.behaviour = service_.version};
@@ -208,7 +209,12 @@ Task<> Replay::migrate() {
   if (status.next == 0) fmt::print(stderr, "No migration is left to run.\n");
   while (const std::uint64_t version = status.next) {
     const TimePoint began = now();
-    while (status.next == version) {
+    for (std::uint64_t report_at = kCallsBeforeReport; status.next == version;) {
+      if (status.calls >= report_at) {
+        fmt::print(stderr, "The migration to version {} has not finished after {} calls.\n",
+                   version, status.calls);
+        report_at = 2 * status.calls;
+      }
       raft::Entry part{.term = terms.last().term + 1,
                        .kind = raft::EntryKind::command,
                        .log_time = wall_time_now().time_since_epoch().count(),

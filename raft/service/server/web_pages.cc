@@ -21,7 +21,7 @@ std::string host_name_in(std::string_view host) {
 // No browser can make one, and gRPC's clients often name a service instead of a host. A method that
 // does not exist runs nothing, and its caller should hear that.
 bool is_grpc_call(const net::HttpRequest& request) {
-  return request.version() == "2" &&
+  return request.version() == "2" && request.method() == "POST" &&
          request.header("Content-Type").value_or("").starts_with("application/grpc") &&
          (net::HttpExchange::of(request).has_grpc_route() || request.route().empty());
 }

@@ -157,6 +157,18 @@ TEST_F(Http2Frames, UnreadResponsesDelayNoOtherClient) {
   EXPECT_LT(early_bytes, 9'500'000U);
 }
 
+// Only the window of the connection is closed.
+TEST_F(Http2Frames, SendingIsNoProgressInReading) {
+  std::vector<std::string> parts(28, frame(kData, 0, 1, std::string(2000, 'x')));
+  parts[0] = kPreface + frame(kSettings, 0, 0, "\0\4\1\0\0\0"s) + ask_for(1, "/body", 4);
+  for (std::size_t id = 3; id < 13; id += 2) parts[0] += ask_for(id, "/large");
+  HttpAnswer answer;
+  a.start(send_parts, at_b, parts, 1s, std::ref(answer));
+  world.run_for(17s);
+  EXPECT_TRUE(has_logged("http_closed")) << logged;
+  a.end_all();
+}
+
 TEST_F(Http2Frames, SilenceHasLimits) {
   EXPECT_EQ(send({kPreface + ask_for(1, "/", 1)}).ended / 1s, 10);
   EXPECT_EQ(count_of(ask(kPreface + ask_for(1, "/body", 4)), "did not arrive in time"), 1);
@@ -186,6 +198,7 @@ TEST_F(Http2Frames, ViolationsAreLoggedWithoutValues) {
            {ask_for(1, "/", 5, field("connection", "secret")), "the header connection is"},
            {frame(kHeaders, 5, 1, "\x82\x86\x84" + field(":authority", "http://secret")),
             "the header :authority is"},
+           {ask_for(1, "/", 5, field("token: secret", "")), "the header token is malformed"},
            {frame(kHeaders, 5, 1, "\x82\x86"), "a header is missing"},
            {too_long + frame(kData, 1, 1, "secret"), "PROTOCOL_ERROR, such as a body"},
            {frame(kData, 0, 0, "secret"), "DATA: stream_id == 0"}}) {

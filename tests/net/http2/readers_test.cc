@@ -23,12 +23,17 @@ struct LargeReaders : testing::TestWithParam<std::tuple<std::string, std::string
       co_await request.reserve_response(bytes);
       co_return std::string(bytes, 'x');
     });
+    server.get("/cut", [this](HttpRequest&, HttpResponseStream& out) -> Task<> {
+      const std::string text(bytes, 'x');
+      co_await try_for(1s, out.write(text));
+    });
     server.get("/{kind}", [this](HttpRequest& request, HttpResponseStream& out) -> Task<> {
       co_await request.reserve_response(bytes);
       most = std::max(most, ++made);
       {
         const ScopeGuard at_end([this] { --made; });
         const std::string text(bytes, 'x');
+        if (request.parameter("kind") == "prefixed") co_await out.write("[");
         Task<> sending =
             request.parameter("kind") == "event" ? out.send_event(text) : out.write(text);
         co_await std::move(sending);
@@ -79,7 +84,8 @@ struct LargeReaders : testing::TestWithParam<std::tuple<std::string, std::string
 };
 INSTANTIATE_TEST_SUITE_P(Http, LargeReaders,
                          testing::Combine(testing::Values("1.1", "2"),
-                                          testing::Values("/whole", "/part", "/event")));
+                                          testing::Values("/whole", "/part", "/prefixed",
+                                                          "/event")));
 
 TEST_P(LargeReaders, TakeTurnsAndHoldNothingAfterwards) {
   run(std::vector<Duration>(6, 10ms), 6);
@@ -103,6 +109,22 @@ TEST_P(LargeReaders, MayBeSlow) {
 
 using LargeStreams = LargeReaders;
 INSTANTIATE_TEST_SUITE_P(Http, LargeStreams, testing::Values(std::tuple("2", "/whole")));
+
+TEST_P(LargeStreams, NoticeACanceledWrite) {
+  const auto read_all = [&](HttpClient& client) -> Task<> {
+    const HttpClientRequest request("GET", url("/cut"));
+    HttpDownload body = co_await client.open(request);
+    co_await sleep_for(2s);
+    std::vector<std::byte> part(20'000);
+    for (std::size_t got = 1; got > 0;) got = co_await body.read(part);
+  };
+  run_client(
+      [&](HttpClient& client) -> Task<> {
+        const std::error_code code = co_await code_of(read_all(client));
+        EXPECT_EQ(code, std::errc::connection_reset);
+      },
+      {.http2 = &kForReaders});
+}
 
 // The bytes of one stream wait behind those of all others.
 TEST_P(LargeStreams, MayShareASlowLink) {

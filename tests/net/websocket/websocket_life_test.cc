@@ -139,6 +139,7 @@ TEST(WebSockets, SendInTheRoomThatTheyHaveReserved) {
       co_await request.reserve_response(kBytes);
       const std::string text(kBytes, 'x');
       const WebSocketBroadcast message(text);
+      co_await socket.send("heartbeat");
       Task<> sending = broadcasts ? socket.send(message) : socket.send(text);
       co_await std::move(sending);
       co_await socket.receive();
@@ -147,6 +148,7 @@ TEST(WebSockets, SendInTheRoomThatTheyHaveReserved) {
                     {.held_bytes_max = 1'000'000});
     int whole = 0;
     const WebSocketHandler read = [&](WebSocket& socket) -> Task<> {
+      co_await socket.receive();
       const auto message = co_await socket.receive();
       whole += static_cast<int>(message.has_value());
       co_await sleep_for(10s);

@@ -187,7 +187,14 @@ TEST_F(NewerClient, DoesNoMoreForACommandIfItHasABacklog) {
 TEST_F(NewerClient, DoesNoMoreForAQueryIfItHasABacklog) {
   cluster_.start_all(new_);
   EXPECT_LT(resumptions_for(cluster_, new_, Total(), 12'000),
-            3 * resumptions_for(cluster_, new_, Total(), 1000));  // a late answer costs more
+            resumptions_for(cluster_, new_, Total(), 1000) * 3 / 2);
+}
+
+// All queries are refused before the first is answered.
+TEST_F(NewerClient, SeesProgressInTheRefusalsOfAnOlderServer) {
+  cluster_.start_all(old_);
+  EXPECT_LT(resumptions_for(cluster_, new_, Total(), 12'000),
+            resumptions_for(cluster_, new_, Total(), 1000) * 3 / 2);
 }
 
 TEST_F(NewerClient, GivesUpWritesThatWaitForTheirTurn) {
