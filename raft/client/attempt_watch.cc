@@ -55,15 +55,18 @@ Task<LeaderInfo> ask_who_leads(net::RpcClient& server, std::optional<Term> after
 }
 
 Task<std::optional<GivingUp>> AttemptWatch::watch(Attempt& attempt) {
+  const ScopeGuard at_end([&server = attempt.server] { --server.attempts; });
+  ++attempt.server.attempts;
   Duration late =
       std::min({std::max(kLateAfter, 2 * usual_), kPingEvery, options_.attempt_timeout / 2});
-  // No answer is late while it waits in a queue that moves.
+  // No answer is late while it waits in a queue that moves. At the first look, this loop may still
+  // have been busy filling it.
   for (TimePoint since = attempt.began;; since = now(), late = std::min(2 * late, kPingEvery)) {
     const bool is_in_time = co_await attempt.answered.wait_until(
         std::min(attempt.deadline, deadline_after(since, late)));
     if (is_in_time) co_return std::nullopt;
-    const bool moves = attempt.server.is_crowded() && attempt.server.progressed_at > since;
-    if (!moves || now() >= attempt.deadline) break;
+    const bool moves = since == attempt.began || attempt.server.answered_at > since;
+    if (!attempt.server.has_queue() || !moves || now() >= attempt.deadline) break;
   }
   GivingUp verdict;
   co_await task_group([&](TaskGroup& questions) -> Task<> {

@@ -33,17 +33,20 @@ struct KnownServer {
 
   // Signs of life (attempt_watch.h).
   TimePoint heard_at{};       // when it last answered anything
+  TimePoint answered_at{};    // the same for an operation
   TimePoint progressed_at{};  // a part of a large message has crossed, or its queue has moved
   Duration round_trip{};
   Mutex pinging;
   TimePoint pinged_at = kNever;  // of the ping that it has not answered yet
   bool leads = false;            // as it has said in its answer to the last ping
   std::size_t in_flight = 0;     // calls
+  std::size_t attempts = 0;      // also those that still wait for the connection
 
   // Returns    whether a ping may have to wait until the server has finished another call.
   [[nodiscard]] bool is_crowded() const { return in_flight >= net::RpcServerOptions().calls_max; }
+  [[nodiscard]] bool has_queue() const { return attempts >= net::RpcServerOptions().calls_max; }
   void note_answer() {
-    heard_at = now();
+    heard_at = answered_at = now();
     if (is_crowded()) progressed_at = heard_at;
   }
   // Returns    whether the server has closed a connection on which it has answered a moment ago.

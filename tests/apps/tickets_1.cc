@@ -1,7 +1,8 @@
 // Version 1 of apps/examples/tickets.cc, for tickets_test.py.
 //
 // `tickets_1 write COUNT SERVER...` opens COUNT tickets, prints `ready`, and goes on writing until
-// standard input ends. With FAULTY set, the program is a version 2 whose migration throws.
+// standard input ends. With FAULTY set, the program is a version 2 whose migration throws;
+// with STUCK as well, its cursor never advances.
 #include <cstdio>
 #include <cstdlib>
 
@@ -79,6 +80,7 @@ struct Faulty : Rules<Faulty> {
   raft::Migrations migrations;
 
   [[nodiscard]] std::optional<Id> check_next(std::optional<Id> after, raft::Step& /*step*/) const {
+    if (std::getenv("STUCK") != nullptr) return after.value_or(0);
     const auto next = tickets.upper_bound(after.value_or(0));
     if (next == tickets.end()) return std::nullopt;
     if (next->second.assignee.empty()) throw std::runtime_error("nobody has this ticket");

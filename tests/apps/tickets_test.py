@@ -88,6 +88,13 @@ class Tickets(WithTickets):
         with unittest.mock.patch.dict(os.environ, FAULTY="1"):
             self.assertIn('version 2 (call 2 has thrown "nobody has this ticket")',
                           self.command("replay", copy, "--migrate", status=1))
+            with subprocess.Popen([self.program, "replay", copy, "--migrate"], text=True,
+                                  env={**os.environ, "STUCK": "1"},
+                                  stderr=subprocess.PIPE) as stuck:
+                try:
+                    self.assertIn("has not finished after", stuck.stderr.readline())
+                finally:
+                    stuck.kill()
         self.program = TICKETS
         [state] = self.lines("replay", "--migrate", "--state", server="copy")
         self.assertEqual((len(state["by_assignee"]), state["migrations"]["finished"]), (3, 2))
