@@ -110,9 +110,9 @@ class HttpRequest {
 
   // Waits until `held_bytes_max` has room for a response of about this size, and keeps that room
   // for what the handler sends next: the response, or a gRPC reply, or a part, event or
-  // WebSocket::send() of over 64 KiB. Shorter ones use up only their own size. So many clients of a
-  // large response take turns instead of being refused. Others wait meanwhile: make the response
-  // next.
+  // WebSocket::send() of over 64 KiB. Shorter ones use up only their own size; a stream gives
+  // the rest back by reserving 0 bytes. So many clients of a large response take turns instead of
+  // being refused. Others wait meanwhile: make the response next.
   //   Canceled   throws.
   [[nodiscard]] Task<> reserve_response(std::size_t bytes);
 

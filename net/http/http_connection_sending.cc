@@ -165,7 +165,7 @@ void HttpConnection::append_piece(std::string_view piece, std::size_t rest) {
   }
 }
 
-// The client would take any further byte, also a comment or a probe, for the rest of the chunk.
+// The client would take any further byte, also a comment or a probe, for the rest of the part.
 void HttpConnection::abandon_part() {
   if (progress_ != Sending::chunks) return;
   expect(Next::reset);

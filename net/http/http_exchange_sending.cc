@@ -138,7 +138,7 @@ Task<> HttpExchange::write_part(HttpResponse& head, std::string_view part) {
   if (progress_ == Sending::nothing) begin_stream(head, part.size());
   check_fits(part.size());
   const HeldBytes::Part room = part.empty() ? HeldBytes::Part() : use_reserved_room(part.size());
-  const bool has_pieces = deflater_ == nullptr && part.size() > kPartBytes;
+  const bool has_pieces = part.size() > kPartBytes;
   do {
     std::string_view piece = part.substr(0, kPartBytes);
     part.remove_prefix(piece.size());
@@ -149,13 +149,13 @@ Task<> HttpExchange::write_part(HttpResponse& head, std::string_view part) {
       piece = compressed;
     }
     try {
-      co_await write_piece(piece, has_pieces ? part.size() : 0);
+      co_await write_piece(piece, deflater_ == nullptr ? part.size() : 0);
+      if (deflater_ != nullptr && !part.empty()) co_await yield();
     } catch (const Canceled&) {
       if (has_pieces) abandon_part();
       throw;
     }
     if (progress_ == Sending::head_only) throw Error(EPIPE, "write", "the client wants no body");
-    if (deflater_ != nullptr && !part.empty()) co_await yield();
   } while (!part.empty());
 }
 

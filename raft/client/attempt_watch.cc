@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <coracle/net/reserved_method.h>
+#include <coracle/raft/machine/sessions.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/error.h>
@@ -22,7 +23,8 @@ using namespace std::chrono_literals;
 // An answer is late after this time, or after twice the usual one. Then the next server is asked.
 constexpr Duration kLateAfter = 20ms;
 constexpr Duration kPingEvery = 250ms;
-constexpr int kRoundTrips = 3;  // that any answer may take
+constexpr std::size_t kLongQueue = Sessions::kWindow;  // so only reads form one
+constexpr int kRoundTrips = 3;                         // that any answer may take
 // The pings to a leader may wait behind other calls, but its connection may also be dead.
 constexpr int kTimeoutsOfALeader = 8;
 // The server answers within 10 s, even if nothing has changed.
@@ -61,12 +63,13 @@ Task<std::optional<GivingUp>> AttemptWatch::watch(Attempt& attempt) {
       std::min({std::max(kLateAfter, 2 * usual_), kPingEvery, options_.attempt_timeout / 2});
   // No answer is late while it waits in a queue that moves. At the first look, this loop may still
   // have been busy filling it.
-  for (TimePoint since = attempt.began;; since = now(), late = std::min(2 * late, kPingEvery)) {
+  const Duration late_max = std::min(kPingEvery, options_.attempt_timeout / 4);
+  for (TimePoint since = attempt.began;; since = now(), late = std::min(2 * late, late_max)) {
     const bool is_in_time = co_await attempt.answered.wait_until(
         std::min(attempt.deadline, deadline_after(since, late)));
     if (is_in_time) co_return std::nullopt;
     const bool moves = since == attempt.began || attempt.server.answered_at > since;
-    if (!attempt.server.has_queue() || !moves || now() >= attempt.deadline) break;
+    if (attempt.server.attempts <= kLongQueue || !moves || now() >= attempt.deadline) break;
   }
   GivingUp verdict;
   co_await task_group([&](TaskGroup& questions) -> Task<> {

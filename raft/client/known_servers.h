@@ -44,7 +44,6 @@ struct KnownServer {
 
   // Returns    whether a ping may have to wait until the server has finished another call.
   [[nodiscard]] bool is_crowded() const { return in_flight >= net::RpcServerOptions().calls_max; }
-  [[nodiscard]] bool has_queue() const { return attempts >= net::RpcServerOptions().calls_max; }
   void note_answer() {
     heard_at = answered_at = now();
     if (is_crowded()) progressed_at = heard_at;

@@ -295,6 +295,28 @@ TEST(HttpChunks, AreFollowedByNothingIfTheirWriteIsCanceled) {
   }
 }
 
+TEST(HttpChunks, EndWithAResetIfACompressedWriteIsCanceled) {
+  Random random(1);
+  std::string noise;
+  while (noise.size() < 2'000'000) noise += static_cast<char>(random.next());
+  HttpWorld world(
+      [&](HttpServer& server) {
+        server.get("/", [&](HttpRequest&, HttpResponseStream& out) -> Task<> {
+          out.set_header("Content-Type", "text/plain");
+          co_await try_for(1s, out.write(noise));
+        });
+      },
+      {.compresses = true});
+  world.run_client([&](HttpClient&) -> Task<> {
+    TcpStream stream = co_await TcpStream::connect(world.at_b);
+    co_await stream.write(get("/", "Accept-Encoding: gzip\r\n"));
+    co_await sleep_for(2s);
+    Reader reader;
+    co_await reader.read_from(stream);
+    EXPECT_EQ(reader.code, std::errc::connection_reset);
+  });
+}
+
 // On virtual time, a call takes about a millisecond.
 TEST(HttpMemory, EncodesOnThreadsThatBlockingCallsCannotOccupy) {
   const std::vector<std::string> list(100, std::string(1000, 'x'));
