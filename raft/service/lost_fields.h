@@ -77,15 +77,16 @@ bool is_lost([[maybe_unused]] const T& value, [[maybe_unused]] Loss& loss) {
   if constexpr (kKind == Kind::record) {
     return coracle_visit(Is<T>(), value, [&](const auto&... field) {
       std::size_t at = 0;
-      return ((++at, service_detail::is_lost(field, loss)) || ...) &&
-             loss.in(net::fields_detail::kNames<T>[at]);
+      const bool has_loss = ((++at, service_detail::is_lost(field, loss)) || ...);
+      return has_loss && loss.in(net::fields_detail::kNames<T>[at]);
     });
   } else if constexpr (kKind == Kind::tuple && net::HasFields<T>) {
     return service_detail::is_lost(T::fields(value), loss);
   } else if constexpr (kKind == Kind::tuple) {
     const auto any_lost = [&](const auto&... field) {
       std::size_t at = 0;
-      return ((++at, service_detail::is_lost(field, loss)) || ...) && loss.in(std::to_string(at));
+      const bool has_loss = ((++at, service_detail::is_lost(field, loss)) || ...);
+      return has_loss && loss.in(std::to_string(at));
     };
     return std::apply(any_lost, value);
   } else if constexpr (kKind == Kind::list) {

@@ -92,6 +92,7 @@ class Tickets(WithTickets):
                                   env={**os.environ, "STUCK": "1"},
                                   stderr=subprocess.PIPE) as stuck:
                 try:
+                    self.assertIn("Replays", stuck.stderr.readline())
                     self.assertIn("has not finished after", stuck.stderr.readline())
                 finally:
                     stuck.kill()

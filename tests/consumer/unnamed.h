@@ -99,7 +99,9 @@ class UsesOf final : public Uses {
     co_await coracle::with_portal([this](coracle::Portal portal) -> coracle::Task<> {
       const T called = co_await portal.call([this] { return make(); });
       sum_ += called.number;
-      sum_ += coracle::Portal().call_blocking([] { return T{}; }).number;
+      const T blocked = co_await coracle::run_blocking(
+          [&portal] { return portal.call_blocking([] { return T{}; }); });
+      sum_ += blocked.number;
     });
     coracle::current_loop_ref().post([kept = T{}] { return kept.number; });
   }
