@@ -175,6 +175,7 @@ LoopDriver::~LoopDriver() {
     CORACLE_CHECK(parts_->main->ended(), "a loop must end after its main task");
     const CurrentLoop current(parts_->loop);
     SpawnedTask::destroy(*parts_->main_root);
+    parts_->main = nullptr;  // the loop may take further steps
   }
   {
     const CurrentLoop current(parts_->loop);
