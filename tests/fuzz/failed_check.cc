@@ -4,6 +4,7 @@
 #include <cstdlib>
 
 #include <coracle/runtime/check.h>
+#include <coracle/runtime/core/leaf.h>
 #include <coracle/runtime/core/loop.h>
 
 namespace coracle {
@@ -15,5 +16,7 @@ void fail_check(const char* condition, std::string_view message, std::source_loc
                message.data(), condition, location.file_name(), location.line());
   std::abort();
 }
+
+void Leaf::complete_as_branch() { CORACLE_CHECK(waiting(), "without a loop, no operation waits"); }
 
 }  // namespace coracle
