@@ -109,6 +109,8 @@ class MonitoringTest(unittest.TestCase):
         for rule in rules():
             for selector in re.findall(r"\b(?:coracle|process)_\w+(?:\{[^}]*\})?", rule["expr"]):
                 queries[selector] = rule["alert"]
+        # Only a service with migrations has it: see tickets_test.py.
+        del queries["coracle_service_migration_failed"]
         deadline = time.monotonic() + pods.PATIENCE_SECONDS
         missing = queries
         while missing and time.monotonic() < deadline:
