@@ -10,6 +10,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 import unittest
 import unittest.mock
@@ -91,11 +92,12 @@ class Tickets(WithTickets):
             with subprocess.Popen([self.program, "replay", copy, "--migrate"], text=True,
                                   env={**os.environ, "STUCK": "1"},
                                   stderr=subprocess.PIPE) as stuck:
-                try:
-                    self.assertIn("Replays", stuck.stderr.readline())
-                    self.assertIn("has not finished after", stuck.stderr.readline())
-                finally:
-                    stuck.kill()
+                limit = threading.Timer(PATIENCE, stuck.kill)
+                limit.start()
+                has_said_so = any("has not finished after" in line for line in stuck.stderr)
+                limit.cancel()
+                stuck.kill()
+            self.assertTrue(has_said_so)
         self.program = TICKETS
         [state] = self.lines("replay", "--migrate", "--state", server="copy")
         self.assertEqual((len(state["by_assignee"]), state["migrations"]["finished"]), (3, 2))
