@@ -5,6 +5,7 @@
 #include <coracle/raft/service/migration_commands.h>
 #include <coracle/raft/service/struct_machine.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/log.h>
 
 namespace coracle::service_detail {
 namespace {
