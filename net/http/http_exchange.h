@@ -153,8 +153,8 @@ class HttpExchange {
   virtual void begin_body(const HttpResponse& head, std::optional<std::uint64_t> length) = 0;
   // `rest`: how many more bytes of the same part follow.
   [[nodiscard]] virtual Task<> write_piece(std::string_view piece, std::size_t rest) = 0;
-  // These bytes will not come.
-  virtual void abandon_part() {}
+  // The rest of the part will not come.
+  virtual void abandon_part() = 0;
   [[nodiscard]] virtual Task<std::size_t> write_piece_of(HttpResponse& head, File& file,
                                                          std::uint64_t offset, std::uint64_t bytes);
   [[nodiscard]] virtual Task<> write_comment() = 0;
