@@ -2,6 +2,7 @@
 #pragma once
 
 #include <coracle/runtime/condition.h>
+#include <coracle/runtime/core/wait_list.h>
 
 namespace coracle {
 
@@ -12,6 +13,19 @@ class Event {
   class Wait;
   class WaitUntil;
 
+  // Internal: see tasks/spawn_when_set.h.
+  class Observer : public WaitLink {
+   public:
+    static constexpr const char* kObject = "an Event";
+    virtual void became_set() = 0;
+
+   protected:
+    explicit Observer(Event& event) {
+      if (!event.set_) event.observers_.push_back(*this);
+    }
+    ~Observer() { unlink(); }
+  };
+
   [[nodiscard]] bool is_set() const { return set_; }
 
   // Sets it and wakes all waiting fibers, in the order in which they began to wait. They run later,
@@ -19,6 +33,7 @@ class Event {
   void set() {
     set_ = true;
     became_set_.notify_all();
+    while (!observers_.empty()) observers_.pop_front()->became_set();
   }
 
   // Later calls of wait() wait again. Fibers that set() has woken still return, even if they have
@@ -39,6 +54,7 @@ class Event {
  private:
   bool set_ = false;
   Condition became_set_;
+  WaitList<Observer> observers_;
 };
 
 class [[nodiscard]] Event::Wait : public Condition::Wait {

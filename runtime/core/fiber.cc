@@ -63,9 +63,7 @@ void Fiber::fail_with_current_exception() {
   try {
     throw;
   } catch (const Canceled&) {
-    // The group was canceled (otherwise a check fails): the fiber ends without an error.
-    static_cast<void>(root_scope_.settle(/*deadline_fired=*/false));
-    was_canceled_ = true;
+    end_canceled();
   } catch (const std::exception& thrown) {
     failure_ = std::current_exception();
     note_thrower(&thrown, thrown.what());
@@ -73,6 +71,12 @@ void Fiber::fail_with_current_exception() {
     failure_ = std::current_exception();
     note_thrower(nullptr, {});
   }
+}
+
+// The group was canceled (otherwise a check fails): the fiber ends without an error.
+void Fiber::end_canceled() {
+  static_cast<void>(root_scope_.settle(/*deadline_fired=*/false));
+  was_canceled_ = true;
 }
 
 void Fiber::note_thrower(const void* address, std::string_view text) noexcept {

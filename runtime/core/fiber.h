@@ -102,6 +102,8 @@ class Fiber {
   void wake();
   // Stores the exception that ended the root frame. Called while it is being handled.
   void fail_with_current_exception();
+  // Called instead if the work of the root frame was canceled.
+  void end_canceled();
 
   // For LeafAwaiter (leaf.h), which calls it for each operation that completed without suspending.
   // Returns true for the 128th in a row, and if the fiber has run long; yield_turn() follows.

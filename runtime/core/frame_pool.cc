@@ -4,6 +4,7 @@
 #include <sys/mman.h>
 #endif
 
+#include <bit>
 #include <utility>
 
 namespace coracle::inline CORACLE_BUILD_MODE::inline CORACLE_LAYOUT_MODE {
@@ -11,6 +12,10 @@ namespace {
 
 // The size of the header before a frame: the alignment that operator new guarantees.
 constexpr std::size_t kHeaderBytes = kDebugChecks ? __STDCPP_DEFAULT_NEW_ALIGNMENT__ : 0;
+
+// Compilers do not ask for the alignment of a local such as an AVX register. But the size of the
+// frame is a multiple of it.
+constexpr std::size_t kAlignmentMax = 64;
 
 // The size of a slab, and its alignment: that of a huge page.
 constexpr std::size_t kSlabBytes = std::size_t{2} << 20U;
@@ -22,9 +27,12 @@ constinit thread_local FramePool::Lists FramePool::lists_ = {};
 void* FramePool::allocate_anew(std::size_t bytes) {
   if (!kPlain && bytes <= kPooledBytes) {
     const std::size_t needed = (size_class(bytes) + 1) * kGranule;
-    if (lists_.slabs == nullptr || kSlabBytes - lists_.slabs->used < needed) add_slab();
+    if (lists_.slabs == nullptr || kSlabBytes - lists_.slabs->used < needed + kAlignmentMax)
+      add_slab();
     lists_.cut += needed;
     Slab& slab = *lists_.slabs;
+    const std::size_t alignment = std::size_t{1} << std::countr_zero(needed | kAlignmentMax);
+    slab.used = (slab.used + alignment - 1) / alignment * alignment;
     return reinterpret_cast<std::byte*>(&slab) + std::exchange(slab.used, slab.used + needed);
   }
   auto* block = static_cast<std::byte*>(::operator new(bytes + kHeaderBytes));
@@ -48,8 +56,9 @@ void FramePool::add_slab() {
 #if defined(__linux__)
   if (lists_.slab_count >= kSmallSlabs) ::madvise(memory, kSlabBytes, MADV_HUGEPAGE);
 #endif
+  static_assert(sizeof(Slab) % kGranule == 0 && kGranule % __STDCPP_DEFAULT_NEW_ALIGNMENT__ == 0);
   ++lists_.slab_count;
-  lists_.slabs = ::new (memory) Slab{lists_.slabs, kGranule};
+  lists_.slabs = ::new (memory) Slab{lists_.slabs, sizeof(Slab)};
 }
 
 bool FramePool::all_free() {

@@ -66,8 +66,8 @@ class FramePool {
     FreeFrame* next;
   };
 
-  static constexpr std::size_t kGranule = 64;
-  static constexpr std::size_t kClasses = 32;
+  static constexpr std::size_t kGranule = 16;
+  static constexpr std::size_t kClasses = 128;
   static constexpr std::size_t kPooledBytes = kGranule * kClasses;
 
   // Frames are cut from large blocks, which begin with this.

@@ -153,6 +153,13 @@ struct LeafAwaiter {
     return op->take();
   }
 
+ protected:
+  [[nodiscard]] bool count_if_canceled() const {
+    if (op->phase_ != Leaf::Phase::canceled) return false;
+    Scope::count_canceled(*op->fiber_);
+    return true;
+  }
+
  private:
   bool cancel_at_once() {
     if constexpr (requires { op->canceled_at_once(); }) op->canceled_at_once();

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <exception>
 
 #include <coracle/runtime/canceled.h>
 #include <coracle/runtime/core/timer_heap.h>
@@ -60,12 +61,17 @@ class Scope {
   // whether this scope's own deadline has passed. Fails a check if nothing was canceled (rule 4).
   [[nodiscard]] Verdict settle(bool deadline_fired) const;
 
-  // Throws Canceled in the running fiber. Fails a check if a fiber gets it 1,000 times without
-  // leaving the canceled scope, because it is swallowing cancellation.
+  // Fails a check if a fiber gets Canceled 1,000 times without leaving the canceled scope, because
+  // it is swallowing cancellation.
+  static void count_canceled(Fiber& fiber);
+  // Counts, and throws Canceled in the running fiber.
   [[noreturn]] static void throw_canceled(Fiber& fiber);
 
   // Throws Canceled again from the end of a scope.
   [[noreturn]] static void pass_on();
+
+  // Returns    whether this is a Canceled; always false if only throwing it could tell.
+  [[nodiscard]] static bool is_canceled(const std::exception_ptr& failure);
 
  private:
   friend class DeadlineScope;

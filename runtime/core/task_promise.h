@@ -41,6 +41,18 @@ struct TaskPromise;
 template <class... Parameters>
 inline constexpr bool kTakesRvalueReference = (std::is_rvalue_reference_v<Parameters> || ...);
 
+// For the end of a scope, which would throw a Canceled only to catch it. That takes microseconds.
+//   const bool has_result = co_await EndOf(work);  // false: it was canceled
+//   if (has_result) use(result_of(work));          // returns or throws, as `co_await work` would
+// The scope must still catch Canceled: see Scope::is_canceled().
+namespace task_detail {
+template <class A>
+struct EndOf {
+  explicit EndOf(A& awaited) : work(&awaited) {}
+  A* work;
+};
+}  // namespace task_detail
+
 // The common base of all task promises. Gets no promise from a handle (frame_handle.h says why), so
 // the links between frames are made where the promise is `this`.
 struct TaskPromiseBase : FrameLink {
@@ -59,16 +71,35 @@ struct TaskPromiseBase : FrameLink {
       child->fiber = parent->fiber;
       parent->fiber->set_innermost(child);
     }
-    // The child's frame is destroyed before its caller resumes. So a task that holds the task that
-    // it awaits never destroys a whole chain recursively.
-    T await_resume() const {
-      struct Destroy {
-        FrameLink& ended;
-        ~Destroy() { TaskHandle::destroy(ended); }
-      } const at_end{*task->promise()};
-      return task->promise()->take();
+    // Inlined, because an exception costs for each function that it passes.
+    [[gnu::always_inline]] T await_resume() const { return take_from(*task); }
+  };
+
+  template <class T>
+  struct TaskEndAwaiter : TaskAwaiter<T> {
+    [[nodiscard]] bool await_resume() const {
+      TaskPromise<T>& ended = *this->task->promise();
+      if (!ended.was_canceled()) return true;
+      TaskHandle::destroy(ended);
+      return false;
     }
   };
+  template <class Op>
+  struct LeafEndAwaiter : LeafAwaiter<Op> {
+    using LeafAwaiter<Op>::LeafAwaiter;
+    [[nodiscard]] bool await_resume() const { return !this->count_if_canceled(); }
+  };
+
+  // The child's frame is destroyed before its caller goes on. So a task that holds the task that it
+  // awaits never destroys a whole chain recursively.
+  template <class T>
+  [[gnu::always_inline]] static T take_from(Task<T>& task) {
+    struct Destroy {
+      FrameLink& ended;
+      ~Destroy() { TaskHandle::destroy(ended); }
+    } const at_end{*task.promise()};
+    return task.promise()->take();
+  }
 
   [[gnu::always_inline]] static void* operator new(std::size_t bytes) {
     return NewestFrame::remember<alignof(FrameLink)>(FramePool::allocate(bytes), bytes);
@@ -97,9 +128,32 @@ struct TaskPromiseBase : FrameLink {
     return {operation, *fiber};
   }
 
+  template <class A>
+  auto await_transform(task_detail::EndOf<A> end,
+                       std::source_location location = std::source_location::current()) {
+    if constexpr (LeafOperation<A>) {
+      awaiting = location;
+      return LeafEndAwaiter<A>(*end.work, *fiber);
+    } else {
+      return TaskEndAwaiter<typename A::value_type>{
+          await_transform(std::move(*end.work), location)};
+    }
+  }
+
   template <class T>
   void await_transform(Task<T>& task) = delete;  // a task is awaited once: co_await std::move(task)
 };
+
+namespace task_detail {
+template <class T>
+T result_of(Task<T>& ended) {
+  return TaskPromiseBase::take_from(ended);
+}
+template <LeafOperation Op>
+decltype(auto) result_of(Op& ended) {
+  return ended.take();
+}
+}  // namespace task_detail
 
 template <class T>
 struct TaskPromise : TaskPromiseBase {
@@ -128,7 +182,10 @@ struct TaskPromise : TaskPromiseBase {
     std::construct_at(std::addressof(failure), std::current_exception());
     outcome = Outcome::failure;
   }
-  T take() {
+  [[nodiscard]] bool was_canceled() const {
+    return outcome == Outcome::failure && Scope::is_canceled(failure);
+  }
+  [[gnu::always_inline]] T take() {
     if (outcome == Outcome::failure) [[unlikely]]
       std::rethrow_exception(std::move(failure));
     return std::move(value);
@@ -147,7 +204,8 @@ struct TaskPromise<T&> : TaskPromiseBase {
   [[gnu::always_inline]] Task<T&> get_return_object();
   void return_value(T& result) { value = std::addressof(result); }
   void unhandled_exception() { failure = std::current_exception(); }
-  T& take() {
+  [[nodiscard]] bool was_canceled() const { return failure && Scope::is_canceled(failure); }
+  [[gnu::always_inline]] T& take() {
     if (failure) [[unlikely]]
       std::rethrow_exception(std::move(failure));
     return *value;
@@ -162,7 +220,8 @@ struct TaskPromise<void> : TaskPromiseBase {
   [[gnu::always_inline]] Task<void> get_return_object();
   void return_void() const {}
   void unhandled_exception() { failure = std::current_exception(); }
-  void take() {
+  [[nodiscard]] bool was_canceled() const { return failure && Scope::is_canceled(failure); }
+  [[gnu::always_inline]] void take() {
     if (failure) [[unlikely]]
       std::rethrow_exception(std::move(failure));
   }

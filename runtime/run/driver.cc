@@ -165,9 +165,13 @@ struct LoopDriver::Parts {
   FrameLink* main_root = nullptr;
 };
 
+static thread_local int drivers_of_thread = 0;  // a simulation has many
+
 LoopDriver::LoopDriver(std::unique_ptr<BackEnd> back_end, std::uint64_t seed,
                        const RunOptions& options)
-    : parts_(std::make_unique<Parts>(std::move(back_end), seed, options, *this)) {}
+    : parts_(std::make_unique<Parts>(std::move(back_end), seed, options, *this)) {
+  ++drivers_of_thread;
+}
 
 LoopDriver::~LoopDriver() {
   drain();
@@ -183,7 +187,7 @@ LoopDriver::~LoopDriver() {
   }
   drain();
   parts_.reset();
-  FramePool::trim();
+  if (--drivers_of_thread <= 0) FramePool::trim();
 }
 
 void LoopDriver::stay_current() { parts_->current_always.emplace(parts_->loop); }

@@ -33,11 +33,13 @@ template <Awaitable A, class AtEnd>
 struct Branch {
   static SpawnedTask run(const SpawnPlace& /*place: for the promise*/, A* awaitable,
                          std::optional<AwaitedValue<A>>* result, AtEnd at_end) {
+    const bool has_result = co_await task_detail::EndOf(*awaitable);
+    if (!has_result) co_return Fiber::running().end_canceled();
     if constexpr (std::is_void_v<Awaited<A>>) {
-      co_await std::move(*awaitable);
+      task_detail::result_of(*awaitable);
       result->emplace();
     } else {
-      result->emplace(co_await std::move(*awaitable));
+      result->emplace(task_detail::result_of(*awaitable));
     }
     at_end();
   }

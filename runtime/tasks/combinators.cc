@@ -14,10 +14,10 @@ void finish_branches(TaskGroup& group, bool complete) {
 }
 
 void finish_race(TaskGroup& group, bool has_winner) {
+  if (!has_winner) return finish_branches(group, /*complete=*/false);
   try {
-    finish_branches(group, has_winner);
+    group.rethrow_failure();
   } catch (const Error& error) {
-    if (!has_winner) throw;
     log_warn("branch_failed error={}", quote(error.what()));
   }
 }

@@ -42,7 +42,7 @@ void TaskGroup::body_failed() {
   try {
     throw;
   } catch (const Canceled&) {
-    body_canceled_ = true;
+    body_was_canceled();
   } catch (...) {
     fail(std::current_exception(), opener());
   }

@@ -28,25 +28,29 @@ struct Scoped {
   static Task<Awaited<W>> await_until(TimePoint deadline, Scope::Kind kind, W work) {
     DeadlineScope scope(deadline, kind);
     try {
-      co_return co_await begin_work(work);
-    } catch (const Canceled&) {
-      if (scope.settle() == Scope::Verdict::pass_on) throw;
+      decltype(auto) begun = begin_work(work);
+      const bool has_result = co_await task_detail::EndOf(begun);
+      if (has_result) co_return task_detail::result_of(begun);
+    } catch (const Canceled&) {  // NOLINT(bugprone-empty-catch): see below
     }
+    if (scope.settle() == Scope::Verdict::pass_on) Scope::pass_on();
     throw_timed_out(scope);
   }
 
   static Task<typename TryFor<Awaited<W>>::type> await_within(TimePoint deadline, W work) {
     DeadlineScope scope(deadline, Scope::Kind::deadline);
     try {
+      decltype(auto) begun = begin_work(work);
+      const bool has_result = co_await task_detail::EndOf(begun);
       if constexpr (std::is_void_v<Awaited<W>>) {
-        co_await begin_work(work);
-        co_return true;
+        if (has_result) task_detail::result_of(begun);
+        if (has_result) co_return true;
       } else {
-        co_return co_await begin_work(work);
+        if (has_result) co_return task_detail::result_of(begun);
       }
-    } catch (const Canceled&) {
-      if (scope.settle() == Scope::Verdict::pass_on) throw;
+    } catch (const Canceled&) {  // NOLINT(bugprone-empty-catch): see below
     }
+    if (scope.settle() == Scope::Verdict::pass_on) Scope::pass_on();
     co_return typename TryFor<Awaited<W>>::type();
   }
 };

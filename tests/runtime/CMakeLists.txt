@@ -80,6 +80,7 @@ coracle_test(runtime_tests
     tasks/rejected_test.cc
     tasks/retry_test.cc
     tasks/scan_test.cc
+    tasks/scope_ends_test.cc
     tasks/shielded_test.cc
     tasks/sleep_test.cc
     tasks/swallow_test.cc

@@ -19,6 +19,7 @@ namespace {
 using namespace std::chrono_literals;
 
 Task<> in_a_timeout() { co_await with_timeout(2h, long_sleep()); }
+Task<> in_a_timeout_of_a_leaf() { co_await try_for(2h, sleep_for(1h)); }
 Task<> in_a_group() {
   co_await task_group([](TaskGroup&) -> Task<> { co_await long_sleep(); });
 }
@@ -62,8 +63,8 @@ void cancel_a_body_that_swallows(Task<> (*attempt)()) {
 }
 
 TEST(SwallowDeathTest, CatchingEverythingInALoopFailsACheck) {
-  for (auto* attempt : {long_sleep, in_a_timeout, in_a_group, in_a_child, in_when_all,
-                        after_a_shield, in_two_scopes}) {
+  for (auto* attempt : {long_sleep, in_a_timeout, in_a_timeout_of_a_leaf, in_a_group, in_a_child,
+                        in_when_all, after_a_shield, in_two_scopes}) {
     EXPECT_DEATH(cancel_what_swallows(attempt),
                  "this fiber swallows cancellation(.|\n)*in swallower");
     EXPECT_DEATH(cancel_a_body_that_swallows(attempt),
