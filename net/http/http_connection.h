@@ -9,12 +9,14 @@ namespace coracle::net {
 class HttpConnection final : public HttpExchange {
  public:
   HttpConnection(HttpServer& server, Stream& stream, Event& stopping);
+  ~HttpConnection();
 
-  // See HttpServer::serve(). Ends at once if is_http2().
+  // See HttpServer::serve(). The first ends at once if is_http2(); the second follows it.
   [[nodiscard]] Task<> run();
+  [[nodiscard]] Task<> close();
   // Return     whether the connection is one for HTTP/2 to answer, and all that has arrived then.
   [[nodiscard]] bool is_http2() const { return may_be_http2_ && reader_.is_other_protocol(); }
-  [[nodiscard]] std::string take_input() { return reader_.take_all(); }
+  [[nodiscard]] std::string take_input();
 
   [[nodiscard]] std::string_view version() const override {
     return head_.is_http_1_0 ? "1.0" : "1.1";
@@ -26,16 +28,15 @@ class HttpConnection final : public HttpExchange {
  private:
   class SlowReader;
 
-  [[nodiscard]] Task<> answer_requests();
+  [[nodiscard]] Task<> answer_requests(TaskGroup& group);
   [[nodiscard]] Task<bool> read_head();
   [[nodiscard]] Task<> receive_body();
   [[nodiscard]] bool has_client_finished() const override { return client_finished_.is_set(); }
 
   // http_connection_end.cc:
-  [[nodiscard]] Task<> watch_server();
-  [[nodiscard]] Task<> watch_client();
+  [[nodiscard]] Task<> watch_server();  // once it is stopping
+  [[nodiscard]] Task<> watch_client();  // once it has finished
   [[nodiscard]] Task<bool> may_still_read(std::uint64_t quiet_looks);
-  [[nodiscard]] Task<> close();
   [[nodiscard]] Task<> drop_rest();
 
   // http_connection_upgrade.cc:

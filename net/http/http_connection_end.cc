@@ -8,7 +8,6 @@
 
 #include <coracle/net/http/http_connection.h>
 #include <coracle/net/websocket/websocket_core.h>
-#include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/timeout.h>
@@ -23,27 +22,25 @@ constexpr Duration kDropTimeMax = std::chrono::minutes(10);
 }  // namespace
 
 Task<> HttpConnection::run() {
-  const ScopeGuard at_end([this] {  // not earlier: others may refer to the stream
-    stream_.report_end_to(nullptr);
-    release_memory();
-    const bool would_look_whole =
-        step_ == Step::answers && progress_ == Sending::until_close && !may_end_anywhere();
-    if (next_ == Next::reset || would_look_whole) stream_.reset();
-  });
   stream_.report_end_to(&client_finished_);
-  co_await task_group([this](TaskGroup& group) -> Task<> {
-    group_ = &group;
-    group.spawn("watch the server", &HttpConnection::watch_server, this);
-    group.spawn("watch the client", &HttpConnection::watch_client, this);
-    co_await answer_requests();
-    client_finished_.set();  // ends its task without the cost of an exception
-    group.cancel();
-  });
-  group_ = nullptr;
-  co_await close();
+  return task_group([this](TaskGroup& group) { return answer_requests(group); });
+}
+
+HttpConnection::~HttpConnection() {
+  stream_.report_end_to(nullptr);
+  release_memory();
+  const bool would_look_whole =
+      step_ == Step::answers && progress_ == Sending::until_close && !may_end_anywhere();
+  if (next_ == Next::reset || would_look_whole) stream_.reset();
+}
+
+std::string HttpConnection::take_input() {
+  stream_.report_end_to(nullptr);
+  return reader_.take_all();
 }
 
 Task<> HttpConnection::close() {
+  group_ = nullptr;
   if (next_ >= Next::gone) co_return;
   if (step_ == Step::answers) {  // watch_server() has ended an event stream
     const bool is_sent = co_await try_for(options_.after_stopping_max, [this]() -> Task<> {
@@ -60,7 +57,6 @@ Task<> HttpConnection::close() {
 // An idle client may have sent its next request just now, and would not know whether it was carried
 // out. So it gets a moment, and then a response that says `Connection: close`.
 Task<> HttpConnection::watch_server() {
-  co_await stopping_.wait();
   if (websocket_ != nullptr && !handler_sees_stop_)
     websocket_->close(kGoingAway, "the server is stopping");
   for (;;) {
@@ -73,7 +69,6 @@ Task<> HttpConnection::watch_server() {
 // Looks twice within `after_leaving_max`: once to ask whether the client is there, and once for the
 // answer.
 Task<> HttpConnection::watch_client() {
-  co_await client_finished_.wait();
   if (progress_ == Sending::upgraded) co_return;  // a WebSocket watches by itself
   if (group_->canceled() || Duration(options_.after_leaving_max) == Duration::max()) co_return;
   bool is_there = true;

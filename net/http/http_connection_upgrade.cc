@@ -48,8 +48,8 @@ std::unique_ptr<WebSocketCore> HttpConnection::switch_protocols(HttpResponse& he
 
   // An idle WebSocket should take little memory.
   std::string().swap(out_);
+  static_cast<void>(std::exchange(head.headers_, {}));
   stream_.report_end_to(nullptr);
-  client_finished_.set();  // ends its task
   return std::make_unique<WebSocketCore>(stream_, reader_.take_rest(), std::move(terms), options,
                                          &memory_, &response_room_);
 }

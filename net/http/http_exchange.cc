@@ -12,6 +12,13 @@
 #include <coracle/runtime/task_local.h>
 
 namespace coracle::net {
+namespace {
+
+Task<> await_response(Task<HttpResponse> responding, HttpResponse& response) {
+  response = co_await std::move(responding);
+}
+
+}  // namespace
 
 HttpExchange::HttpExchange(HttpServer& server, Stream& stream, Event& stopping)
     : server_(server),
@@ -76,11 +83,13 @@ void HttpExchange::begin_request() {
   if (trailers_.view().begin() != trailers_.view().end()) trailers_ = HttpHeaderList();
 }
 
+// Its frame stays as long as a WebSocket or an event stream, so it holds only one response.
 Task<> HttpExchange::answer() {
   const TaskLocalScope of_this_request;
   begin_request();
   step_ = Step::answers;
-  HttpResponse response;
+  HttpResponseStream stream(*this);
+  HttpResponse& response = stream.head_;
   CountedRequest counted;
   try {
     std::string allowed;
@@ -95,16 +104,10 @@ Task<> HttpExchange::answer() {
     if (!server_.filters_.empty()) has_passed = co_await passes_filters(response);
     if (!has_passed || action == nullptr) {
       if (has_passed) response = describe_missing_page(allowed);
-    } else if (action->respond) {
-      response = co_await action->respond(request_);
     } else {
-      HttpResponseStream stream(*this);
-      Task<> streaming = expiry_ == kNever ? action->stream(request_, stream)
-                                           : stream_until_expiry(*action, stream);
-      co_await std::move(streaming);
-      if (trailers_.view().begin() != trailers_.view().end() && !has_begun_response())
-        begin_stream(stream.head_, 0);
-      response = std::move(stream.head_);
+      co_await handle(*action, stream);
+      const bool has_trailers = trailers_.view().begin() != trailers_.view().end();
+      if (has_trailers && !has_begun_response()) begin_stream(response, 0);
     }
   } catch (const Canceled&) {
     counted.set_succeeded(is_event_stream_ ||
@@ -126,13 +129,15 @@ Task<> HttpExchange::answer() {
   }
   step_ = Step::finishes;
   memory_.handling.hold(0);
-  if (progress_ == Sending::nothing) {
-    co_await send(response);
-  } else {
-    co_await finish_stream();
-  }
+  Task<> finishing = progress_ == Sending::nothing ? send(response) : finish_stream();
+  co_await std::move(finishing);
   counted.set_succeeded(response.status() < 500 && next_ != Next::reset && !has_failed_);
   release_memory();
+}
+
+Task<> HttpExchange::handle(const HttpServer::Action& action, HttpResponseStream& stream) {
+  if (action.respond) return await_response(action.respond(request_), stream.head_);
+  return expiry_ == kNever ? action.stream(request_, stream) : stream_until_expiry(action, stream);
 }
 
 void HttpExchange::demand_lasting() {

@@ -193,6 +193,7 @@ class HttpExchange {
  private:
   void begin_request();
   [[nodiscard]] Task<bool> passes_filters(HttpResponse& refusal);
+  [[nodiscard]] Task<> handle(const HttpServer::Action& action, HttpResponseStream& stream);
   [[nodiscard]] HttpResponse describe_missing_page(const std::string& allowed) const;
   [[nodiscard]] HttpResponse describe_failure(std::string_view why);
   [[nodiscard]] HttpResponse respond_to(const std::exception& thrown);

@@ -203,7 +203,11 @@ bool HttpParser::finish() {
   return llhttp_finish(&state_->parser) == HPE_OK || state_->is_complete;
 }
 
-bool HttpParser::is_complete() const { return state_->is_complete; }
+void HttpParser::release() {
+  if (is_complete() && trailers().empty()) state_.reset();
+}
+
+bool HttpParser::is_complete() const { return state_ == nullptr || state_->is_complete; }
 
 const char* HttpParser::reason() const {
   if (state_->has_too_much_framing) return "the chunk extensions or trailers are too long";
@@ -212,7 +216,7 @@ const char* HttpParser::reason() const {
 
 bool HttpParser::asks_for_upgrade() const { return state_->parser.upgrade != 0; }
 std::string_view HttpParser::trailers() const {
-  return state_->is_complete ? state_->trailers : std::string_view();
+  return state_ != nullptr && state_->is_complete ? state_->trailers : std::string_view();
 }
 bool HttpParser::keeps_alive() const { return state_->keeps_alive; }
 

@@ -49,6 +49,9 @@ class HttpParser {
   // The connection has ended.
   //   Returns    false if that was in the middle of the message.
   [[nodiscard]] bool finish();
+  // No message follows. Frees the memory, if this one is complete: only is_complete() and
+  // trailers() may be called then.
+  void release();
 
   // Returns    whether the end of the message was parsed.
   [[nodiscard]] bool is_complete() const;

@@ -53,6 +53,7 @@ std::string HttpReader::take_rest() {
     buffer_.reset();
     capacity_ = begin_ = end_ = body_begin_ = body_end_ = 0;
   }
+  parser_.release();
   return rest;
 }
 

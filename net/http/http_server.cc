@@ -55,6 +55,7 @@ Task<> HttpServer::serve(Stream stream, Event& stopping) {
   });
   HttpConnection connection(*this, stream, stopping);
   co_await connection.run();
+  co_await connection.close();
   if (connection.is_http2())
     co_await options_.http2->serve(*this, stream, connection.take_input(), stopping);
 }

@@ -4,7 +4,6 @@
 #include <cerrno>
 
 #include <coracle/runtime/core/scope_guard.h>
-#include <coracle/runtime/core/waiting_for.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/run/limit_reports.h>
 #include <coracle/runtime/shielded.h>
@@ -35,13 +34,15 @@ WebSocketCore::WebSocketCore(Stream& stream, std::string early, WebSocketTerms t
 
 WebSocketCore::~WebSocketCore() { timers_.disarm(*this); }
 
+// It does what task_group() does, whose two frames would stay with each idle connection.
 Task<> WebSocketCore::run(const WebSocketHandler& handler) {
   std::exception_ptr thrown;
   look_again();
   try {
-    co_await task_group([&](TaskGroup& group) -> Task<> {
-      group_ = &group;
-      group.spawn("read frames", &WebSocketCore::read_until_end, this);
+    TaskGroup group;
+    group_ = &group;
+    group.spawn("read frames", &WebSocketCore::read_until_end, this);
+    try {
       try {
         WebSocket socket(*this);
         co_await handler(socket);
@@ -53,7 +54,11 @@ Task<> WebSocketCore::run(const WebSocketHandler& handler) {
       has_handler_ended_ = true;
       changed_.notify_all();
       if (close_code_ == 0) close(thrown ? kInternalError : kNormalClosure, {});
-    });
+    } catch (...) {
+      group.body_failed();
+    }
+    while (group.size() > 0) co_await group.join();
+    group.finish();
   } catch (const Canceled&) {
     group_ = nullptr;
     for (const Frame& frame : backlog_) write_now(*frame.bytes);
@@ -74,11 +79,11 @@ Task<> WebSocketCore::end_other_tasks() {
   while (senders_ + receivers_ > 0) co_await shielded(Duration::max(), changed_.wait());
 }
 
-Task<> WebSocketCore::read_until_end() {
-  const WaitingFor step("the WebSocket to close");
+// `found`: a close frame or a fault, unless reading has failed.
+Task<> WebSocketCore::end_reading(FrameReader::Found found, std::exception_ptr failure) {
   try {
-    const bool is_closed = co_await read_frames();
-    co_await answer_end(is_closed);
+    if (failure) std::rethrow_exception(failure);
+    co_await answer_end(found == FrameReader::Found::close);
     co_await await_end_of_stream();
   } catch (const Error&) {
     if (close_code_ == 0) failure_ = std::current_exception();

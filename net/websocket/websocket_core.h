@@ -60,7 +60,7 @@ class WebSocketCore final : private TimerNode {
   };
 
   // websocket_core.cc: the life of the connection
-  [[nodiscard]] Task<> read_until_end();
+  [[nodiscard]] Task<> end_reading(FrameReader::Found found, std::exception_ptr failure);
   [[nodiscard]] Task<> answer_end(bool is_closed);
   [[nodiscard]] Task<> await_handler();
   [[nodiscard]] Task<> await_end_of_stream();
@@ -71,7 +71,8 @@ class WebSocketCore final : private TimerNode {
   [[nodiscard]] Task<> end_other_tasks();
 
   // websocket_receiving.cc
-  [[nodiscard]] Task<bool> read_frames();
+  [[nodiscard]] Task<> read_until_end();
+  [[nodiscard]] Task<> pause_reading(FrameReader::Found found);
   [[nodiscard]] FrameReader::Found read_frame();
   [[nodiscard]] WebSocketMessage take_from_inbox();
   [[nodiscard]] bool prepare_buffer();

@@ -52,23 +52,33 @@ WebSocketMessage WebSocketCore::take_from_inbox() {
 }
 
 // Its frame stays while the connection is idle, so it leaves what it can to other functions.
-//   Returns    true at a close frame; false at a fault.
-Task<bool> WebSocketCore::read_frames() {
+Task<> WebSocketCore::read_until_end() {
   using Found = FrameReader::Found;
-  for (input_ = buffer_;;) {
-    if (needs_room()) co_await await_room();
-    if (input_.empty() && prepare_buffer()) co_await read_while_busy();
-    if (input_.empty()) accept_input(co_await stream_.read(room()));
-    const Found found = read_frame();
-    if (found == Found::close || found == Found::fault) co_return found == Found::close;
-    // A handler that waits may answer the messages before a ping first.
-    if (work_ > FrameReader::kGrowthMax ||
-        (found == Found::ping && !inbox_.empty() && receivers_ > 0)) {
-      work_ = 0;
-      co_await yield();
+  const WaitingFor step("the WebSocket to close");
+  Found found = Found::nothing;
+  std::exception_ptr failure;
+  try {
+    for (input_ = buffer_;;) {
+      if (needs_room()) co_await await_room();
+      if (input_.empty() && prepare_buffer()) co_await read_while_busy();
+      if (input_.empty()) accept_input(co_await stream_.read(room()));
+      found = read_frame();
+      if (found == Found::close || found == Found::fault) break;
+      if (found == Found::ping || work_ > FrameReader::kGrowthMax) co_await pause_reading(found);
     }
-    if (found == Found::ping) co_await send_pong(reader_.control());
+  } catch (const Error&) {
+    failure = std::current_exception();
   }
+  co_await end_reading(found, failure);
+}
+
+// A handler that waits may answer the messages before a ping first.
+Task<> WebSocketCore::pause_reading(FrameReader::Found found) {
+  if (work_ > FrameReader::kGrowthMax || (!inbox_.empty() && receivers_ > 0)) {
+    work_ = 0;
+    co_await yield();
+  }
+  if (found == FrameReader::Found::ping) co_await send_pong(reader_.control());
 }
 
 FrameReader::Found WebSocketCore::read_frame() {

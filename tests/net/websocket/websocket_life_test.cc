@@ -454,6 +454,25 @@ TEST(WebSockets, WaitShareOrCloseWhenMemoryIsShort) {
   }
 }
 
+TEST(WebSockets, LeaveTheRequestToTheirHandler) {
+  HttpWorld world([&](HttpServer& server) {
+    server.websocket("/{room}", [&](HttpRequest& request, WebSocket& socket) -> Task<> {
+      const std::string body = co_await request.body();
+      EXPECT_FALSE(request.trailers().find("Any"));
+      const std::string text = body + std::string(request.target());
+      co_await socket.send(text);
+    });
+  });
+  std::string text;
+  world.run_client([&](HttpClient& client) {
+    return client.websocket(world.url("/hall"), [&](WebSocket& socket) -> Task<> {
+      const auto message = co_await socket.receive();
+      text = message.value().data();
+    });
+  });
+  EXPECT_EQ(text, "/hall");
+}
+
 TEST(WebSockets, SendTheSameBytesForTheSameSeed) {
   const auto run = [] {
     std::string key;
