@@ -4,9 +4,11 @@
 // Not MessagePack: here each value has only one encoding, so that equal entries have equal bytes.
 #pragma once
 
+#include <bit>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <limits>
 #include <span>
 #include <string_view>
@@ -18,21 +20,19 @@
 
 namespace coracle::raft {
 
+static_assert(std::endian::native == std::endian::little, "big-endian machines are not supported");
+
 //   Requires   room for the value at `offset`.
 template <std::unsigned_integral Value>
 void put_little_endian(std::span<std::byte> out, std::size_t offset, Value value) {
-  for (std::size_t i = 0; i < sizeof(Value); ++i) {
-    out[offset + i] = static_cast<std::byte>(std::uint64_t{value} >> (8 * i) & 0xFFU);
-  }
+  std::memcpy(out.subspan(offset, sizeof(value)).data(), &value, sizeof(value));
 }
 
 //   Requires   sizeof(Value) bytes at `offset`.
 template <std::unsigned_integral Value>
 [[nodiscard]] Value get_little_endian(std::span<const std::byte> in, std::size_t offset) {
   Value value = 0;
-  for (std::size_t i = sizeof(Value); i-- > 0;) {
-    value = static_cast<Value>(value << 8U | std::to_integer<Value>(in[offset + i]));
-  }
+  std::memcpy(&value, in.subspan(offset, sizeof(value)).data(), sizeof(value));
   return value;
 }
 

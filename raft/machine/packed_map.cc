@@ -30,7 +30,43 @@ PackedMap::Pair first_pair_of(std::string_view bytes) {
   return {.key = key, .value = bytes.substr(kPairHeadBytes + key.size(), size_field(bytes, 4))};
 }
 
+template <std::unsigned_integral Word>
+Word big_endian_at(const char* bytes) {
+  const auto word = get_little_endian<Word>(std::as_bytes(std::span(bytes, sizeof(Word))), 0);
+  return static_cast<Word>(__builtin_bswap64(word) >> (64 - 8 * sizeof(Word)));
+}
+
+[[gnu::always_inline]] inline std::uint64_t number_of_head(std::string_view key) {
+  const std::size_t size = key.size();
+  if (size >= 8) return big_endian_at<std::uint64_t>(key.data());
+  if (size >= 4) {  // two words that overlap
+    return std::uint64_t{big_endian_at<std::uint32_t>(key.data())} << 32U |
+           std::uint64_t{big_endian_at<std::uint32_t>(key.data() + size - 4)} << (64 - 8 * size);
+  }
+  std::uint64_t head = 0;
+  for (std::size_t i = 0; i < size; ++i)
+    head |= std::uint64_t{static_cast<unsigned char>(key[i])} << (56 - 8 * i);
+  return head;
+}
+
+// `a < b`, without a call of memcmp(), which takes longer than most keys do.
+[[gnu::always_inline]] inline bool sorts_before(std::string_view a, std::string_view b) {
+  for (;; a.remove_prefix(8), b.remove_prefix(8)) {
+    if (number_of_head(a) != number_of_head(b)) return number_of_head(a) < number_of_head(b);
+    if (a.size() <= 8 || b.size() <= 8) return a.size() < b.size();
+  }
+}
+
 }  // namespace
+
+template <class Text>
+PackedMap::Headed<Text>::Headed(std::string_view key) : head(number_of_head(key)), text(key) {}
+
+template <class A, class B>
+[[gnu::always_inline]] inline bool PackedMap::IsBefore::operator()(const Headed<A>& a,
+                                                                   const Headed<B>& b) const {
+  return a.head != b.head ? a.head < b.head : sorts_before(a.text, b.text);
+}
 
 struct PackedMap::Block {
   std::string bytes;
@@ -56,7 +92,7 @@ struct PackedMap::Block {
   }
   [[nodiscard]] std::size_t count_before(std::string_view key) const {
     const auto is_before = [&](std::uint32_t offset) {
-      return first_key_of(std::string_view(bytes).substr(offset)) < key;
+      return sorts_before(first_key_of({bytes.data() + offset, bytes.size() - offset}), key);
     };
     return static_cast<std::size_t>(std::ranges::partition_point(offsets, is_before) -
                                     offsets.begin());
@@ -77,6 +113,12 @@ struct PackedMap::Block {
     for (std::uint32_t& later : std::span(offsets).subspan(pair)) later += length;
     offsets.insert(offsets.begin() + static_cast<std::ptrdiff_t>(pair), offset);
     overwrite(pair, added);
+  }
+  void append(const Block& later) {
+    reserve(bytes.size() + later.bytes.size());
+    const std::uint32_t end = offset_of(size());
+    for (const std::uint32_t offset : later.offsets) offsets.push_back(end + offset);
+    bytes += later.bytes;
   }
   void overwrite(std::size_t pair, const Pair& with) {
     const std::span<char> out = std::span(bytes).subspan(offsets[pair]);
@@ -100,6 +142,8 @@ struct PackedMap::Block {
 
 // ---- Reading ----
 
+std::uint64_t PackedMap::head_of(std::string_view key) { return number_of_head(key); }
+
 std::optional<PackedMap::Pair> PackedMap::first() const {
   if (blocks_.empty()) return std::nullopt;
   return blocks_.begin()->second->at(0);
@@ -114,7 +158,7 @@ std::optional<std::string_view> PackedMap::find(std::string_view key) {
 std::size_t PackedMap::count_before(std::string_view key, std::size_t count_max) const {
   std::size_t count = 0;
   for (const auto& [begin, block] : blocks_) {
-    if (count >= count_max || begin >= key) break;
+    if (count >= count_max || begin.text >= key) break;
     count += block->count_before(key);
   }
   return std::min(count, count_max);
@@ -146,16 +190,20 @@ std::optional<PackedMap::Pair> PackedMap::parse(std::string_view& rest) {
 
 // Keys that are times come at the end and go at the beginning, so both ends need no search.
 PackedMap::Place PackedMap::place_of(std::string_view key) {
-  if (blocks_.empty() || key < blocks_.begin()->first) return {.block = blocks_.end()};
+  const Headed<std::string_view> sought(key);
+  const IsBefore is_before;
+  if (blocks_.empty() || is_before(sought, blocks_.begin()->first)) return {.block = blocks_.end()};
   auto block = std::prev(blocks_.end());
-  if (key < block->first) {
-    const bool is_in_first = key < std::next(blocks_.begin())->first;
-    block = is_in_first ? blocks_.begin() : std::prev(blocks_.upper_bound(key));
+  if (is_before(sought, block->first)) {
+    const bool is_in_first = is_before(sought, std::next(blocks_.begin())->first);
+    block = is_in_first ? blocks_.begin() : std::prev(blocks_.upper_bound(sought));
     if (!is_in_first) block->second->prefetch();
   }
   const Block& pairs = *block->second;
+  if (sorts_before(pairs.at(pairs.size() - 1).key, key))
+    return {.block = block, .pair = pairs.size()};
   const std::size_t pair = pairs.count_before(key);
-  return {.block = block, .pair = pair, .found = pair < pairs.size() && pairs.at(pair).key == key};
+  return {.block = block, .pair = pair, .found = pairs.at(pair).key == key};
 }
 
 // ---- Changes ----
@@ -196,8 +244,19 @@ void PackedMap::erase_at(const Place& place) {
     blocks_.erase(place.block);
   } else {
     own(place.block).erase(place.pair, place.pair + 1);
+    merge_if_sparse(place.block);
   }
   --size_;
+}
+
+// Timers that are renewed would leave many blocks with a few pairs, and so a large index.
+void PackedMap::merge_if_sparse(Index::iterator block) {
+  const Block& sparse = *block->second;
+  if (sparse.bytes.size() > kPackedBlockBytes / 4 || block == blocks_.begin()) return;
+  const auto before = std::prev(block);
+  if (!before->second->fits(sparse.bytes.size())) return;
+  own(before).append(sparse);
+  blocks_.erase(block);
 }
 
 PackedMap::Block& PackedMap::own(Index::iterator block) {

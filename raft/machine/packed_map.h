@@ -48,11 +48,25 @@ class PackedMap {
   // Removes the first pair from the rest of a block.
   //   Returns    nothing if that pair is incomplete.
   [[nodiscard]] static std::optional<Pair> parse(std::string_view& rest);
+  // Returns    the first 8 bytes, or all and then zeros, as a number that sorts as they do.
+  [[nodiscard]] static std::uint64_t head_of(std::string_view key);
 
  private:
   struct Block;
+  // A key, and its first 8 bytes as a number, which mostly decides without a look at other memory.
+  template <class Text>
+  struct Headed {
+    explicit Headed(std::string_view key);
+    std::uint64_t head;
+    Text text;
+  };
+  struct IsBefore {
+    using is_transparent = void;
+    template <class A, class B>
+    bool operator()(const Headed<A>& a, const Headed<B>& b) const;
+  };
   // By a key that is not after any of the block's, and after all keys of the blocks before.
-  using Index = std::map<std::string, std::shared_ptr<Block>, std::less<>>;
+  using Index = std::map<Headed<std::string>, std::shared_ptr<Block>, IsBefore>;
 
   struct Place {
     Index::iterator block;  // the end, if the key is before all blocks
@@ -63,6 +77,7 @@ class PackedMap {
   // Returns    where the key is, or where it belongs.
   [[nodiscard]] Place place_of(std::string_view key);
   void erase_at(const Place& place);
+  void merge_if_sparse(Index::iterator block);
   [[nodiscard]] static Block& own(Index::iterator block);
   [[nodiscard]] Place make_room(Place place, std::string_view key, std::size_t bytes);
   [[nodiscard]] Index::iterator begin_at(Index::iterator block, std::string_view key);

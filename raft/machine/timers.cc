@@ -5,9 +5,11 @@
 #include <memory>
 #include <span>
 #include <utility>
+#include <vector>
 
 #include <coracle/runtime/core/leaf.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/run/run_aside.h>
 
 namespace coracle::raft {
 namespace {
@@ -66,6 +68,34 @@ class ComparedTimers final : public StateImage {
   const std::int64_t time_;
   const std::size_t command_bytes_;
 };
+
+// A deadline and a key.
+struct SortedPlace {
+  std::uint64_t head = 0;  // 8 bytes of the key, after those that all keys share
+  std::string_view place;
+
+  [[nodiscard]] std::string_view key() const { return place.substr(kDeadlineBytes); }
+};
+
+std::vector<SortedPlace> sorted_by_key(const PackedMap::Blocks& queue, std::size_t count) {
+  std::vector<SortedPlace> all;
+  all.reserve(count);
+  std::string_view shared;
+  for (const std::shared_ptr<const std::string>& block : queue) {
+    for (std::string_view rest = *block; !rest.empty();) {
+      all.push_back({.place = PackedMap::parse(rest).value().key});
+      const std::string_view key = all.back().key();
+      if (all.size() == 1) shared = key;
+      shared = {shared.begin(), std::ranges::mismatch(shared, key).in1};
+    }
+  }
+  for (SortedPlace& each : all) each.head = PackedMap::head_of(each.key().substr(shared.size()));
+  std::ranges::sort(all, [](const SortedPlace& a, const SortedPlace& b) {
+    if (a.head != b.head) return a.head < b.head;
+    return std::pair(a.key(), a.place) < std::pair(b.key(), b.place);
+  });
+  return all;
+}
 
 [[noreturn]] void refuse_timers() { throw Error(EBADMSG, "read", "the timers of the snapshot"); }
 
@@ -132,6 +162,7 @@ Task<> ReplicatedTimers::read(SnapshotReader& in, std::uint64_t count) {
 }
 
 Task<> ReplicatedTimers::read_into(SnapshotReader& in, std::uint64_t count, Choose choose) {
+  std::vector<ReplicatedTimers*> chosen;
   while (count > 0) {
     const std::optional<std::string> block = co_await in.read<std::string>();
     if (!block) refuse_timers();
@@ -140,10 +171,29 @@ Task<> ReplicatedTimers::read_into(SnapshotReader& in, std::uint64_t count, Choo
       const bool is_valid =
           timer && timer->key.size() >= kDeadlineBytes && deadline_in(timer->key) >= 0;
       if (!is_valid || count == 0) refuse_timers();
-      choose(timer->value)
-          .set(timer->key.substr(kDeadlineBytes), deadline_in(timer->key), timer->value);
-      co_await YieldPoint();  // one read of the disk brings thousands, each for another place
+      ReplicatedTimers& timers = choose(timer->value);
+      if (std::ranges::count(chosen, &timers) == 0) chosen.push_back(&timers);
+      timers.queue_.put(timer->key, timer->value);
     }
+    co_await YieldPoint();  // one read of the disk brings many blocks
+  }
+  for (ReplicatedTimers* timers : chosen) co_await timers->index_queue();
+}
+
+// Appending sorted keys takes a fraction of the time of inserting them.
+Task<> ReplicatedTimers::index_queue() {
+  constexpr std::size_t kAtOnce = 256;
+  const PackedMap::Blocks queue = queue_.blocks();
+  std::vector<SortedPlace> sorted;
+  const auto sort = [&, count = size()] { sorted = sorted_by_key(queue, count); };
+  if (size() <= kAtOnce) sort();
+  if (size() > kAtOnce) co_await run_aside(WorkerPool::state, sort);
+  for (std::size_t i = 0; i < sorted.size(); ++i) {
+    if (i + 8 < sorted.size()) __builtin_prefetch(sorted[i + 8].place.data());
+    const std::string_view key = sorted[i].key();
+    if (auto before = deadlines_.put(key, sorted[i].place.substr(0, kDeadlineBytes)))
+      queue_.erase(before->append(key));
+    if (i % kAtOnce == 0) co_await YieldPoint();
   }
 }
 

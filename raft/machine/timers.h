@@ -47,8 +47,9 @@ class ReplicatedTimers {
 
   // Returns    an image with one record for each block of `queue_` (PackedMap::Blocks).
   [[nodiscard]] std::unique_ptr<StateImage> image() const;
-  // Adds so many timers from the records of an image.
-  //   Throws     Error when they cannot be read.
+  // Reads so many timers from the records of an image.
+  //   Throws     Error when they cannot be read; then it is only fit to be replaced.
+  //   Requires   that it is empty.
   [[nodiscard]] Task<> read(SnapshotReader& in, std::uint64_t count);
   // The same, to the timers that `choose` returns for each command.
   using Choose = std::function<ReplicatedTimers&(std::string_view command)>;
@@ -60,6 +61,8 @@ class ReplicatedTimers {
                                                              std::size_t command_bytes) const;
 
  private:
+  [[nodiscard]] Task<> index_queue();
+
   // Deadlines are 8 bytes in big endian, so that they sort as texts.
   PackedMap deadlines_;  // by key
   PackedMap queue_;      // commands, by deadline and key

@@ -75,6 +75,62 @@ TEST(PackedMaps, TakeLittleMoreMemoryThanTheirPairs) {
   }
 }
 
+TEST(PackedMaps, SortKeysOfAnyLengthByTheirBytes) {
+  std::mt19937 random(1);
+  PackedMap map;
+  std::map<std::string, std::string> model;
+  for (int i = 0; i < 20'000; ++i) {
+    std::string key(random() % 20, '\0');
+    for (int bytes = 0; bytes < 2 && !key.empty(); ++bytes)
+      key[random() % key.size()] = "\x01\x7f\x80\xff"[random() % 4];
+    ASSERT_EQ(map.put(key, "").has_value(), !model.emplace(key, "").second);
+  }
+  EXPECT_EQ(pairs_in(map.blocks()), PairList(model.begin(), model.end()));
+}
+
+TEST(PackedMaps, MergeBlocksThatAreAlmostEmpty) {
+  PackedMap map;
+  for (int i = 100'000; i < 120'000; ++i) map.put(std::to_string(i), "");
+  for (int i = 100'000; i < 120'000; ++i) {
+    if (i % 100 != 0) map.erase(std::to_string(i));
+  }
+  EXPECT_EQ(pairs_in(map.blocks()).size(), 200U);
+  EXPECT_LT(map.blocks().size(), 10U);
+}
+
+Task<> copy_timers(const std::vector<const ReplicatedTimers*>& all, ReplicatedTimers& copy) {
+  MemoryBlocks file;
+  SnapshotWriter out(file);
+  std::size_t count = 0;
+  for (const ReplicatedTimers* timers : all) {
+    const std::unique_ptr<StateImage> image = timers->image();
+    co_await image->write(out);
+    count += timers->size();
+  }
+  co_await out.finish();
+  SnapshotReader in(file);
+  co_await copy.read(in, count);
+}
+
+TEST(TimerImages, FindEachKeyAgainWhateverTheKeysShare) {
+  for (const std::string prefix : {"", "a prefix of more than 8 bytes/"}) {
+    const auto key = [&](int i) {
+      return prefix + (i % 2 == 0 ? "even number " : "") + std::to_string(i);
+    };
+    ReplicatedTimers timers;
+    ReplicatedTimers renewed;
+    for (int i = 0; i < 5000; ++i) timers.set(key(i), 1 + i * 7 % 1000, std::to_string(i));
+    renewed.set(key(9), 2000, "9");
+    ReplicatedTimers copy;
+    const std::vector<const ReplicatedTimers*> both{&timers, &renewed};
+    run(copy_timers(both, copy));
+    EXPECT_EQ(copy.size(), 5000U);
+    EXPECT_EQ(copy.bytes(), timers.bytes());
+    for (int i = 0; i < 5000; ++i) ASSERT_EQ(copy.find_pending(key(i), 0), std::to_string(i));
+    EXPECT_EQ(copy.find_pending(key(9), 1999), "9");
+  }
+}
+
 TEST(TimerImages, KeepTheTimersOfTheirMoment) {
   ReplicatedTimers timers;
   for (int i = 0; i < 1000; ++i) timers.set(std::to_string(i), 1000 - i, "short");
