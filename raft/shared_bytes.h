@@ -7,6 +7,7 @@
 #include <memory>
 #include <span>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <coracle/runtime/core/copy_bytes.h>
@@ -21,9 +22,9 @@ class SharedBytes {
   // Copies them.
   explicit SharedBytes(std::span<const std::byte> bytes) : size_(bytes.size()) {
     if (bytes.empty()) return;
-    const auto own = std::make_shared_for_overwrite<std::byte[]>(bytes.size());
+    auto own = std::make_shared_for_overwrite<std::byte[]>(bytes.size());
     bytes_detail::copy_bytes(bytes, own.get());
-    bytes_ = own;
+    bytes_ = std::move(own);
   }
   explicit SharedBytes(std::string_view text) : SharedBytes(std::as_bytes(std::span(text))) {}
   // NOLINTNEXTLINE(google-explicit-constructor): the same bytes in another holder

@@ -167,7 +167,7 @@ def compare_typed(figures: Rounds) -> Iterator[list[object]]:
         if other[0] in ("by-hand", "disk") and typed in figures:
             each = ratios(figures, typed, other, "per_second")
             yield [*other, statistics.median(each), each[0], each[-1],
-                   0.9 if other[0] == "by-hand" else None]
+                   0.95 if other[0] == "by-hand" else None]
 
 
 def compare_with_baseline(chosen: argparse.Namespace) -> None:

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include <coracle/raft/client_codec.h>
+#include <coracle/raft/machine/free_aside.h>
 #include <coracle/runtime/run/run_aside.h>
 
 namespace coracle::raft {
@@ -104,13 +105,17 @@ Task<std::unique_ptr<StateImage>> ReplicatedMap::image() {
   co_return std::make_unique<MapImage>(values_);
 }
 
-Task<> ReplicatedMap::restore(SnapshotReader& in) {
-  CopyOnWriteMap values = std::exchange(values_, {});
-  if (!values.empty()) co_await run_aside(WorkerPool::state, [&values] { values = {}; });
+static Task<> read_values(SnapshotReader& in, CopyOnWriteMap& values) {
   while (auto pair = co_await in.read<std::string, std::string>()) {
     values.put(std::get<0>(*pair), std::get<1>(std::move(*pair)));
   }
-  values_ = std::move(values);
+}
+
+Task<> ReplicatedMap::restore(SnapshotReader& in) {
+  std::optional<CopyOnWriteMap> values = std::exchange(values_, {});
+  if (!values->empty()) co_await run_aside(WorkerPool::state, [&values] { values.emplace(); });
+  co_await free_aside_if_it_fails(read_values(in, *values), values);
+  values_ = *std::move(values);
 }
 
 }  // namespace coracle::raft

@@ -20,7 +20,8 @@ ApplyLoop::ApplyLoop(NodeCore& node, StateMachine& machine, Snapshots& snapshots
       snapshots_(snapshots),
       watches_(watches),
       leader_tasks_(leader_tasks),
-      digests_(digests) {
+      digests_(digests),
+      can_abandon_restore_(machine.can_abandon_restore() && machine.as_durable() == nullptr) {
   if (DurableStateMachine* const durable = machine.as_durable()) {
     journal_.emplace(node, *durable, snapshots, watches);
   }
@@ -117,7 +118,7 @@ Task<> ApplyLoop::restore() {
     co_await node_.durable(state_.last_change());
     co_await journal_->clear();
   }
-  const std::optional<Snapshot> snapshot = co_await snapshots_.restore();
+  const std::optional<Snapshot> snapshot = co_await snapshots_.restore(can_abandon_restore_);
   if (!snapshot) co_return;
   if (journal_) co_await journal_->clear();  // ends the transaction, before anybody reads
   state_.restored(snapshot->header.position, snapshot->bytes);

@@ -26,7 +26,27 @@ Error lack_of_images() {
 
 }  // namespace
 
-Task<std::optional<Snapshot>> Snapshots::restore() {
+// A snapshot's file, whose loading is in vain if the leader sends a newer one. So storing its
+// pieces goes first. That is a wait for this server's disk, never for the leader. (S9)
+class Snapshots::Abandonable final : public SnapshotSource {
+ public:
+  Abandonable(Snapshots& all, SnapshotFileReader& file) : all_(all), file_(file) {}
+
+  Task<bool> read_block(std::vector<std::byte>& out) override {
+    while (all_.receiving_.locked()) static_cast<void>(co_await all_.receiving_.lock());
+    is_abandoned = file_.header().position.index < all_.state_.log().beginning().index;
+    if (is_abandoned) throw Error(ECANCELED, "read", "a snapshot that a newer one has replaced");
+    co_return co_await file_.read_block(out);
+  }
+
+  bool is_abandoned = false;
+
+ private:
+  Snapshots& all_;
+  SnapshotFileReader& file_;
+};
+
+Task<std::optional<Snapshot>> Snapshots::restore(bool can_abandon) {
   SnapshotFolder* const folder = node_.storage.snapshots();
   if (folder == nullptr || folder->kept().empty()) co_return std::nullopt;
   const std::size_t reported = folder->repairs().size();
@@ -38,22 +58,28 @@ Task<std::optional<Snapshot>> Snapshots::restore() {
   const auto is_committed = [this](const Snapshot& one) {
     return one.header.position.index <= state_.commit_index();
   };
-  const auto newest =
-      std::ranges::find_if(folder->kept().rbegin(), folder->kept().rend(), is_committed);
-  if (newest == folder->kept().rend()) co_return std::nullopt;
-  const Snapshot snapshot = *newest;
-  SnapshotFileReader file = co_await folder->read(snapshot);
-  SnapshotReader in(file, snapshot.header.release.behaviour);
-  try {
-    const Watchdog::Call call(node_.watchdog, "restore");
-    co_await node_.applier.restore(in);
-  } catch (const std::exception& failure) {
-    throw Error(ENOTRECOVERABLE, "restore",
-                folder->path_of(snapshot) + " (" + failure.what() +
-                    "; if the program cannot read it, run a version that can)");
+  for (;;) {
+    const auto newest =
+        std::ranges::find_if(folder->kept().rbegin(), folder->kept().rend(), is_committed);
+    if (newest == folder->kept().rend()) co_return std::nullopt;
+    const Snapshot snapshot = *newest;
+    SnapshotFileReader file = co_await folder->read(snapshot);
+    Abandonable source(*this, file);
+    SnapshotReader in(can_abandon ? source : static_cast<SnapshotSource&>(file),
+                      snapshot.header.release.behaviour);
+    try {
+      const Watchdog::Call call(node_.watchdog, "restore");
+      co_await node_.applier.restore(in);
+    } catch (const std::exception& failure) {
+      if (source.is_abandoned) continue;
+      throw Error(ENOTRECOVERABLE, "restore",
+                  folder->path_of(snapshot) + " (" + failure.what() +
+                      "; if the program cannot read it, run a version that can)");
+    }
+    if (source.is_abandoned) continue;  // the state machine has swallowed the exception
+    schedule();
+    co_return snapshot;
   }
-  schedule();
-  co_return snapshot;
 }
 
 // Different factors keep servers from pausing at the same entry.

@@ -1,5 +1,5 @@
 // The snapshots of a node: the latest is restored at the start, new ones are taken while commands
-// are applied, and those of the leader are received. (Raft §7; S1 to S8) Internal to node.h.
+// are applied, and those of the leader are received. (Raft §7; S1 to S9) Internal to node.h.
 #pragma once
 
 #include <cstdint>
@@ -38,8 +38,9 @@ class Snapshots {
 
   // ---- For the task that applies entries ----
   // Replaces the state of the state machine with that of the newest snapshot, if there is one.
+  // `can_abandon`: see StateMachine::can_abandon_restore().
   //   Returns    that snapshot.
-  [[nodiscard]] Task<std::optional<Snapshot>> restore();
+  [[nodiscard]] Task<std::optional<Snapshot>> restore(bool can_abandon);
   // Decides how much of the log there will be before the next snapshot.
   void schedule();
   // Counts the bytes of entries that were applied.
@@ -64,6 +65,8 @@ class Snapshots {
     std::unique_ptr<StateImage> image;
     std::vector<Wanted> wanted;
   };
+
+  class Abandonable;
 
   struct Loan {
     Taken taken{};

@@ -197,10 +197,8 @@ SharedBytes Definition::command_for(const Method& method, const void* request,
 }
 
 SharedBytes reply_for(const Method& method, SharedBytes result) {
-  if (!method.decode) {
-    throw_if_refusal(result);
-    return result;
-  }
+  if (std::optional<Refused> refused = refusal_in(method, result)) throw *std::move(refused);
+  if (!method.decode) return result;
   try {
     return method.decode(result);
   } catch (const std::exception& thrown) {

@@ -4,8 +4,10 @@
 #include <new>
 #include <tuple>
 
+#include <coracle/raft/machine/free_aside.h>
 #include <coracle/raft/service/migration_commands.h>
 #include <coracle/raft/service/struct_pieces.h>
+#include <coracle/runtime/core/back_end.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/run/run_aside.h>
@@ -36,6 +38,7 @@ struct CommandHead {
   std::string_view name;
   std::uint64_t since = 0;
   const Method* method = nullptr;  // if this program has it
+  bool has_caller = false;
 };
 
 CommandHead take_head(const Definition& service, net::Unpacker& in) {
@@ -43,16 +46,17 @@ CommandHead take_head(const Definition& service, net::Unpacker& in) {
   std::uint32_t parts = 0;
   if (in.array(parts) && in.string(head.name) && net::unpack_value(in, head.since))
     head.method = service.find(head.name);
+  head.has_caller = parts > 3;
   if (head.method != nullptr && head.method->kind == Method::Kind::query) head.method = nullptr;
   return head;
 }
 
 }  // namespace
 
-void throw_if_refusal(std::span<const std::byte> result) {
-  if (result.empty() || result.front() != kRefusalMark) return;
+std::optional<Refused> refusal_in(const Method& method, std::span<const std::byte> result) {
+  if (method.decode || result.empty() || result.front() != kRefusalMark) return std::nullopt;
   const auto [code, message, status] = unpacked<PackedRefusal>(result.subspan(1));
-  throw Refused(code, message, status);
+  return Refused(code, message, status);
 }
 
 const Method* take_method(const Definition& service, net::Unpacker& command) {
@@ -130,8 +134,12 @@ Task<std::vector<SharedBytes>> StructMachine::apply(std::span<const raft::Comman
       busy_for_ = {};
     }
     const TimePoint began = now() - busy_for_;
-    for (; results.size() < commands.size() && busy_for_ < kTurn; busy_for_ = now() - began)
+    BackEnd& clocks = Loop::current().back_end();
+    const Duration tick = clocks.coarse_now();  // the exact clock costs as much as a short command
+    do {
       apply_next();
+    } while (results.size() < commands.size() && clocks.coarse_now() == tick);
+    busy_for_ = now() - began;
   }
   for (const std::string_view command : std::exchange(uncounted_, {})) ++call_->exceptions[command];
   report_migrations();
@@ -148,7 +156,7 @@ Task<std::vector<SharedBytes>> StructMachine::apply(std::span<const raft::Comman
 // database: no type tells those from a bug.
 SharedBytes StructMachine::apply_one(const raft::Command& command) {
   net::Unpacker in(command.data);
-  const auto [name, since, method] = take_head(service_, in);
+  const auto [name, since, method, has_caller] = take_head(service_, in);
   if (in.failed()) {
     unreported_ = Failure{"none", command.index,
                           "not a command of this service: propose with ServiceServer::call()"};
@@ -173,7 +181,7 @@ SharedBytes StructMachine::apply_one(const raft::Command& command) {
       migrate(*method, in, step);
       return {};
     }
-    if (!command.timer && raft::knows_callers({.number = command.cluster_version}))
+    if (has_caller && !command.timer && raft::knows_callers({.number = command.cluster_version}))
       step.caller = recorded_caller(command.data);
     return run(*method, in, &step);
   } catch (const Refused& refused) {
@@ -245,11 +253,11 @@ Task<> StructMachine::restore(raft::SnapshotReader& in) {
 Task<> StructMachine::restore_struct(raft::SnapshotReader& in) {
   const Type& type = *service_.state;
   co_await replace_struct(make_object(type));
-  PieceReader reader(type.shape());
-  co_await reader.read(in, service_.runs_on_thread);
+  std::optional<PieceReader> reader(std::in_place, type.shape());
+  co_await raft::free_aside_if_it_fails(reader->read(in, service_.runs_on_thread), reader);
   std::shared_ptr<void> restored = make_object(type);
   co_await run_aside(WorkerPool::state, [&] {
-    reader.finish([&](net::Unpacker& rest) { return type.unpack(rest, restored.get()); });
+    reader->finish([&](net::Unpacker& rest) { return type.unpack(rest, restored.get()); });
   });
   co_await replace_struct(std::move(restored));
 }

@@ -29,6 +29,7 @@ class StructMachine final : public raft::DurableStateMachine {
   Task<std::vector<raft::SharedBytes>> apply(std::span<const raft::Command> commands) override;
   Task<std::unique_ptr<raft::StateImage>> image() override;
   Task<> restore(raft::SnapshotReader& in) override;
+  [[nodiscard]] bool can_abandon_restore() const override { return true; }
   [[nodiscard]] std::uint64_t newest_behaviour() const override { return service_.version; }
   [[nodiscard]] std::string state_machine_name() const override { return service_.name; }
   [[nodiscard]] raft::StateMachineKind state_machine_kind() const override {
@@ -106,7 +107,9 @@ class StructMachine final : public raft::DurableStateMachine {
 // Returns    the answer to a command that is newer than the cluster.
 [[nodiscard]] raft::Refused refusal_before_upgrade();
 
-//   Throws     the Refused that a result of this state machine stands for.
-void throw_if_refusal(std::span<const std::byte> result);
+// Returns    the Refused that a result of this state machine stands for, if any. The same as
+//            reply_for() throws, unless the service has a state machine of its own.
+[[nodiscard]] std::optional<raft::Refused> refusal_in(const Method& method,
+                                                      std::span<const std::byte> result);
 
 }  // namespace coracle::service_detail

@@ -26,6 +26,7 @@ class ScriptedMachine : public StateMachine {
   }
   Task<std::unique_ptr<StateImage>> image() override { return inner_->image(); }
   Task<> restore(SnapshotReader& in) override { return inner_->restore(in); }
+  [[nodiscard]] bool can_abandon_restore() const override { return inner_->can_abandon_restore(); }
   [[nodiscard]] std::uint64_t newest_behaviour() const override { return behaviour_; }
   [[nodiscard]] std::string state_machine_name() const override { return name_; }
   DurableStateMachine* as_durable() override { return inner_->as_durable(); }
@@ -77,6 +78,7 @@ class SimulatedStore final : public DurableStateMachine {
   Task<std::vector<SharedBytes>> apply(std::span<const Command> commands) override;
   Task<std::unique_ptr<StateImage>> image() override { return map_.image(); }
   Task<> restore(SnapshotReader& in) override;
+  [[nodiscard]] bool can_abandon_restore() const override { return true; }
 
   DurableStateMachine* as_durable() override { return database_ == nullptr ? nullptr : this; }
   Task<std::vector<SharedBytes>> load_progress() override;

@@ -106,6 +106,7 @@ target_compile_definitions(raft_sim_tests PRIVATE
 coracle_test(raft_service_tests
   SOURCES
     service/clocks_test.cc
+    service/abandoned_restore_test.cc
     service/database_test.cc
     service/local_waits_test.cc
     service/map_events_test.cc

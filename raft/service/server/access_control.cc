@@ -129,9 +129,19 @@ void AccessControl::guard_ports(const raft::ServerSetup& setup) {
 }
 
 void AccessControl::admit(const net::RpcPeer& peer, std::string_view method) try {
-  kVisitor.set({.caller = has_tls_ ? Caller::with_certificate(peer.subject()) : Caller::anonymous(),
-                .peer = peer.name(),
-                .is_member = has_rules_ && peer.proves_name(member_name())});
+  Caller caller = has_tls_ ? Caller::with_certificate(peer.subject()) : Caller::anonymous();
+  const bool is_member = has_rules_ && peer.proves_name(member_name());
+  // The calls of a connection come in batches, and can share their task-local values.
+  local_detail::Values& values = local_detail::running_values();
+  const bool has_others = values != nullptr;
+  if (!has_others) values = last_values_;
+  const Visitor* const last = has_others ? nullptr : kVisitor.get();
+  if (last == nullptr || last->peer != peer.name() || last->caller != caller ||
+      last->is_member != is_member) {
+    kVisitor.set({.caller = std::move(caller), .peer = peer.name(), .is_member = is_member});
+    if (!has_others) last_values_ = values;
+  }
+  if (!service_.allows) return;
   if (method == "coracle.replace_server") authorize("coracle.remove_server");
   authorize(permission_for(method));
 } catch (const Forbidden& refused) {

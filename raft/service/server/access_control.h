@@ -9,6 +9,7 @@
 
 #include <coracle/raft/service/definition.h>
 #include <coracle/raft/service_server.h>
+#include <coracle/runtime/core/local_values.h>
 #include <coracle/runtime/log_throttle.h>
 
 namespace coracle::service_detail {
@@ -66,6 +67,7 @@ class AccessControl {
   raft::ServiceServer& server_;
   bool has_tls_ = false;
   bool has_rules_ = false;
+  local_detail::Values last_values_;  // of an RPC call that had no others than its visitor
   std::set<std::string, std::less<>> open_routes_;
   std::array<Denials, 4> denials_{
       {{"forbidden"}, {"no_token"}, {"invalid_token"}, {"unverified_token"}}};

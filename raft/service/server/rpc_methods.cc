@@ -5,6 +5,7 @@
 #include <coracle/raft/client/refusals.h>
 #include <coracle/raft/service/server/access_control.h>
 #include <coracle/raft/service/server/interfaces.h>
+#include <coracle/raft/service/struct_machine.h>
 
 namespace coracle::service_detail {
 namespace {
@@ -43,6 +44,7 @@ Task<Encoded> command_by_rpc(const Definition& service, raft::ServiceServer& ser
   }
   try {
     raft::SharedBytes result = co_await server.clients().propose(std::move(bytes), once);
+    if (const auto refused = refusal_in(method, result)) throw_as_fault(*refused);
     Encoded reply{reply_for(method, std::move(result))};
     if (with_position)
       reply.bytes = raft::pack(std::pair(reply, server.node().position_of_own_commands()));

@@ -30,6 +30,7 @@ class RecordedMachine final : public raft::DurableStateMachine {
   Task<std::vector<raft::SharedBytes>> apply(std::span<const raft::Command> commands) override;
   Task<std::unique_ptr<raft::StateImage>> image() override;
   Task<> restore(raft::SnapshotReader& in) override;
+  [[nodiscard]] bool can_abandon_restore() const override { return own_.can_abandon_restore(); }
   DurableStateMachine* as_durable() override { return durable_ == nullptr ? nullptr : this; }
   Task<std::vector<raft::SharedBytes>> load_progress() override;
   Task<> commit(const raft::ApplyProgress& progress) override;

@@ -81,8 +81,9 @@ bool is_same_reply(std::string_view one, std::string_view other) {
 std::string text_of_result(const Definition& service, const Logged& command,
                            const raft::SharedBytes& result) try {
   const Method* const method = service.find(command.method);
-  return method == nullptr ? text_of_bytes(result)
-                           : text_of(reply_for(*method, result), method->reply);
+  if (method == nullptr) return text_of_bytes(result);
+  if (const auto refused = refusal_in(*method, result)) return text_of(*refused);
+  return text_of(reply_for(*method, result), method->reply);
 } catch (const raft::Refused& refused) {
   return text_of(refused);
 }

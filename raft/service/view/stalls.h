@@ -93,6 +93,7 @@ class StallingMachine final : public raft::StateMachine {
     co_await inner_.restore(in);
     if (on_change) on_change();
   }
+  [[nodiscard]] bool can_abandon_restore() const override { return inner_.can_abandon_restore(); }
   [[nodiscard]] std::uint64_t newest_behaviour() const override {
     return inner_.newest_behaviour();
   }

@@ -202,6 +202,14 @@ TEST_F(Callers, AreTheSameOnEveryServerAndAfterARestart) {
   }
 }
 
+TEST_F(Callers, AreNotTakenForTheOneBefore) {
+  start();
+  for (const char* subject : {"CN=bob", "CN=eve", "CN=bob"}) {
+    subject_ = subject;
+    EXPECT_EQ(rpc("who"), '"' + subject_ + '"');
+  }
+}
+
 TEST_F(Callers, CannotBeForgedByFurtherFields) {
   start();
   subject_ = "CN=bob";

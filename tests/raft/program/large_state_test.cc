@@ -13,6 +13,7 @@
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/sleep.h>
+#include "tests/raft/disk/memory_blocks.h"
 
 namespace coracle::raft::large_state_test {
 namespace {
@@ -132,6 +133,37 @@ TEST(TablePieces, AreThoseOfAMapWhereverTheyAreCut) {
   EXPECT_EQ(mistake, "");
   EXPECT_EQ(net::print_json(Nested<AnyTable>::with_padding(1)),
             net::print_json(Nested<StdMap>::with_padding(1)));
+}
+
+struct Traces {
+  StateTable<int, Traced> items;
+};
+CORACLE_FIELDS(Traces, items)
+
+TEST(TablePieces, OfARestoreThatFailsAreFreedOnAThread) {
+  const Service<Traces> service("traces");
+  const std::string mistake = mistake_found_by([&]() -> Task<> {
+    Traces traces;
+    for (int key = 0; key < 100; ++key) traces.items[key] = Traced(std::string(10'000, 'x'));
+    const SavedState whole = co_await pieces_of(service_detail::Value(traces));
+    Replica replica = co_await Replica::open(service.definition());
+    MemoryBlocks file;
+    SnapshotWriter out(file);
+    for (const auto& record : whole.records) co_await out.write_encoded(record);
+    co_await out.finish();
+    file.blocks.pop_back();
+    seen = {};
+    SnapshotReader in(file);
+    EXPECT_THROW(co_await const_cast<StateMachine&>(replica.machine()).restore(in), Error);
+    EXPECT_GT(seen.alive_max, 50);
+    EXPECT_EQ(seen.alive, 0);
+    EXPECT_EQ(seen.freed_on_loop, 0);
+    EXPECT_TRUE(replica.machine().can_abandon_restore());
+    co_await replica.restore(whole);
+    EXPECT_EQ(service.state_in(replica.machine()).items.size(), 100U);
+  });
+  EXPECT_EQ(mistake, "");
+  seen = {};
 }
 
 // ---- A service, as a struct and in a database ----

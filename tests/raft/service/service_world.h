@@ -63,9 +63,16 @@ struct ScriptedMachine final : StateMachine {
   }
   Task<std::unique_ptr<StateImage>> image() override { co_return image_of(seen); }
   Task<> restore(SnapshotReader& in) override {
+    ++restores_begun;
+    seen.clear();
+    if (restoring.delay > 0s) co_await sleep_for(restoring.delay);
     const auto found = co_await in.read<std::vector<Seen>>();
     seen = found.value();
+    const auto more = co_await in.read_encoded();
+    EXPECT_FALSE(more);
+    ++restores_ended;
   }
+  [[nodiscard]] bool can_abandon_restore() const override { return restoring.can_abandon; }
 
   [[nodiscard]] std::ptrdiff_t count(const std::string& text) const {
     return std::ranges::count(seen, text, &Seen::text);
@@ -75,6 +82,12 @@ struct ScriptedMachine final : StateMachine {
   std::size_t largest_call = 0;
   Duration delay{};
   bool is_periodic = false;
+  struct Restoring {
+    Duration delay{};
+    bool can_abandon = false;
+  } restoring;
+  int restores_begun = 0;
+  int restores_ended = 0;
 };
 
 class ServiceWorld {
@@ -167,6 +180,7 @@ class ServiceWorld {
 
   std::string warnings;
   std::string error;
+  ScriptedMachine::Restoring restoring;  // of servers that start from now on
   coracle::sim::Simulation world{1};
   net::sim::Network network{world};
   std::vector<net::HostPort> addresses;
@@ -177,6 +191,7 @@ class ServiceWorld {
     DiskStorage storage = co_await DiskStorage::open(directory, id, small);
     RpcTransport transport(net::TcpListener::listen(net::Address::from(members_.at(id))));
     ScriptedMachine scripted;
+    scripted.restoring = restoring;
     Node own(storage, members_, transport, scripted, options_);
     ClientService clients(own);
     clients.add_to(transport.server());
