@@ -45,8 +45,8 @@ std::vector<ServerId> Configuration::voters_except(ServerId self) const {
 }
 
 std::vector<ServerId> Configuration::members_except(ServerId self) const {
-  std::vector<ServerId> members;
-  std::ranges::merge(voters_, learners_, std::back_inserter(members));
+  std::vector<ServerId> members(voters_.size() + learners_.size());
+  std::ranges::merge(voters_, learners_, members.begin());
   return all_but(std::move(members), self);
 }
 

@@ -148,23 +148,27 @@ void DiskInspector::read_again() const {
 
 namespace {
 
-// A segment that has been begun, and the seed of its records.
-struct Segment {
-  std::string file;
-  std::uint64_t seed = 0;
-
-  [[nodiscard]] std::optional<LogRecord> record(std::size_t offset) const {
-    return read_record(bytes_of(file).subspan(offset), seed);
-  }
-};
-
-std::optional<Segment> segment_of(const coracle::sim::Disk& disk, const std::string& path) {
-  std::optional<std::string> file = disk.read_file(path, DiskView::durable);
-  if (!file) return std::nullopt;
+// Returns    the seed of the records of a segment that has been begun.
+std::optional<std::uint64_t> seed_of(const coracle::sim::Disk& disk, const std::string& path) {
+  const std::optional<std::string> file = disk.read_file(path, DiskView::durable);
   std::string why;
-  const auto header = read_segment_header(bytes_of(*file), why);
-  if (!header) return std::nullopt;
-  return Segment{.file = std::move(*file), .seed = header->seed()};
+  const auto header = file ? read_segment_header(bytes_of(*file), why) : std::nullopt;
+  return header ? std::optional(header->seed()) : std::nullopt;
+}
+
+// Returns    the rest of a segment, but not much of the zeros after its records.
+std::optional<std::string> rest_of(const coracle::sim::Disk& disk, const std::string& path,
+                                   std::size_t offset, std::uint64_t seed) {
+  for (std::size_t bytes = 1024;; bytes *= 4) {
+    std::optional<std::string> rest = disk.read_file(path, DiskView::durable, offset, bytes);
+    if (!rest || rest->size() < bytes) return rest;
+    std::size_t end = 0;
+    while (const auto record = read_record(bytes_of(*rest).subspan(end), seed))
+      end += record_bytes(record->data.size());
+    if (rest->find_first_not_of('\0', end) >= end + kRecordHeaderBytes &&
+        end + kRecordHeaderBytes <= bytes)
+      return rest;
+  }
 }
 
 }  // namespace
@@ -182,17 +186,30 @@ std::optional<std::uint64_t> DiskInspector::first_segment_after(std::uint64_t nu
 //            earlier life, or too small for the next batch; then the log continues in the current
 //            segment, or in a later one.
 std::optional<std::uint64_t> DiskInspector::read_segment() const {
-  const auto segment = segment_of(disk_, segment_in(directory_, segment_));
-  if (!segment) return first_segment_after(segment_);
-  if (offset_ == 0) offset_ = kSegmentHeaderBytes;
-  while (const auto record = segment->record(offset_)) {
+  const std::string path = segment_in(directory_, segment_);
+  if (offset_ <= kSegmentHeaderBytes) {  // a segment without a record may be replaced
+    const std::optional<std::uint64_t> seed = seed_of(disk_, path);
+    if (!seed) return first_segment_after(segment_);
+    seed_ = *seed;
+    offset_ = kSegmentHeaderBytes;
+  }
+  const std::optional<std::string> rest = rest_of(disk_, path, offset_, seed_);
+  if (!rest) return first_segment_after(segment_);
+  const std::size_t begin = offset_;
+  while (const auto record = raft::read_record(bytes_of(*rest).subspan(offset_ - begin), seed_)) {
     take(*record);
     offset_ += record_bytes(record->data.size());
   }
   for (std::uint64_t number = segment_ + 1;; ++number) {
-    const auto next = segment_of(disk_, segment_in(directory_, number));
-    if (!next) return std::nullopt;
-    if (next->record(kSegmentHeaderBytes)) return number;
+    const std::string next = segment_in(directory_, number);
+    const std::optional<std::string> head =
+        disk_.read_file(next, DiskView::durable, kSegmentHeaderBytes, kRecordHeaderBytes);
+    if (!head) return std::nullopt;
+    if (head->find_first_not_of('\0') == std::string::npos) continue;
+    const std::optional<std::uint64_t> seed = seed_of(disk_, next);
+    if (!seed) return std::nullopt;
+    if (raft::read_record(bytes_of(*rest_of(disk_, next, kSegmentHeaderBytes, *seed)), *seed))
+      return number;
   }
 }
 

@@ -76,6 +76,7 @@ class DiskInspector {
   mutable std::vector<Deleted> deleted_;
   mutable std::uint64_t segment_ = 0;
   mutable std::size_t offset_ = 0;
+  mutable std::uint64_t seed_ = 0;
 };
 
 // Returns    whether the log holds this entry, or begins after it: then a snapshot includes it.

@@ -101,10 +101,15 @@ void Disk::tell(const DiskDecision& decision) const {
 // ---- From outside ----
 
 std::optional<std::string> Disk::read_file(std::string_view path, DiskView view) const {
+  return read_file(path, view, 0, SIZE_MAX);
+}
+
+std::optional<std::string> Disk::read_file(std::string_view path, DiskView view,
+                                           std::uint64_t offset, std::size_t bytes) const {
   const Place place = files_->tree().find(path, view);
   if (place.error != 0 || place.node == nullptr || place.node->directory) return std::nullopt;
   const FileContent& content = place.node->content;
-  return view == DiskView::durable ? content.durable().text() : content.cached().text();
+  return (view == DiskView::durable ? content.durable() : content.cached()).text(offset, bytes);
 }
 
 bool Disk::exists(std::string_view path, DiskView view) const {

@@ -157,6 +157,9 @@ class Disk {
   // Returns    the content of a file; nothing if there is no such file.
   [[nodiscard]] std::optional<std::string> read_file(std::string_view path,
                                                      DiskView view = DiskView::cached) const;
+  // The same for at most so many bytes from an offset.
+  [[nodiscard]] std::optional<std::string> read_file(std::string_view path, DiskView view,
+                                                     std::uint64_t offset, std::size_t bytes) const;
   // Returns    whether there is such a file or directory.
   [[nodiscard]] bool exists(std::string_view path, DiskView view = DiskView::cached) const;
   // Returns    the names in a directory, sorted; none if there is no such directory.

@@ -60,9 +60,9 @@ std::size_t Image::read(std::span<std::byte> into, std::uint64_t offset) const {
   return into.size();
 }
 
-std::string Image::text() const {
-  std::string text(static_cast<std::size_t>(size_), '\0');
-  static_cast<void>(read(std::as_writable_bytes(std::span(text)), 0));
+std::string Image::text(std::uint64_t offset, std::size_t bytes) const {
+  std::string text(std::min<std::uint64_t>(bytes, size_ - std::min(offset, size_)), '\0');
+  static_cast<void>(read(std::as_writable_bytes(std::span(text)), offset));
   return text;
 }
 

@@ -41,7 +41,7 @@ class Image {
 
   // Returns    how many bytes were read.
   std::size_t read(std::span<std::byte> into, std::uint64_t offset) const;
-  [[nodiscard]] std::string text() const;
+  [[nodiscard]] std::string text(std::uint64_t offset = 0, std::size_t bytes = SIZE_MAX) const;
 
   // Flips a bit, in a new version of the sector.
   //   Requires   byte < size().

@@ -149,9 +149,12 @@ void add_http_routes(const Definition& service, Duration key_lifetime,
     }
   }
   if (service.event != nullptr) add_event_streams(service.event->shape(), server);
-  api.get("/openapi.json",
-          [text = open_api_of(service, server.machine().newest_behaviour(), key_lifetime)](
-              HttpRequest& /*request*/) { return HttpResponse::json(text); });
+  api.get("/openapi.json", [&service, &server, key_lifetime,
+                            text = std::make_shared<std::string>()](HttpRequest& /*request*/) {
+    if (text->empty())
+      *text = open_api_of(service, server.machine().newest_behaviour(), key_lifetime);
+    return HttpResponse::json(*text);
+  });
   add_health_checks(api, server.node());
 }
 

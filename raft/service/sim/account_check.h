@@ -4,6 +4,7 @@
 
 #include <map>
 #include <set>
+#include <unordered_map>
 
 #include <coracle/raft/service/elections/account.h>
 #include <coracle/raft/sim/simulated_server.h>
@@ -34,10 +35,10 @@ class AccountCheck {
     TimePoint passed{};                    // by its own clock
     Duration running{};                    // the time between its passes, except for pauses
     TimePoint resumed = TimePoint::min();  // the end of its last pause, by the clock of the world
-    std::map<raft::ServerId, TimePoint> heard{};    // each leader, by its own clock
-    std::map<raft::RequestId, Duration> asked{};    // as leader, by `running`
-    std::map<raft::ServerId, Duration> answered{};  // the newest of those, by each follower
-    raft::Term leads = 0;                           // the last term that it has led
+    std::map<raft::ServerId, TimePoint> heard{};            // each leader, by its own clock
+    std::unordered_map<raft::RequestId, Duration> asked{};  // as leader, by `running`
+    std::map<raft::ServerId, Duration> answered{};          // the newest of those, by each follower
+    raft::Term leads = 0;                                   // the last term that it has led
   };
   // How the term of a leader has ended, until another one was elected.
   struct Truth {

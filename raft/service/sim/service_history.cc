@@ -35,6 +35,8 @@ std::string without_simulated_owner(const std::string& key) {
 void ServiceHistory::look_at(const raft::Log& log) {
   for (raft::LogIndex index = log.last().index;
        index >= log.first_cached() && index > log.beginning().index; --index) {
+    if (!origins_.empty() && origins_.rbegin()->first == log.at(index))
+      return;  // as after most passes
     const auto [place, is_new] = origins_.try_emplace(log.at(index));
     if (!is_new) return;
     const raft::Entry& entry = log.entry(index);
