@@ -54,10 +54,9 @@ class StateMachine {
   //   Canceled   may throw: the process ends.
   //   Borrows    `in` until it returns.
   [[nodiscard]] virtual Task<> restore(SnapshotReader& in);
-  // Returns    whether restore() may be called again after `in` has thrown. Then a follower does
-  // not
-  //            finish loading a snapshot once its leader has sent a newer one. Never for a
-  //            database.
+  // Returns    whether restore() may be called again after `in` has thrown. Then a server that
+  //            starts gives up loading its own snapshot once the leader has sent a newer one.
+  //            Ignored for a DurableStateMachine.
   [[nodiscard]] virtual bool can_abandon_restore() const { return false; }
 
   // ---- Upgrades (docs/guide/versioning-your-service.md) ----

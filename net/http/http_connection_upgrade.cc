@@ -41,6 +41,7 @@ std::unique_ptr<WebSocketCore> HttpConnection::switch_protocols(HttpResponse& he
   for (const HttpResponseHook& hook : server_.response_hooks_) hook(request_, head);
   if (head.status() != 101) throw HttpError(std::max(head.status(), 400), head.body());
   progress_ = Sending::upgraded;
+  expect(Next::close);
   response_room_.release();
   out_.clear();
   append_head(head, std::nullopt);

@@ -20,11 +20,17 @@
 
 namespace coracle::raft {
 
-static_assert(std::endian::native == std::endian::little, "big-endian machines are not supported");
+// Swaps the bytes on a big-endian machine.
+template <std::unsigned_integral Value>
+[[nodiscard]] Value as_little_endian(Value value) {
+  if constexpr (std::endian::native == std::endian::little) return value;
+  return static_cast<Value>(__builtin_bswap64(value) >> (64 - 8 * sizeof(Value)));
+}
 
 //   Requires   room for the value at `offset`.
 template <std::unsigned_integral Value>
 void put_little_endian(std::span<std::byte> out, std::size_t offset, Value value) {
+  value = as_little_endian(value);
   std::memcpy(out.subspan(offset, sizeof(value)).data(), &value, sizeof(value));
 }
 
@@ -33,7 +39,7 @@ template <std::unsigned_integral Value>
 [[nodiscard]] Value get_little_endian(std::span<const std::byte> in, std::size_t offset) {
   Value value = 0;
   std::memcpy(&value, in.subspan(offset, sizeof(value)).data(), sizeof(value));
-  return value;
+  return as_little_endian(value);
 }
 
 class ValueWriter {

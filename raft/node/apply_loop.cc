@@ -35,7 +35,7 @@ Task<> ApplyLoop::run() {
   snapshots_.schedule();
   std::optional<LogIndex> checkpoint;
   if (journal_) checkpoint = co_await journal_->load();
-  if (!checkpoint) co_await restore();
+  if (!checkpoint) co_await restore(can_abandon_restore_);
   const LogIndex stored = checkpoint.value_or(0);  // the database has the entries up to here
   if (checkpoint && last_included() > 0) {
     has_data_ = true;
@@ -45,7 +45,7 @@ Task<> ApplyLoop::run() {
     if (journal_) journal_->check_log();
     const LogIndex applied = state_.applied_index();
     if (std::max(applied, stored) < state_.log().beginning().index) {
-      co_await restore();  // the leader's snapshot has replaced the entries
+      co_await restore(/*can_abandon=*/false);  // the leader's snapshot has replaced the entries
     } else if (applied < std::min(stored, state_.commit_index())) {
       state_.applied_up_to(std::min(stored, state_.commit_index()));
       node_.applied.notify_all();
@@ -111,14 +111,14 @@ bool ApplyLoop::adds_this_server(std::span<const Entry> entries) const {
   });
 }
 
-Task<> ApplyLoop::restore() {
+Task<> ApplyLoop::restore(bool can_abandon) {
   const Mutex::Guard turn = co_await changing_.lock();
   if (journal_) {
     // Until the log durably begins after a snapshot, a crash would discard that snapshot.
     co_await node_.durable(state_.last_change());
     co_await journal_->clear();
   }
-  const std::optional<Snapshot> snapshot = co_await snapshots_.restore(can_abandon_restore_);
+  const std::optional<Snapshot> snapshot = co_await snapshots_.restore(can_abandon);
   if (!snapshot) co_return;
   if (journal_) co_await journal_->clear();  // ends the transaction, before anybody reads
   state_.restored(snapshot->header.position, snapshot->bytes);

@@ -43,7 +43,7 @@ class ApplyLoop {
   //            server. A snapshot or a checkpoint is taken to have both. (R19)
   [[nodiscard]] bool is_filled() const;
   [[nodiscard]] bool adds_this_server(std::span<const Entry> entries) const;
-  [[nodiscard]] Task<> restore();
+  [[nodiscard]] Task<> restore(bool can_abandon);
   [[nodiscard]] Task<> apply_committed();
   [[nodiscard]] Task<std::size_t> apply_next(std::span<const Entry> entries);
   [[nodiscard]] Task<std::vector<Entry>> committed_entries();

@@ -58,28 +58,30 @@ Task<std::optional<Snapshot>> Snapshots::restore(bool can_abandon) {
   const auto is_committed = [this](const Snapshot& one) {
     return one.header.position.index <= state_.commit_index();
   };
-  for (;;) {
-    const auto newest =
-        std::ranges::find_if(folder->kept().rbegin(), folder->kept().rend(), is_committed);
-    if (newest == folder->kept().rend()) co_return std::nullopt;
-    const Snapshot snapshot = *newest;
-    SnapshotFileReader file = co_await folder->read(snapshot);
-    Abandonable source(*this, file);
-    SnapshotReader in(can_abandon ? source : static_cast<SnapshotSource&>(file),
-                      snapshot.header.release.behaviour);
-    try {
-      const Watchdog::Call call(node_.watchdog, "restore");
-      co_await node_.applier.restore(in);
-    } catch (const std::exception& failure) {
-      if (source.is_abandoned) continue;
+  const auto newest =
+      std::ranges::find_if(folder->kept().rbegin(), folder->kept().rend(), is_committed);
+  if (newest == folder->kept().rend()) co_return std::nullopt;
+  const Snapshot snapshot = *newest;
+  SnapshotFileReader file = co_await folder->read(snapshot);
+  Abandonable source(*this, file);
+  SnapshotReader in(can_abandon ? source : static_cast<SnapshotSource&>(file),
+                    snapshot.header.release.behaviour);
+  try {
+    const Watchdog::Call call(node_.watchdog, "restore");
+    co_await node_.applier.restore(in);
+  } catch (const std::exception& failure) {
+    if (!source.is_abandoned) {
       throw Error(ENOTRECOVERABLE, "restore",
                   folder->path_of(snapshot) + " (" + failure.what() +
                       "; if the program cannot read it, run a version that can)");
     }
-    if (source.is_abandoned) continue;  // the state machine has swallowed the exception
-    schedule();
-    co_return snapshot;
   }
+  if (source.is_abandoned) {
+    static_cast<void>(SnapshotFileReader(std::move(file)));  // closing it frees its space
+    co_return co_await restore(/*can_abandon=*/false);  // or a slow server would never get a state
+  }
+  schedule();
+  co_return snapshot;
 }
 
 // Different factors keep servers from pausing at the same entry.

@@ -134,12 +134,16 @@ Task<std::vector<SharedBytes>> StructMachine::apply(std::span<const raft::Comman
       busy_for_ = {};
     }
     const TimePoint began = now() - busy_for_;
+    // The exact clock costs as much as a short command. One that is long all of a sudden shows in
+    // the coarse clock, at the kernel's next tick.
     BackEnd& clocks = Loop::current().back_end();
-    const Duration tick = clocks.coarse_now();  // the exact clock costs as much as a short command
+    const Duration tick = clocks.coarse_now();
     do {
       apply_next();
-    } while (results.size() < commands.size() && clocks.coarse_now() == tick);
-    busy_for_ = now() - began;
+    } while (are_commands_short_ && results.size() < commands.size() && calls_left_ == 0 &&
+             clocks.coarse_now() == tick);
+    const Duration before = std::exchange(busy_for_, now() - began);
+    are_commands_short_ = busy_for_ - before < kTurn / 16;
   }
   for (const std::string_view command : std::exchange(uncounted_, {})) ++call_->exceptions[command];
   report_migrations();

@@ -85,7 +85,8 @@ class StructMachine final : public raft::DurableStateMachine {
   raft::MachineCall* call_ = nullptr;
   std::vector<std::string_view> uncounted_;  // commands that have thrown
   std::vector<std::byte> reply_;
-  Duration busy_for_{};                // since other tasks had a turn, at most
+  Duration busy_for_{};  // since other tasks had a turn, at most
+  bool are_commands_short_ = false;
   std::optional<Failure> unreported_;  // the latest
   LogThrottle failures_;
   std::uint32_t calls_left_ = 0;  // of the part of a migration that is being applied

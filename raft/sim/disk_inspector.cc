@@ -206,8 +206,11 @@ std::optional<std::uint64_t> DiskInspector::read_segment() const {
         disk_.read_file(next, DiskView::durable, kSegmentHeaderBytes, kRecordHeaderBytes);
     if (!head) return std::nullopt;
     if (head->find_first_not_of('\0') == std::string::npos) continue;
-    const std::optional<std::uint64_t> seed = seed_of(disk_, next);
-    if (!seed) return std::nullopt;
+    std::optional<std::uint64_t> seed;
+    for (std::uint64_t each = segment_ + 1; each <= number; ++each) {  // a start needs all headers
+      seed = seed_of(disk_, segment_in(directory_, each));
+      if (!seed) return std::nullopt;
+    }
     if (raft::read_record(bytes_of(*rest_of(disk_, next, kSegmentHeaderBytes, *seed)), *seed))
       return number;
   }

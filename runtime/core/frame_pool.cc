@@ -13,8 +13,8 @@ namespace {
 // The size of the header before a frame: the alignment that operator new guarantees.
 constexpr std::size_t kHeaderBytes = kDebugChecks ? __STDCPP_DEFAULT_NEW_ALIGNMENT__ : 0;
 
-// Compilers do not ask for the alignment of a local such as an AVX register. But the size of the
-// frame is a multiple of it.
+// Compilers do not ask for the alignment of a local such as an AVX register: see `padded` in
+// task_promise.h.
 constexpr std::size_t kAlignmentMax = 64;
 
 // The size of a slab, and its alignment: that of a huge page.

@@ -25,7 +25,8 @@ class FramePool {
   static constexpr bool kPlain = kDebugChecks;
 #endif
 
-  // Allocates a frame of `bytes` bytes, aligned like `operator new`.
+  // Allocates a frame of `bytes` bytes, aligned like `operator new`; from the pool, to 32 or 64 if
+  // that divides the size.
   //   Throws     std::bad_alloc.
   static void* allocate(std::size_t bytes) {
     if constexpr (!kPlain) {

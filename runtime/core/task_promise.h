@@ -101,10 +101,20 @@ struct TaskPromiseBase : FrameLink {
     return task.promise()->take();
   }
 
-  [[gnu::always_inline]] static void* operator new(std::size_t bytes) {
-    return NewestFrame::remember<alignof(FrameLink)>(FramePool::allocate(bytes), bytes);
+  // The pool aligns a frame as its size suggests. With g++, that size is a multiple of the
+  // alignment of its locals. Always inlined, because a program may mix compilers.
+  [[gnu::always_inline]] static std::size_t padded(std::size_t bytes) {
+#if defined(__clang__)
+    if constexpr (!FramePool::kPlain) return (bytes + 63) / 64 * 64;
+#endif
+    return bytes;
   }
-  static void operator delete(void* frame, std::size_t bytes) { FramePool::release(frame, bytes); }
+  [[gnu::always_inline]] static void* operator new(std::size_t bytes) {
+    return NewestFrame::remember<alignof(FrameLink)>(FramePool::allocate(padded(bytes)), bytes);
+  }
+  [[gnu::always_inline]] static void operator delete(void* frame, std::size_t bytes) {
+    FramePool::release(frame, padded(bytes));
+  }
 
   [[nodiscard]] std::suspend_always initial_suspend() const noexcept { return {}; }
   // The pump continues with the frame that awaits this one.
@@ -166,7 +176,7 @@ struct TaskPromise : TaskPromiseBase {
   }
 
   [[gnu::always_inline]] static void* operator new(std::size_t bytes) {
-    return NewestFrame::remember<alignof(TaskPromise)>(FramePool::allocate(bytes), bytes);
+    return NewestFrame::remember<alignof(TaskPromise)>(FramePool::allocate(padded(bytes)), bytes);
   }
   [[gnu::always_inline]] Task<T> get_return_object();
 

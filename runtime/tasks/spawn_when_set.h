@@ -8,7 +8,8 @@
 namespace coracle {
 
 // Spawns `owner.*function` once the event is set, unless this object is gone by then. A fiber that
-// waits takes 700 bytes, and an exception to end it; this takes 48.
+// waits takes 700 bytes, and an exception to end it; this takes 48. The child has the task-local
+// values of whoever sets the event.
 //   Requires   to be a local of the group's body.
 template <class Owner, Task<> (Owner::*function)()>
 class SpawnWhenSet final : private Event::Observer {
@@ -20,7 +21,9 @@ class SpawnWhenSet final : private Event::Observer {
 
  private:
   void became_set() override {
-    if (!group_.opener().loop().tearing_down()) group_.spawn(name_, function, &owner_);
+    Loop& loop = group_.opener().loop();
+    const CurrentLoop current(loop);  // in a simulation, anybody may set the event
+    if (!loop.tearing_down()) group_.spawn(name_, function, &owner_);
   }
 
   TaskGroup& group_;

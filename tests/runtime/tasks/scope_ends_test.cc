@@ -1,6 +1,7 @@
 // What the end of a scope does without an exception, and children that begin with an event.
 #include <gtest/gtest.h>
 
+#include <array>
 #include <cstdint>
 #include <exception>
 #include <memory>
@@ -43,15 +44,30 @@ TEST(EndOfScope, DoesNotThrowACanceledAgain) {
 }
 #endif
 
-TEST(FramePools, AlignAFrameAsItsSizeSuggests) {
+template <std::size_t alignment, std::size_t more>
+Task<> expect_aligned_local() {
+  struct alignas(alignment) Line {
+    char first = 0;
+  } line;
+  std::array<char, more> others{};
+  void* volatile places[] = {&line, &others};
+  co_await sleep_for(1ms);
+  EXPECT_EQ(reinterpret_cast<std::uintptr_t>(places[0]) % alignment, 0U) << more;
+}
+
+TEST(FramePools, AlignLocalsUpTo64Bytes) {
   if (FramePool::kPlain) GTEST_SKIP() << "this build has no pool";
-  std::vector<std::pair<void*, std::size_t>> frames;
-  for (const std::size_t bytes : {1016U, 1024U, 1000U, 1056U, 1000U, 1088U, 1000U, 1120U}) {
-    for (int i = 0; i < 3; ++i) frames.emplace_back(FramePool::allocate(bytes), bytes);
-    const std::size_t alignment = bytes % 64 == 0 ? 64 : bytes % 32 == 0 ? 32 : 16;
-    EXPECT_EQ(reinterpret_cast<std::uintptr_t>(frames.back().first) % alignment, 0U) << bytes;
-  }
-  for (const auto& [frame, bytes] : frames) FramePool::release(frame, bytes);
+  in_simulation([]() -> Task<> {
+    std::vector<Task<>> all;
+    for (int i = 0; i < 8; ++i) {
+      all.push_back(expect_aligned_local<16, 8>());
+      all.push_back(expect_aligned_local<32, 40>());
+      all.push_back(expect_aligned_local<16, 24>());
+      all.push_back(expect_aligned_local<64, 72>());
+      all.push_back(expect_aligned_local<64, 88>());
+    }
+    co_await when_all(std::move(all));
+  });
 }
 
 struct Counter {
@@ -82,6 +98,22 @@ TEST(SpawnsWhenSet, SpawnOnceAndOnlyWhileTheyExist) {
     });
     EXPECT_EQ(counter.runs, 2);
   });
+}
+
+TEST(SpawnsWhenSet, AlsoIfATestSetsTheEvent) {
+  sim::Simulation world(1);
+  Event event;
+  Counter counter;
+  world.add_host("a").start([&]() -> Task<> {
+    co_await task_group([&](TaskGroup& group) -> Task<> {
+      CountWhenSet hook(event, group, "child", counter);
+      co_await sleep_for(2s);
+    });
+  });
+  world.run_for(1s);
+  event.set();
+  world.run();
+  EXPECT_EQ(counter.runs, 1);
 }
 
 TEST(SpawnsWhenSet, SpawnNothingDuringACrash) {
