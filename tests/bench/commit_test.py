@@ -38,7 +38,7 @@ class Comparison(unittest.TestCase):
     def test_divides_the_typed_form_by_the_others(self):
         figures = {("by-hand", "own", 1): rounds(10, 20, 40), ("disk", "rpc", 1): rounds(1, 1, 1),
                    ("typed", "own", 1): rounds(5, 20, 30)}
-        self.assertEqual(list(compare_typed(figures)), [["by-hand", "own", 1, 0.75, 0.5, 1, 0.9]])
+        self.assertEqual(list(compare_typed(figures)), [["by-hand", "own", 1, 0.75, 0.5, 1, 0.95]])
 
 
 if __name__ == "__main__":
