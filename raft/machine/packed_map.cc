@@ -57,16 +57,11 @@ Word big_endian_at(const char* bytes) {
   }
 }
 
-}  // namespace
-
-template <class Text>
-PackedMap::Headed<Text>::Headed(std::string_view key) : head(number_of_head(key)), text(key) {}
-
-template <class A, class B>
-[[gnu::always_inline]] inline bool PackedMap::IsBefore::operator()(const Headed<A>& a,
-                                                                   const Headed<B>& b) const {
-  return a.head != b.head ? a.head < b.head : sorts_before(a.text, b.text);
+std::array<std::uint64_t, 2> long_head_of(std::string_view key) {
+  return {number_of_head(key), key.size() > 8 ? number_of_head(key.substr(8)) : 0};
 }
+
+}  // namespace
 
 struct PackedMap::Block {
   std::string bytes;
@@ -158,7 +153,7 @@ std::optional<std::string_view> PackedMap::find(std::string_view key) {
 std::size_t PackedMap::count_before(std::string_view key, std::size_t count_max) const {
   std::size_t count = 0;
   for (const auto& [begin, block] : blocks_) {
-    if (count >= count_max || begin.text >= key) break;
+    if (count >= count_max || begin >= key) break;
     count += block->count_before(key);
   }
   return std::min(count, count_max);
@@ -188,17 +183,23 @@ std::optional<PackedMap::Pair> PackedMap::parse(std::string_view& rest) {
   return pair;
 }
 
-// Keys that are times come at the end and go at the beginning, so both ends need no search.
+std::vector<PackedMap::Bound>::iterator PackedMap::bound_after(std::string_view key) {
+  const auto head = long_head_of(key);
+  const auto is_not_after = [&](const Bound& bound) {
+    if (bound.head[0] != head[0]) return bound.head[0] < head[0];
+    if (bound.head[1] != head[1]) return bound.head[1] < head[1];
+    return !sorts_before(key, bound.block->first);
+  };
+  if (bounds_.empty() || is_not_after(bounds_.back())) return bounds_.end();  // as times are
+  return std::ranges::partition_point(bounds_, is_not_after);
+}
+
 PackedMap::Place PackedMap::place_of(std::string_view key) {
-  const Headed<std::string_view> sought(key);
-  const IsBefore is_before;
-  if (blocks_.empty() || is_before(sought, blocks_.begin()->first)) return {.block = blocks_.end()};
-  auto block = std::prev(blocks_.end());
-  if (is_before(sought, block->first)) {
-    const bool is_in_first = is_before(sought, std::next(blocks_.begin())->first);
-    block = is_in_first ? blocks_.begin() : std::prev(blocks_.upper_bound(sought));
-    if (!is_in_first) block->second->prefetch();
-  }
+  const auto next = bound_after(key);
+  if (next == bounds_.begin()) return {.block = blocks_.end()};
+  const auto block = std::prev(next)->block;
+  // Timers come at the end and go at the beginning, so both are in the cache.
+  if (next != bounds_.end() && block != blocks_.begin()) block->second->prefetch();
   const Block& pairs = *block->second;
   if (sorts_before(pairs.at(pairs.size() - 1).key, key))
     return {.block = block, .pair = pairs.size()};
@@ -241,7 +242,7 @@ void PackedMap::erase_at(const Place& place) {
   const Pair pair = place.block->second->at(place.pair);
   bytes_ -= packed_size(pair.key, pair.value);
   if (place.block->second->size() == 1) {
-    blocks_.erase(place.block);
+    remove_block(place.block);
   } else {
     own(place.block).erase(place.pair, place.pair + 1);
     merge_if_sparse(place.block);
@@ -256,7 +257,7 @@ void PackedMap::merge_if_sparse(Index::iterator block) {
   const auto before = std::prev(block);
   if (!before->second->fits(sparse.bytes.size())) return;
   own(before).append(sparse);
-  blocks_.erase(block);
+  remove_block(block);
 }
 
 PackedMap::Block& PackedMap::own(Index::iterator block) {
@@ -279,17 +280,33 @@ PackedMap::Place PackedMap::make_room(Place place, std::string_view key, std::si
       const auto upper = std::make_shared<Block>(lower);
       upper->erase(0, place.pair);
       lower.erase(place.pair, lower.size());
-      next = blocks_.emplace(upper->at(0).key, upper).first;
+      next = add_block(upper->at(0).key, upper);
       if (lower.fits(bytes)) return place;
     }
   }
   if (next != blocks_.end() && next->second->fits(bytes)) return {.block = begin_at(next, key)};
-  return {.block = blocks_.emplace_hint(next, key, std::make_shared<Block>())};
+  return {.block = add_block(key, std::make_shared<Block>())};
 }
 
 PackedMap::Index::iterator PackedMap::begin_at(Index::iterator block, std::string_view key) {
-  std::shared_ptr<Block> pairs = std::move(block->second);
-  return blocks_.emplace_hint(blocks_.erase(block), key, std::move(pairs));
+  Bound& bound = *std::prev(bound_after(block->first));
+  block->first = key;
+  bound.head = long_head_of(key);
+  return block;
+}
+
+PackedMap::Index::iterator PackedMap::add_block(std::string_view key,
+                                                std::shared_ptr<Block> pairs) {
+  const auto next = bound_after(key);
+  const auto block =
+      blocks_.emplace(next == bounds_.end() ? blocks_.end() : next->block, key, std::move(pairs));
+  bounds_.insert(next, {.head = long_head_of(key), .block = block});
+  return block;
+}
+
+void PackedMap::remove_block(Index::iterator block) {
+  bounds_.erase(std::prev(bound_after(block->first)));
+  blocks_.erase(block);
 }
 
 }  // namespace coracle::raft

@@ -3,14 +3,16 @@
 // references to strings, for which it takes four times the memory.)
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <map>
+#include <list>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace coracle::raft {
@@ -18,6 +20,10 @@ namespace coracle::raft {
 // A change copies at most 4 KiB besides its own pair: a larger pair has a block to itself.
 class PackedMap {
  public:
+  PackedMap() = default;
+  PackedMap(PackedMap&&) = default;
+  PackedMap& operator=(PackedMap&&) = default;
+
   struct Pair {
     std::string_view key;
     std::string_view value;
@@ -53,20 +59,13 @@ class PackedMap {
 
  private:
   struct Block;
-  // A key, and its first 8 bytes as a number, which mostly decides without a look at other memory.
-  template <class Text>
-  struct Headed {
-    explicit Headed(std::string_view key);
-    std::uint64_t head;
-    Text text;
+  // With a key that is not after any of the block's, and after all keys of the blocks before.
+  using Index = std::list<std::pair<std::string, std::shared_ptr<Block>>>;
+  // To search these is much quicker than to search a tree, whose nodes lie all over the memory.
+  struct Bound {
+    std::array<std::uint64_t, 2> head;  // the first 16 bytes of that key
+    Index::iterator block;
   };
-  struct IsBefore {
-    using is_transparent = void;
-    template <class A, class B>
-    bool operator()(const Headed<A>& a, const Headed<B>& b) const;
-  };
-  // By a key that is not after any of the block's, and after all keys of the blocks before.
-  using Index = std::map<Headed<std::string>, std::shared_ptr<Block>, IsBefore>;
 
   struct Place {
     Index::iterator block;  // the end, if the key is before all blocks
@@ -74,6 +73,10 @@ class PackedMap {
     bool found = false;
   };
 
+  // Returns    the first block that begins after the key.
+  [[nodiscard]] std::vector<Bound>::iterator bound_after(std::string_view key);
+  Index::iterator add_block(std::string_view key, std::shared_ptr<Block> pairs);
+  void remove_block(Index::iterator block);
   // Returns    where the key is, or where it belongs.
   [[nodiscard]] Place place_of(std::string_view key);
   void erase_at(const Place& place);
@@ -83,6 +86,7 @@ class PackedMap {
   [[nodiscard]] Index::iterator begin_at(Index::iterator block, std::string_view key);
 
   Index blocks_;  // none is empty
+  std::vector<Bound> bounds_;
   std::size_t size_ = 0;
   std::size_t bytes_ = 0;
 };
