@@ -15,6 +15,8 @@
 #include <utility>
 #include <vector>
 
+#include <coracle/runtime/core/build_mode.h>
+
 namespace coracle::raft {
 
 // A change copies at most 4 KiB besides its own pair: a larger pair has a block to itself.
