@@ -245,19 +245,15 @@ endif()
 
 # Simulated clusters, for tests: scripts, random faults and invariants.
 coracle_library(raft_sim
-  SOURCES  # these run after each step of a server
-    sim/cluster_events.cc
-    sim/disk_inspector.cc
-    sim/invariants.cc
-    sim/local_read_invariants.cc
-    sim/log_invariants.cc
-    sim/wire_tap.cc
   COLD_SOURCES
     sim/clones.cc
     sim/cluster.cc
     sim/cluster_directories.cc
+    sim/cluster_events.cc
+    sim/disk_inspector.cc
     sim/fault_kinds.cc
     sim/handler_rules.cc
+    sim/invariants.cc
     sim/linearizability/history.cc
     sim/linearizability/history_excerpt.cc
     sim/linearizability/history_json.cc
@@ -265,6 +261,8 @@ coracle_library(raft_sim
     sim/linearizability/linearization_memory.cc
     sim/linearizability/linearization_search.cc
     sim/local_client_port.cc
+    sim/local_read_invariants.cc
+    sim/log_invariants.cc
     sim/map_verdict.cc
     sim/message.cc
     sim/message_faults.cc
@@ -290,6 +288,7 @@ coracle_library(raft_sim
     sim/slow_readers.cc
     sim/strangers.cc
     sim/watcher.cc
+    sim/wire_tap.cc
   HEADERS
     sim/linearizability/history.h
     sim/linearizability/linearizability.h

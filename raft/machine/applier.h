@@ -95,6 +95,7 @@ class Applier {
   //   Throws     Error when the snapshot cannot be read, or the state machine throws.
   //   Requires   no call of apply() in progress.
   [[nodiscard]] Task<> restore(SnapshotReader& in);
+  [[nodiscard]] bool can_abandon_restore() const { return machine_.can_abandon_restore(); }
 
   // image() and restore() without the state machine.
   [[nodiscard]] std::unique_ptr<StateImage> own_image() const;

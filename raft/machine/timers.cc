@@ -25,11 +25,7 @@ std::string sortable(std::uint64_t deadline) {
 }
 
 std::int64_t deadline_in(std::string_view place) {
-  std::uint64_t deadline = 0;
-  for (const char byte : place.substr(0, kDeadlineBytes)) {
-    deadline = deadline << 8U | static_cast<unsigned char>(byte);
-  }
-  return static_cast<std::int64_t>(deadline);
+  return static_cast<std::int64_t>(PackedMap::head_of(place));
 }
 
 class TimersImage final : public StateImage {

@@ -20,8 +20,7 @@ ApplyLoop::ApplyLoop(NodeCore& node, StateMachine& machine, Snapshots& snapshots
       snapshots_(snapshots),
       watches_(watches),
       leader_tasks_(leader_tasks),
-      digests_(digests),
-      can_abandon_restore_(machine.can_abandon_restore() && machine.as_durable() == nullptr) {
+      digests_(digests) {
   if (DurableStateMachine* const durable = machine.as_durable()) {
     journal_.emplace(node, *durable, snapshots, watches);
   }
@@ -35,7 +34,7 @@ Task<> ApplyLoop::run() {
   snapshots_.schedule();
   std::optional<LogIndex> checkpoint;
   if (journal_) checkpoint = co_await journal_->load();
-  if (!checkpoint) co_await restore(can_abandon_restore_);
+  if (!checkpoint) co_await restore(!journal_ && node_.applier.can_abandon_restore());
   const LogIndex stored = checkpoint.value_or(0);  // the database has the entries up to here
   if (checkpoint && last_included() > 0) {
     has_data_ = true;

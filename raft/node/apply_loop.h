@@ -54,7 +54,6 @@ class ApplyLoop {
   Watches& watches_;
   LeaderTasks& leader_tasks_;
   StateDigests* digests_;
-  const bool can_abandon_restore_;
   std::optional<ProgressJournal> journal_;  // if the state machine is durable
   Mutex changing_;
   TimePoint apply_waits_since_ = kNever;  // for `changing_`

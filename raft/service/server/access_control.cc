@@ -128,20 +128,25 @@ void AccessControl::guard_ports(const raft::ServerSetup& setup) {
   server_.api().on_request([this](net::HttpRequest& request) { return admit(request); });
 }
 
-void AccessControl::admit(const net::RpcPeer& peer, std::string_view method) try {
+// To set a task-local value takes three allocations. The calls of a connection come in batches, so
+// a call that has no other values shares those of the call before it, if they fit.
+void AccessControl::set_visitor(const net::RpcPeer& peer) {
   Caller caller = has_tls_ ? Caller::with_certificate(peer.subject()) : Caller::anonymous();
   const bool is_member = has_rules_ && peer.proves_name(member_name());
-  // The calls of a connection come in batches, and can share their task-local values.
   local_detail::Values& values = local_detail::running_values();
-  const bool has_others = values != nullptr;
-  if (!has_others) values = last_values_;
-  const Visitor* const last = has_others ? nullptr : kVisitor.get();
-  if (last == nullptr || last->peer != peer.name() || last->caller != caller ||
-      last->is_member != is_member) {
-    kVisitor.set({.caller = std::move(caller), .peer = peer.name(), .is_member = is_member});
-    if (!has_others) last_values_ = values;
+  const bool can_share = values == nullptr;
+  if (can_share && last_values_ != nullptr) {
+    values = last_values_;
+    const Visitor& last = *kVisitor.get();
+    if (last.peer == peer.name() && last.caller == caller && last.is_member == is_member) return;
   }
-  if (!service_.allows) return;
+  kVisitor.set({.caller = std::move(caller), .peer = peer.name(), .is_member = is_member});
+  if (can_share) last_values_ = values;
+}
+
+void AccessControl::admit(const net::RpcPeer& peer, std::string_view method) try {
+  set_visitor(peer);
+  if (!service_.allows) return;  // most services need not look up a permission
   if (method == "coracle.replace_server") authorize("coracle.remove_server");
   authorize(permission_for(method));
 } catch (const Forbidden& refused) {

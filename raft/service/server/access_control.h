@@ -52,6 +52,7 @@ class AccessControl {
   void admit(const net::RpcPeer& peer, std::string_view method);
   Task<std::optional<net::HttpResponse>> admit(net::HttpRequest& request);
   Task<std::optional<net::HttpResponse>> admit_token(net::HttpRequest& request, std::string token);
+  void set_visitor(const net::RpcPeer& peer);
   void authorize(std::string_view method);
   [[nodiscard]] bool passes(std::string_view method, const std::function<bool()>& rule);
   [[noreturn]] void forbid(std::string_view method, const std::string& action);
