@@ -183,23 +183,28 @@ std::optional<PackedMap::Pair> PackedMap::parse(std::string_view& rest) {
   return pair;
 }
 
-std::vector<PackedMap::Bound>::iterator PackedMap::bound_after(std::string_view key) {
+PackedMap::BoundPlace PackedMap::bound_of(std::string_view key) {
   const auto head = long_head_of(key);
   const auto is_not_after = [&](const Bound& bound) {
     if (bound.head[0] != head[0]) return bound.head[0] < head[0];
     if (bound.head[1] != head[1]) return bound.head[1] < head[1];
     return !sorts_before(key, bound.block->first);
   };
-  if (bounds_.empty() || is_not_after(bounds_.back())) return bounds_.end();  // as times are
-  return std::ranges::partition_point(bounds_, is_not_after);
+  if (!shelves_.empty() && is_not_after(shelves_.back().back()))  // as times are
+    return {.shelf = std::prev(shelves_.end()), .bound = std::prev(shelves_.back().end())};
+  const auto next = std::ranges::partition_point(
+      shelves_, [&](const Shelf& shelf) { return is_not_after(shelf.front()); });
+  if (next == shelves_.begin()) return {.shelf = shelves_.end()};
+  const auto shelf = std::prev(next);
+  return {.shelf = shelf, .bound = std::prev(std::ranges::partition_point(*shelf, is_not_after))};
 }
 
 PackedMap::Place PackedMap::place_of(std::string_view key) {
-  const auto next = bound_after(key);
-  if (next == bounds_.begin()) return {.block = blocks_.end()};
-  const auto block = std::prev(next)->block;
+  const auto [shelf, bound] = bound_of(key);
+  if (shelf == shelves_.end()) return {.block = blocks_.end()};
+  const auto block = bound->block;
   // Timers come at the end and go at the beginning, so both are in the cache.
-  if (next != bounds_.end() && block != blocks_.begin()) block->second->prefetch();
+  if (block != blocks_.begin() && std::next(block) != blocks_.end()) block->second->prefetch();
   const Block& pairs = *block->second;
   if (sorts_before(pairs.at(pairs.size() - 1).key, key))
     return {.block = block, .pair = pairs.size()};
@@ -289,7 +294,7 @@ PackedMap::Place PackedMap::make_room(Place place, std::string_view key, std::si
 }
 
 PackedMap::Index::iterator PackedMap::begin_at(Index::iterator block, std::string_view key) {
-  Bound& bound = *std::prev(bound_after(block->first));
+  Bound& bound = *bound_of(block->first).bound;
   block->first = key;
   bound.head = long_head_of(key);
   return block;
@@ -297,15 +302,27 @@ PackedMap::Index::iterator PackedMap::begin_at(Index::iterator block, std::strin
 
 PackedMap::Index::iterator PackedMap::add_block(std::string_view key,
                                                 std::shared_ptr<Block> pairs) {
-  const auto next = bound_after(key);
+  constexpr std::ptrdiff_t kShelfMax = 256;
+  auto [shelf, bound] = bound_of(key);
+  const bool is_first = shelf == shelves_.end();
   const auto block =
-      blocks_.emplace(next == bounds_.end() ? blocks_.end() : next->block, key, std::move(pairs));
-  bounds_.insert(next, {.head = long_head_of(key), .block = block});
+      blocks_.emplace(is_first ? blocks_.begin() : std::next(bound->block), key, std::move(pairs));
+  if (shelves_.empty()) shelves_.emplace_back();
+  if (is_first) shelf = shelves_.begin();
+  shelf->insert(is_first ? shelf->begin() : std::next(bound),
+                {.head = long_head_of(key), .block = block});
+  if (std::ssize(*shelf) == kShelfMax) {
+    Shelf upper(shelf->begin() + kShelfMax / 2, shelf->end());
+    shelf->resize(kShelfMax / 2);
+    shelves_.insert(std::next(shelf), std::move(upper));
+  }
   return block;
 }
 
 void PackedMap::remove_block(Index::iterator block) {
-  bounds_.erase(std::prev(bound_after(block->first)));
+  const auto [shelf, bound] = bound_of(block->first);
+  shelf->erase(bound);
+  if (shelf->empty()) shelves_.erase(shelf);
   blocks_.erase(block);
 }
 

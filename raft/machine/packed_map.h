@@ -23,6 +23,7 @@ namespace coracle::raft {
 class PackedMap {
  public:
   PackedMap() = default;
+  // The source is only fit to be replaced.
   PackedMap(PackedMap&&) = default;
   PackedMap& operator=(PackedMap&&) = default;
 
@@ -68,6 +69,12 @@ class PackedMap {
     std::array<std::uint64_t, 2> head;  // the first 16 bytes of that key
     Index::iterator block;
   };
+  // A few hundred bounds in a row, so that to add or remove one moves few others.
+  using Shelf = std::vector<Bound>;
+  struct BoundPlace {
+    std::vector<Shelf>::iterator shelf;  // the end, if there is no such bound
+    Shelf::iterator bound{};
+  };
 
   struct Place {
     Index::iterator block;  // the end, if the key is before all blocks
@@ -75,8 +82,8 @@ class PackedMap {
     bool found = false;
   };
 
-  // Returns    the first block that begins after the key.
-  [[nodiscard]] std::vector<Bound>::iterator bound_after(std::string_view key);
+  // Returns    the bound of the last block that does not begin after the key.
+  [[nodiscard]] BoundPlace bound_of(std::string_view key);
   Index::iterator add_block(std::string_view key, std::shared_ptr<Block> pairs);
   void remove_block(Index::iterator block);
   // Returns    where the key is, or where it belongs.
@@ -87,8 +94,8 @@ class PackedMap {
   [[nodiscard]] Place make_room(Place place, std::string_view key, std::size_t bytes);
   [[nodiscard]] Index::iterator begin_at(Index::iterator block, std::string_view key);
 
-  Index blocks_;  // none is empty
-  std::vector<Bound> bounds_;
+  Index blocks_;                // none is empty
+  std::vector<Shelf> shelves_;  // none is empty
   std::size_t size_ = 0;
   std::size_t bytes_ = 0;
 };

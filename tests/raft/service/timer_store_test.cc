@@ -88,6 +88,23 @@ TEST(PackedMaps, SortKeysOfAnyLengthByTheirBytes) {
   EXPECT_EQ(pairs_in(map.blocks()), PairList(model.begin(), model.end()));
 }
 
+TEST(PackedMaps, FindThousandsOfBlocksThatComeAndGoInAnyOrder) {
+  std::vector<std::string> keys;
+  for (int i = 10'000; i < 12'000; ++i) keys.push_back(std::to_string(i));
+  PackedMap map;
+  std::mt19937 random(1);
+  const std::string large(3000, 'x');
+  for (int round = 0; round < 4; ++round) {
+    for (const std::string& key : keys) ASSERT_FALSE(map.put(key, large + key));
+    ASSERT_EQ(map.blocks().size(), keys.size());
+    ASSERT_TRUE(std::ranges::is_sorted(pairs_in(map.blocks())));
+    if (round == 1) std::ranges::shuffle(keys, random);
+    for (const std::string& key : keys) ASSERT_EQ(map.take(key), large + key);
+    ASSERT_FALSE(map.first());
+    std::ranges::reverse(keys);
+  }
+}
+
 TEST(PackedMaps, MergeBlocksThatAreAlmostEmpty) {
   PackedMap map;
   for (int i = 100'000; i < 120'000; ++i) map.put(std::to_string(i), "");
