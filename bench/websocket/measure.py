@@ -1,5 +1,6 @@
 """CPU time per message of a WebSocket server, and its memory: Coracle, Bun and Beast."""
 import contextlib
+import itertools
 import glob
 import os
 import resource
@@ -16,6 +17,7 @@ CASES = {"echo, 64 B": "echo text 64 32", "echo, 16 KiB binary": "echo binary 16
          "echo, 16 KiB text": "echo text 16384 32", "echo, 16 KiB unicode": "echo unicode 16384 32",
          "broadcast to 1,000": "broadcast text 64 1000"}
 IDLE_CONNECTIONS = 2000
+ROUNDS_PER_LOT = 4
 Commands = dict[str, list[str]]
 
 
@@ -60,7 +62,8 @@ def clients(binaries: str, server: Server, case: str) -> Iterator[Callable[[int]
         yield run
 
 
-def compare(binaries: str, servers: Commands, case: str, rounds: int) -> list[float | None]:
+def measure_lot(binaries: str, servers: Commands, case: str,
+                rounds: int) -> dict[str, list[dict[str, float]]]:
     with contextlib.ExitStack() as running:
         runs = {}
         for who, command in servers.items():
@@ -71,7 +74,18 @@ def compare(binaries: str, servers: Commands, case: str, rounds: int) -> list[fl
         def take_turn(who: str) -> dict[str, float]:
             runs[who](60)  # the kernel still acknowledges what the last server has sent
             return {"us": runs[who](100)}
-        taken = take_turns(list(servers), rounds, take_turn)
+        return take_turns(list(servers), rounds, take_turn)
+
+
+def compare(binaries: str, servers: Commands, case: str, rounds: int) -> list[float | None]:
+    """Starts the servers anew for every few rounds, each time in another order: with 1,000
+    connections, the server whose clients have connected first may need a fifth more CPU."""
+    taken: dict[str, list[dict[str, float]]] = {who: [] for who in servers}
+    orders = itertools.cycle(itertools.permutations(servers.items()))
+    for done in range(0, rounds, ROUNDS_PER_LOT):
+        lot = measure_lot(binaries, dict(next(orders)), case, min(ROUNDS_PER_LOT, rounds - done))
+        for who in servers:
+            taken[who] += lot[who]
     medians = {who: statistics.median(each["us"] for each in taken[who]) for who in servers}
     if len(servers) == 1:
         return [*medians.values(), None, None, None]
@@ -92,8 +106,8 @@ def idle_kilobytes(binaries: str, command: list[str]) -> float:
 
 def main() -> None:
     parser = options.parser("websocket", __doc__)
-    parser.add_argument("--rounds", type=options.at_least_one, default=45,
-                        help="rounds (default 45)")
+    parser.add_argument("--rounds", type=options.at_least_one, default=48,
+                        help="rounds (default 48)")
     chosen = options.parse(parser)
     rounds = 1 if chosen.quick else chosen.rounds
     most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
