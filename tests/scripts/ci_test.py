@@ -117,6 +117,8 @@ class Release(InTree):
         self.stand_in("bin/cmake", "exit 1")
         self.stand_in("tests/releases/lookup", "echo 0.1.0 a; echo 0.2.0 b")
         (self.tree / ".gitignore").write_text("/build\n/calls\n/tmp.*\n")
+        self.ci_run = (self.tree / ".ci/run").read_text(encoding="utf-8")
+        self.stand_in(".ci/run", 'echo ci >>calls; echo "2 passed, 0 failed"')
         self.git("init")
         self.in_fuzz("true")
 
@@ -141,6 +143,8 @@ class Release(InTree):
 
     def test_each_part_is_run_by_the_command_that_contributing_names(self):
         runs = {call.split()[0]: ".ci/release" for call in self.calls_of(".ci/release")}
+        del runs["ci"]
+        (self.tree / ".ci/run").write_text(self.ci_run, encoding="utf-8")
         self.stand_in("bin/git", "")  # lists the files for the linters
         runs |= dict.fromkeys(" ".join(self.calls_of(".ci/run")).split(), ".ci/run")
         self.assertCountEqual(runs, self.parts())
@@ -197,6 +201,37 @@ class Release(InTree):
             self.assertEqual(self.passed_steps(), [], name)
             self.calls_of(".ci/release", "fuzz")
 
+    def record(self):
+        rows = (self.tree / ".ci/passed.tsv").read_text(encoding="utf-8").splitlines()[1:]
+        return {step: (seen, counts_for) for step, seen, *_, counts_for in map(str.split, rows)}
+
+    def test_a_small_fix_repeats_only_ci_and_the_named_steps(self):
+        steps = len(self.calls_of(".ci/release"))
+        before, _ = self.record()["slow"]
+        self.commit("raft/a.cc", "fixed")
+        self.assertEqual(self.calls_of(".ci/release", "--after-fix", "fuzz"), ["ci", "fuzz"])
+        self.assertEqual((self.status, self.lines[-1]), (0, f"{2 * steps} passed, 0 failed"))
+        after, _ = self.record()["fuzz"]
+        self.assertNotEqual(after, before)
+        self.assertEqual((self.record()["slow"], self.record()["ci"]),
+                         ((before, after), (after, after)))
+        self.commit("raft/a.cc", "changed again")
+        self.assertEqual(self.passed_steps(), [])
+
+    def test_small_fixes_add_up_to_a_large_change(self):
+        steps = len(self.calls_of(".ci/release"))
+        for name, repeated in (("raft/a.cc", 1), ("raft/b.cc", steps)):
+            self.commit(name, "line\n" * 200)
+            self.assertEqual(len(self.calls_of(".ci/release", "--after-fix")), repeated)
+
+    def test_a_step_that_was_named_after_a_fix_is_left_until_it_passes(self):
+        self.calls_of(".ci/release")
+        self.commit("raft/a.cc", "fixed")
+        self.in_fuzz("kill -KILL 0")
+        self.calls_of(".ci/release", "--after-fix", "fuzz", "mutants")
+        self.in_fuzz("true")
+        self.assertEqual(self.calls_of(".ci/release"), ["fuzz", "mutants --quick"])
+
     def test_results_count_in_another_clone(self):
         self.assertEqual(self.calls_of(".ci/release", "fuzz", "slow"), ["slow", "fuzz"])
         self.commit("README.md", "")
@@ -207,6 +242,7 @@ class Release(InTree):
     def test_a_result_of_an_unknown_commit_does_not_count(self):
         (self.tree / ".ci/passed.tsv").write_text("fuzz\t0123456789ab\t2\t1\n")
         self.assertEqual(self.passed_steps(), [])
+        self.assertIn("fuzz", self.calls_of(".ci/release", "--after-fix"))
 
     def test_a_named_step_runs_again_and_loses_its_result_if_it_fails(self):
         self.calls_of(".ci/release", "fuzz", "slow")
