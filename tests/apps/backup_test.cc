@@ -7,6 +7,7 @@
 #include <coracle/raft/restore.h>
 #include <coracle/raft/service/view/server_status.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/sleep.h>
 #include "tests/apps/map_world.h"
 
 namespace coracle::app {
@@ -55,6 +56,51 @@ TEST(Backup, StartsANewClusterWithEveryAcknowledgedWrite) {
   });
   EXPECT_EQ(pairs.size(), 20U);
   EXPECT_EQ(pairs["20"], "value 20");
+}
+
+// The restored cluster knows the session, but not whether the old one has applied the write.
+TEST(Backup, ItsClusterGetsNoWriteThatBeganInTheOldOne) {
+  MapWorld world(/*seed=*/1, /*count=*/1);
+  sim::Host& server = world.elect();
+  world.start([&]() -> Task<> {
+    MapClientOptions options;
+    options.timeout = 1min;
+    MapClient client(world.addresses, options);
+    co_await client.put("log", "old;");
+    co_await raft::download_backup(world.addresses.front(), "/backup", 5s);
+    co_await sleep_for(2s);
+    EXPECT_THROW(co_await client.append("log", "twice;"), raft::OutcomeUnknown);
+    co_await client.append("log", "new;");
+  });
+  world.world.run_for(1s);
+  world.cut_answers();
+  world.world.run_for(2s);
+  server.crash();
+  server.disk().write_file("/backup", world.clients.disk().read_file("/backup").value());
+  server.start([&]() -> Task<> {
+    co_await raft::restore_backup("/backup", raft::NewServer("/new", 1));
+    raft::ServerSetup setup{
+        .id = 1, .members = {{1, world.addresses.front()}}, .data = "/new", .insecure = true};
+    co_await run_map_server(std::move(setup));
+  });
+  world.network.heal();
+  world.run_to_the_end();
+  EXPECT_EQ(world.read("log"), "old;new;");
+}
+
+TEST(Backup, EndsIfItsClientStopsReading) {
+  MapWorld world;
+  const net::Address leader = world.address(world.elect());
+  std::string failure;
+  world.run([&]() -> Task<> {
+    net::RpcClient client = co_await net::RpcClient::connect(leader, {.call_timeout = 5min});
+    try {
+      co_await client.call_reserved<raft::BackupInfo>("take_backup", true);
+    } catch (const Error& error) {
+      failure = error.what();
+    }
+  });
+  EXPECT_NE(failure.find("the client does not read"), std::string::npos) << failure;
 }
 
 TEST(Status, SaysWhetherReadsAreAnswered) {

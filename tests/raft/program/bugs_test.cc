@@ -27,6 +27,7 @@ struct Quirks {
   std::string directory = "/data";
   int images = 0;
   bool notes_entries = false;
+  bool repeats_record = false;
 };
 
 // Collects its commands. One that begins with `@` sets a timer for the rest.
@@ -40,6 +41,7 @@ struct Diary final : StateMachine {
       co_await sleep_for(quirks.image_time);
       if (quirks.image_throws) throw std::runtime_error("no ink");
       co_await out.write(text);
+      if (quirks.repeats_record) co_await out.write(text);
     }
     Quirks& quirks;
     std::string text;
@@ -319,6 +321,24 @@ TEST_F(Bugs, InTheStateAreFoundOnRequestAndReportedUntilAllAgree) {
   world_.run_for(2s);
   EXPECT_TRUE(status(2).comparisons.empty());
   EXPECT_FALSE(status(1).comparisons.at(0).differs());
+}
+
+TEST_F(Bugs, InTwoEqualRecordsDoNotCancelEachOtherOut) {
+  for (auto& [id, quirks] : quirks_) quirks.repeats_record = true;
+  start();
+  diary(2).text = "by hand";
+  EXPECT_TRUE(verify().differs());
+}
+
+TEST_F(Bugs, InIdempotencyKeysWouldShowInTheDigest) {
+  start();
+  const auto digest_of_keys = [this] { return verify().replicas.at(0).digest.value().keys; };
+  write("first", "one key");
+  const std::uint64_t before = digest_of_keys();
+  write("without a key");
+  EXPECT_EQ(digest_of_keys(), before);
+  write("second", "another key");
+  EXPECT_NE(digest_of_keys(), before);
 }
 
 TEST_F(Bugs, AreNotSuspectedAmidWritesAndSnapshots) {

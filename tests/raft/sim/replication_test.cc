@@ -105,6 +105,18 @@ TEST(Replication, HasProposalsWaitForRoom) {
   EXPECT_TRUE(cluster.run_until(all, 5s));
 }
 
+TEST(Replication, LetsACommandBeyondThatLimitPassAlone) {
+  Options options;
+  options.replication.proposal_bytes_max = 1000;
+  RaftCluster cluster({.servers = 3, .seed = 3, .options = options});
+  const ServerId leader = cluster.run_until_leader();
+  ASSERT_TRUE(cluster.elect(leader));
+  Given large;
+  ask(cluster, leader, put("k", std::string(5000, 'x')), large);
+  ASSERT_TRUE(cluster.run_until([&] { return large.has_value(); }, 2s));
+  EXPECT_EQ(large->kind, ClientAnswer::Kind::done);
+}
+
 // L4, R4: a command that was waiting for room has certainly not run; for one that was waiting for
 // its commit, the outcome is unknown.
 TEST(Replication, TellsTheTruthWhenLeadershipEnds) {

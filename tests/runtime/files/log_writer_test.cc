@@ -15,6 +15,7 @@
 #include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/random.h>
 #include <coracle/runtime/run.h>
+#include <coracle/runtime/run/driver.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task_group.h>
 #include "tests/runtime/forked.h"
@@ -199,6 +200,22 @@ TEST_F(LogWriterTest, GivesUpARingThatGetsNoThread) {
   };
   EXPECT_EXIT((with_writer(without_threads), _exit(0)), testing::ExitedWithCode(0),
               "event=gives_up_io_uring");
+}
+
+TEST_F(LogWriterTest, ALoopThatIsTornDownWaitsForTheRing) {
+  if (lacks_ring()) GTEST_SKIP() << obstacle_;
+  bool is_writing = false;
+  const auto main = [&]() -> Task<> {
+    LogWriter writer;
+    co_await begin(writer);
+    is_writing = true;
+    co_await append(writer, 5000);
+  };
+  LoopDriver driver({});
+  driver.start(main());
+  while (!is_writing) driver.step();
+  driver.tear_down();
+  EXPECT_TRUE(is_stored());
 }
 
 TEST_F(LogWriterTest, ACanceledWriteEndsFirst) {
