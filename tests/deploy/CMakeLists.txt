@@ -34,8 +34,13 @@ set_tests_properties(deploy:schemas PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 600)
 # The unit, with a real systemd.
 add_test(NAME deploy:systemd
   COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/systemd_test.py
-    $<TARGET_FILE:coracle> ${jobs_files})
+    $<TARGET_FILE:coracle>)
 set_tests_properties(deploy:systemd PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 300)
 
-coracle_test_part(long:deploy PROGRAMS coracle jobs_deploy
-  TESTS deploy:pods deploy:seeds deploy:monitoring deploy:schemas deploy:systemd)
+# The commands of docs/production.md, on three machines.
+add_test(NAME deploy:production
+  COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/production_test.py ${PROJECT_BINARY_DIR})
+set_tests_properties(deploy:production PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 900)
+
+coracle_test_part(long:deploy PROGRAMS coracle coracle_libraries jobs_deploy
+  TESTS deploy:pods deploy:seeds deploy:monitoring deploy:schemas deploy:systemd deploy:production)

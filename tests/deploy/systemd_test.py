@@ -1,10 +1,10 @@
-"""systemd_test.py CORACLE JOBS: the unit in apps/deploy/systemd/, under a systemd of its own; and
-the unit in the folder JOBS, which coracle_add_deployment() has made for the job queue.
+"""systemd_test.py CORACLE: the unit in apps/deploy/systemd/, under a systemd of its own.
 
 It boots in a container that shares only /usr with this machine, read-only, and has no network. All
 three servers run there. Exits with 77, for "skipped", without root or systemd.
 """
 
+import functools
 import os
 import re
 import shutil
@@ -35,22 +35,27 @@ StandardError=inherit
 
 
 # ---- On this machine ----
-def boot(program, jobs):
+def unpacked(package):
+    return subprocess.run([os.path.join(ROOT, "cmake", "unpack"), package], stdout=subprocess.PIPE,
+                          encoding="utf-8", check=True).stdout.strip()
+
+
+@functools.cache
+def find_nspawn():
+    return shutil.which("systemd-nspawn") or os.path.join(unpacked("systemd-container"),
+                                                          "usr/bin/systemd-nspawn")
+
+
+def boot(program):
     """Boots the container, and returns the exit status of the tests in it."""
-    nspawn = shutil.which("systemd-nspawn")
-    if nspawn is None:
-        unpacked = subprocess.run([os.path.join(ROOT, "cmake", "unpack"), "systemd-container"],
-                                  stdout=subprocess.PIPE, encoding="utf-8", check=True)
-        nspawn = os.path.join(unpacked.stdout.strip(), "usr", "bin", "systemd-nspawn")
     with tempfile.TemporaryDirectory(prefix="coracle-systemd-") as shared:
         with open(os.path.join(shared, "trial.service"), "w", encoding="ascii") as file:
             file.write(SERVICE)
         booted = subprocess.run(
-            [nspawn, "--directory=/", "--volatile=yes", "--private-network", "--boot",
+            [find_nspawn(), "--directory=/", "--volatile=yes", "--private-network", "--boot",
              "--register=no", "--keep-unit", f"--machine=coracle-{os.getpid()}",
              f"--bind={shared}:/shared", f"--bind-ro={ROOT}:/source",
              "--tmpfs=/usr/local/bin", f"--bind-ro={program}:/usr/local/bin/coracle",
-             f"--bind-ro={jobs}:/jobs",
              f"--bind-ro={shared}/trial.service:/run/systemd/system/trial.service",
              "systemd.unit=trial.service", "systemd.firstboot=no"],
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
@@ -105,7 +110,6 @@ def set_options(text):
 class SystemdTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        """The steps of docs/operate/deploy.md."""
         with open("/etc/hosts", "w", encoding="ascii") as hosts:
             hosts.write("".join(f"127.0.0.{each} db{each}.example\n" for each in (1, 2, 3)))
             hosts.write("127.0.0.1 localhost\n")
@@ -123,25 +127,6 @@ class SystemdTest(unittest.TestCase):
         run("systemctl", "daemon-reload")
         run("systemctl", "enable", "--now", "coracle@1", "coracle@2", "coracle@3")
         await_ready(1, 2, 3)
-
-    def test_another_service(self):
-        """The steps of docs/operate/deploy.md for a user's service, with a single server."""
-        run("install", "/jobs/bin/jobs", "/usr/local/bin")
-        run("useradd", "--system", "jobs")
-        run("install", "-m", "644", "/jobs/systemd/jobs@.service", "/etc/systemd/system")
-        run("install", "-D", "-m", "644", "/jobs/systemd/jobs.env", "/etc/jobs/jobs.env")
-        run("sed", "-i", "s/,2=.*//; s/:71/:72/g", "/etc/jobs/jobs.env")  # the store has 7101
-        run("jobs", "certificates", "tls", "--server", "db1", "--client", "admin",
-            "--name", "db1.example,db2.example")
-        shutil.move("tls/db1", "/etc/jobs/tls")
-        run("chown", "-R", "jobs:", "/etc/jobs/tls")
-        run("systemctl", "enable", "--now", "jobs@1")
-        self.addCleanup(run, "systemctl", "stop", "jobs@1")
-        said = run("curl", "--fail", "--retry", "5", "--cacert", "tls/admin/ca.crt",
-                   "--cert", "tls/admin/tls.crt", "--key", "tls/admin/tls.key",
-                   "https://db1.example:8101/submit", "-d", '{"id": "first"}')
-        self.assertIn('"id":"first"', said)
-        self.assertTrue(os.listdir("/var/lib/jobs/1"))
 
     def test_crash(self):
         """A server that crashes is started again, and has its data."""

@@ -21,14 +21,14 @@ PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/getting-started.md"
 JOB_NOTICE = re.compile(r".*: line \d+: +\d+ Killed ")  # a shell prints it sooner or later
 
 
-def type_into_shell(commands, folder):
+def type_into_shell(commands, folder, seconds=check.TIMEOUT, **variables):
     script = "".join(f"cat <<'END'\n$ {command}\nEND\n{command}\n" for command in commands)
     with tempfile.TemporaryFile("w+") as output:
         shell = subprocess.Popen(["bash", "-c", script], cwd=folder, stdin=subprocess.DEVNULL,
                                  stdout=output, stderr=output, start_new_session=True,
-                                 env={"PATH": os.environ["PATH"], "TMPDIR": folder})
+                                 env={"PATH": os.environ["PATH"], "TMPDIR": folder} | variables)
         try:
-            shell.wait(check.TIMEOUT)
+            shell.wait(seconds)
         finally:
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(shell.pid, signal.SIGKILL)
