@@ -39,6 +39,8 @@ if(CORACLE_APPS)
 endif()
 if(CORACLE_TESTS)
   enable_testing()
+  set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES
+    ${PROJECT_SOURCE_DIR}/tests/own_environment.cmake)
   add_subdirectory(tests)
 endif()
 if(CORACLE_BENCH)

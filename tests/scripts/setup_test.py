@@ -143,6 +143,17 @@ class Install(unittest.TestCase):
         self.assertGreater((self.tree / "home/.local/include/a header.h").stat().st_mtime,
                            self.header.stat().st_mtime)
 
+    def test_only_files_that_have_changed_get_a_new_time(self):
+        self.install()
+        installed = self.tree / "home/.local/include/a header.h"
+        os.utime(installed, (100, 100))
+        self.install()
+        self.assertEqual(installed.stat().st_mtime, 100)
+        self.header.write_text("changed", encoding="utf-8")
+        os.utime(self.header, (5, 5))
+        self.install()
+        self.assertGreater(installed.stat().st_mtime, 100)
+
     def test_replaces_a_manifest_that_it_may_not_write(self):
         (self.tree / "build/release").mkdir(parents=True)
         (self.tree / "build/release/install_manifest.txt").symlink_to(self.tree / "cmake")
