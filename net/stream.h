@@ -160,6 +160,7 @@ class Stream {
       __builtin_prefetch(reinterpret_cast<const char*>(core_) + std::min(at, sizeof(StreamCore)));
   }
   // Mechanism: grows with each byte that arrives or is acknowledged, and begins again after 2^32.
+  // It falls a little while the kernel has taken only a part of a write.
   [[nodiscard]] std::uint32_t traffic() { return core().transport().traffic(); }
 
   // Mechanism: asks the kernel whether the peer has finished sending, or the connection broke,

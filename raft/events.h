@@ -50,7 +50,8 @@ enum class EventKind : std::uint8_t {
   founded_cluster,      // wrote the first configuration -> position: the last committed entry
   joined_cluster,       // has its configuration now -> peer: who sent it
   awaits_addition,      // a new server waits until it is added to a cluster
-  changed_members,      // another configuration applies -> servers: the voters; count: its version
+  changed_members,      // another configuration applies -> servers: the voters; learners;
+                        // count: its version
   dismissed,            // must not run -> peer: who says so, or the server itself; fault: why
   took_snapshot,        // -> position: the last entry that it includes; count: its bytes
   restored_snapshot,    // into the state machine -> the same
@@ -135,6 +136,7 @@ struct Event {
   std::string advice{};
   TransferCause cause = TransferCause::requested;
   std::optional<TransferCause> told_cause{};  // a leader before 0.5 names only `requested`
+  std::vector<ServerId> learners{};
 };
 
 using EventSink = std::function<void(const Event&)>;

@@ -94,6 +94,8 @@ struct Restored {
       skipped{};  // those that were named, and the other attempts of their commands
   // The old cluster's learners that were not to become voters. Those among `members` will vote.
   Addresses old_learners{};
+  // The latest one. Its versions and its state machine say which programs can serve the data.
+  Membership configuration{};
 };
 
 // Restores a snapshot file: a backup, or a file from the folder `snapshots` of a server.
@@ -108,7 +110,9 @@ struct Restored {
 //   Returns    how many; 0 only at the end.
 using ReadBackup = std::function<Task<std::size_t>(std::span<std::byte>)>;
 
-// The same for a backup that can be read only once, as from a pipe. Errors call it `name`.
+// The same for a backup that can be read only once, as from a pipe. Errors call it `name`. If the
+// length of a block is damaged, that much of the stream is in memory before the error, at most 4
+// GiB.
 //   Throws     also what `read` throws, and Error if other data follows the backup.
 //   Borrows    `read` until it returns.
 [[nodiscard]] Task<Restored> restore_stream(std::string name, const ReadBackup& read,

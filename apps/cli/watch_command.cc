@@ -36,6 +36,15 @@ raft::WatchPosition position_in(const std::string& flag) {
   throw FlagError("--from", quote(flag) + " is not a position: take the first word of a line");
 }
 
+// In `watch --servers A B`, B is the prefix. Keys may begin with an address, so that is no error.
+void warn_if_prefix_is_a_server(const WatchFlags& flags) {
+  const std::optional<net::HostPort> place = net::HostPort::parse(flags.prefix);
+  const net::HostPort server = flags.addresses().back();
+  if (!place || (place->host() != server.host() && place->port() != server.port())) return;
+  fmt::print(stderr, "coracle: watching the prefix {}; if that is a server, write --servers A,B\n",
+             quote(flags.prefix));
+}
+
 void print_change(const raft::WatchEvent& event) {
   const std::optional<raft::MapEvent> change = raft::decode_map_event(event.data);
   // Another service has events of its own.
@@ -59,6 +68,7 @@ Task<raft::WatchPosition> begin_watch(MapClient& client, const WatchFlags& flags
 
 Task<int> watch(const WatchFlags& flags) {
   raft::WatchPosition position = position_in(flags.from);
+  warn_if_prefix_is_a_server(flags);
   MapClient client(flags.addresses(), flags.options());
   if (position == raft::WatchPosition()) position = co_await begin_watch(client, flags);
   for (std::uint64_t printed = 0; printed != flags.count;) {

@@ -348,10 +348,10 @@ void Http2Session::watch() {
 // On a slow link, a ping may wait behind much else.
 void Http2Session::expired() {
   if (awaits_pong_) {
-    const std::uint32_t moved = traffic() - traffic_;
+    const auto moved = static_cast<std::int32_t>(traffic() - traffic_);
     if (moved == 0 || before_ping_ == 0) return end(ETIMEDOUT, "it does not answer a ping");
-    traffic_ += moved;
-    before_ping_ -= std::min<std::size_t>(before_ping_, moved);
+    traffic_ += static_cast<std::uint32_t>(moved);
+    if (moved > 0) before_ping_ -= std::min(before_ping_, static_cast<std::size_t>(moved));
     return timers_.arm(*this, deadline_after(now(), options_.ping_timeout));
   }
   if (streams_.empty()) return;

@@ -16,6 +16,7 @@ enum class Obstacle : std::uint8_t {
   linked_list,
   character,
   wide_text,
+  file_path,
   c_array,
   pointer,
   view,
@@ -55,6 +56,8 @@ constexpr Obstacle obstacle_in() {
                          T::npos;
                        }) {
     return wide_text;
+  } else if constexpr (requires(T path) { path.lexically_normal(); }) {
+    return file_path;
   } else if constexpr (std::is_pointer_v<T> || requires { typename T::element_type; }) {
     return pointer;
   } else if constexpr (requires { typename T::period; }) {
@@ -91,6 +94,8 @@ struct NoCodec {
                 "machines: use std::string, or std::int8_t or std::uint8_t, also as the base of an "
                 "enum");
   static_assert(kObstacle != Obstacle::wide_text, "texts are encoded in UTF-8: use std::string");
+  static_assert(kObstacle != Obstacle::file_path,
+                "a path has no codec: store its string() in a std::string");
   static_assert(kObstacle != Obstacle::c_array,
                 "a C array has no codec: use std::array, or std::string for a text");
   static_assert(kObstacle != Obstacle::pointer,

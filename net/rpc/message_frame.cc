@@ -11,7 +11,9 @@ bool begins_well(std::span<const std::byte> bytes, Malformation& malformation) {
   if (read_head(bytes, head) != HeadStatus::whole) return true;  // left to the scanner
   if (head.type == ValueType::array && (head.number == 3 || head.number == 4)) return true;
   constexpr std::byte kTlsHandshake{22};
-  const char* const hint = bytes.front() == kTlsHandshake ? " (does the peer use TLS?)" : "";
+  const char* hint = bytes.front() == kTlsHandshake ? " (does the peer use TLS?)" : "";
+  if (bytes.front() >= std::byte{'A'} && bytes.front() <= std::byte{'Z'})  // GET, HTTP/1.1
+    hint = " (does the peer use HTTP? Then the port is the wrong one)";
   malformation = {0, "a message is an array of 3 or 4 elements, got " + head.describe() + hint};
   return false;
 }

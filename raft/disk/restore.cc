@@ -29,7 +29,7 @@ namespace {
 
 [[noreturn]] void refuse_backup(const std::string& damage) {
   throw Error(EBADMSG, "restore",
-              damage + ", so it is no complete backup: was it cut off, compressed or damaged?");
+              damage + ", so it is no complete backup (it is cut off, compressed or damaged)");
 }
 
 // A backup that is checked while it is read. Its blocks end only when the stream has ended well.
@@ -220,6 +220,7 @@ class Making {
                   .was_upgraded = has_skipped_ && !compares_replicas(latest_.release),
                   .skipped = server_.skipped()};
     if (made.was_upgraded) co_await raise_version(made.committed);
+    made.configuration = latest_;
     co_await raise_tokens(log_time, made.committed);
     made.fencing_token = token_offset_ + made.last.index;
     co_await shielded(kPatience, publish());

@@ -179,6 +179,7 @@ std::size_t SnapshotDecoder::take(std::span<const std::byte> bytes, std::vector<
 
 void SnapshotDecoder::finish() const {
   if (is_over_) return;
+  if (offset_ + pending_.size() == 0) throw Error(EBADMSG, "read", name_ + " (it is empty)");
   throw Error(EBADMSG, "read",
               name_ + " (it ends too early, after " + std::to_string(offset_ + pending_.size()) +
                   " bytes, or the length of its last block is damaged)");

@@ -24,15 +24,23 @@ Task<ReadHardState> read_hard_state_in(std::string directory, ServerId owner) {
   co_return found;
 }
 
+// The oldest segments, which a server deletes first: 4 GiB, and a quarter of the usual limit on
+// descriptors.
+constexpr std::size_t kOpenSegmentsMax = 256;
+
+Task<> read_segment(File& file, const SegmentHeader& header, std::vector<std::byte>& bytes) {
+  bytes.resize(header.size);
+  const std::size_t count = co_await file.read_at(bytes, 0);
+  bytes.resize(count);
+}
+
 // Reads a segment that a scan has seen.
 //   Returns    false if its server has deleted it since.
 Task<bool> read_again(std::string path, const SegmentHeader& header,
                       std::vector<std::byte>& bytes) {
   try {
     File file = co_await File::open(path, OpenMode::read);
-    bytes.resize(header.size);
-    const std::size_t count = co_await file.read_at(bytes, 0);
-    bytes.resize(count);
+    co_await read_segment(file, header, bytes);
   } catch (const Error& error) {
     if (error.code() != std::errc::no_such_file_or_directory) throw;
     co_return false;
@@ -49,6 +57,12 @@ Task<StoredLog> StoredLog::open(std::string directory, const VisitSegment* visit
   const ServerId owner = co_await files.owner();
   const ReadHardState before = co_await read_hard_state_in(directory, owner);
   const SegmentNames names = co_await files.list();
+  std::map<std::string, File> open_segments;
+  for (const std::string& name : names.segments) {
+    if (visit != nullptr || open_segments.size() == kOpenSegmentsMax) break;
+    File file = co_await File::open(files.directory() + "/" + name, OpenMode::read);
+    open_segments.emplace(name, std::move(file));
+  }
   LogScan scan(before.record);
   std::vector<std::byte> cured;
   std::string cured_name;
@@ -85,6 +99,7 @@ Task<StoredLog> StoredLog::open(std::string directory, const VisitSegment* visit
   if (!scan.finish(fitting)) refuse_to_read(files.directory(), scan.refusal());
   StoredLog log(std::move(files), std::move(after.record), std::move(scan));
   if (cured_name == segment_name(log.scan_.current())) log.cured_ = std::move(cured);
+  log.open_segments_ = std::move(open_segments);
   co_return log;
 }
 
@@ -108,9 +123,13 @@ Task<Entry> StoredLog::read(LogIndex index) {
   if (number != loaded_) {
     const SegmentHeader& header = scan_.headers()[number - scan_.headers().front().number];
     const std::string path = files_.path_of(number);
-    const bool exists = co_await read_again(path, header, segment_.bytes);
-    if (!exists)
-      throw Error(ENOENT, "read", path + " (its server has compacted the log meanwhile)");
+    if (const auto open = open_segments_.find(segment_name(number)); open != open_segments_.end()) {
+      co_await read_segment(open->second, header, segment_.bytes);
+    } else {
+      const bool exists = co_await read_again(path, header, segment_.bytes);
+      if (!exists)
+        throw Error(ENOENT, "read", path + " (its server has compacted the log meanwhile)");
+    }
     if (number == scan_.current() && !cured_.empty()) segment_.bytes = cured_;
     segment_.seed = header.seed();
     loaded_ = number;

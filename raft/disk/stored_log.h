@@ -3,6 +3,7 @@
 
 #include <cerrno>
 #include <functional>
+#include <map>
 #include <string>
 #include <type_traits>
 #include <vector>
@@ -12,6 +13,7 @@
 #include <coracle/raft/disk/segment_files.h>
 #include <coracle/raft/disk/segment_slice.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/file.h>
 
 namespace coracle::raft {
 
@@ -41,7 +43,8 @@ class StoredLog {
 
   // Checks all segments. `visit`, unless it is null, sees each of them first; only then must they
   // also fit hard_state, which may be older or newer in a copy of a running server. Without
-  // `visit`, a flipped bit at the end is corrected in memory, as a start would correct it. (D4)
+  // `visit`, a flipped bit at the end is corrected in memory, as a start would correct it (D4),
+  // and the oldest 256 segments stay open for read().
   //   Throws     Error when the log is damaged, or the disk fails; see read_beside_server().
   [[nodiscard]] static Task<StoredLog> open(std::string directory,
                                             const VisitSegment* visit = nullptr);
@@ -55,7 +58,7 @@ class StoredLog {
   [[nodiscard]] Task<std::vector<std::string>> torn_writes() const;
 
   // Returns    an entry; quickly if it follows the last one.
-  //   Throws     Error, also if its server has deleted it meanwhile.
+  //   Throws     Error, also if its server has deleted a segment that is not open.
   //   Requires   that scan() has it.
   [[nodiscard]] Task<Entry> read(LogIndex index);
 
@@ -66,7 +69,8 @@ class StoredLog {
   SegmentFiles files_;
   HardStateRecord server_;
   LogScan scan_;
-  std::uint64_t loaded_ = 0;  // the number of the segment below
+  std::map<std::string, File> open_segments_;  // by name
+  std::uint64_t loaded_ = 0;                   // the number of the segment below
   SegmentSlice segment_;
   std::vector<std::byte> cured_;  // the current segment, if a bit has been corrected
   LogIndex first_ = 0;            // of the entries below

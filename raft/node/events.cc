@@ -49,6 +49,7 @@ void add_facts_about_peers(Pairs& pairs, const Event& event) {
       break;
     case EventKind::changed_members:
       pairs.add("voters", print_ids(event.servers)).add("version", event.count);
+      if (!event.learners.empty()) pairs.add("learners", print_ids(event.learners));
       break;
     case EventKind::changed_release:
       pairs.add("release", event.release.number).add("behaviour", event.release.behaviour);

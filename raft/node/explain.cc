@@ -174,7 +174,8 @@ std::string Explainer::explain(const Event& event, const EventSetting& setting) 
 std::string Explainer::why_now(const EventSetting& setting) const {
   const std::string self = name_(server_);
   if (setting.voting_peers.empty()) return self + " is the only voter, and need not wait: ";
-  if (cause_ == Cause::leader_ended) return "Without a leader, " + self + " need not wait: ";
+  if (cause_ == Cause::leader_ended)
+    return "Without a leader, " + self + " need not wait for a timeout: ";
   if (setting.timeout_before == Duration::zero()) return self + "'s timeout ran out: ";
   return self + "'s timeout of " + in_milliseconds(setting.timeout_before) + " ran out: ";
 }
@@ -291,7 +292,8 @@ std::string Explainer::of_members(const Event& event) const {
     case EventKind::awaits_addition:
       return self + " is new, and waits until it is added to a cluster.";
     case EventKind::changed_members:
-      return self + " has another configuration: " + names_of(event.servers) + " vote.";
+      return self + " has another configuration: " + names_of(event.servers) + " vote." +
+             (event.learners.empty() ? "" : " Without a vote: " + names_of(event.learners) + ".");
     case EventKind::changed_release:
       return "From the next entry on, " + self + " works by the rules of " +
              to_string(event.release) + ".";

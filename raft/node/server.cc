@@ -359,6 +359,13 @@ std::string Node::Server::why_ignored(const RequestHeader& header) const {
   if (fault == MessageFault::none && state_.is_outdated(header.from)) {
     return "this binary is too old: the cluster version is " + to_string(state_.release());
   }
+  const bool is_of_another_cluster = fault == MessageFault::wrong_cluster && header.cluster != 0;
+  if (header.to != state_.identity().self && !is_of_another_cluster) {
+    return fmt::format(
+        "{}: server {} answers here, not server {}. List each member at its own address, and not "
+        "at that of a load balancer",
+        to_string(MessageFault::wrong_addressee), state_.identity().self, header.to);
+  }
   return fault == MessageFault::none ? "" : std::string(to_string(fault));
 }
 

@@ -43,8 +43,10 @@ Task<ServerId> HandOver::transfer(ServerId to, TransferCause cause) {
   const Attempt attempt = plan(successors, cause);
   co_await hand_over(std::move(successors), attempt);
   if (!node_.ended && state_.role() == Role::leader) {
+    const bool is_hopeless = state_.voting_peers().empty() &&
+                             std::ranges::none_of(state_.members().members, &Member::joins);
     throw Error(
-        EAGAIN, kOperation,
+        is_hopeless ? EINVAL : EAGAIN, kOperation,
         "(" + explain_failure(to) + " Server " + std::to_string(self) + " goes on as leader)");
   }
   co_await await_leader(attempt.deadline);

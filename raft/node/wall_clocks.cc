@@ -13,6 +13,8 @@ namespace coracle::raft {
 namespace {
 
 constexpr Duration kClockWarningEvery = std::chrono::minutes(1);
+// If all clocks step together, a peer may have read its clock before, and this server after.
+constexpr Duration kClockWarningAfter = std::chrono::seconds(2);
 
 // Up to the year 2191, so that no sum overflows.
 std::int64_t plausible(std::int64_t date) {
@@ -31,6 +33,7 @@ std::int64_t WallClocks::own_date() {
 
 void WallClocks::begin() {
   offsets_.clear();
+  disagrees_since_.clear();
   decided_with_.reset();
   is_confirmed_ = false;
 }
@@ -41,7 +44,9 @@ void WallClocks::note(ServerId peer, std::optional<std::int64_t> reading, TimePo
   if (reading) offset = {.least = offset_of(*reading, time), .most = offset_of(*reading, sent)};
   decided_with_.reset();
   const Duration own = offset_of(own_date(), time);
-  if (offset.agrees_with(own) || time < next_warning_[peer]) return;
+  if (offset.agrees_with(own)) return static_cast<void>(disagrees_since_.erase(peer));
+  const TimePoint since = disagrees_since_.try_emplace(peer, time).first->second;
+  if (time - since < kClockWarningAfter || time < next_warning_[peer]) return;
   next_warning_[peer] = deadline_after(time, kClockWarningEvery);
   log_warn(
       "node={} event=clocks_disagree peer={} peer_ahead={:.1f}s advice=\"check NTP on both "

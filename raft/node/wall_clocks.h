@@ -48,6 +48,7 @@ class WallClocks {
 
   State& state_;
   std::map<ServerId, Offset> offsets_;
+  std::map<ServerId, TimePoint> disagrees_since_;
   std::map<ServerId, TimePoint> next_warning_;
   std::optional<Duration> decided_with_;  // this server's offset; nothing after a new reading
   std::uint64_t decided_for_ = 0;         // State::members_changed() then

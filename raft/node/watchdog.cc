@@ -95,7 +95,8 @@ void Watchdog::answered(ServerId peer, Duration took, TimePoint now) {
   if (!is_slow || since(watched.slow_since) < kSlowFor || !watched.is_slow.rings()) return;
   log_warn(
       "node={} event=slow_peer peer={} round_trip={}ms advice=\"its answers take longer than the "
-      "election timeout: if it is so far away, give all servers {}\"",
+      "election timeout: check whether the link is saturated, as while a server catches up; if the "
+      "peer is so far away, give all servers {}\"",
       state_.identity().self, peer, took / 1ms, timeout_for(took));
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 #include <variant>
 
+#include <coracle/raft/events.h>
 #include <coracle/raft/transport/rpc_link.h>
 #include <coracle/raft/transport/wire.h>
 #include <coracle/runtime/timeout.h>
@@ -71,8 +72,12 @@ Task<HelloReply> RpcTransport::answer_hello(net::RpcPeer& connection, const Hell
   if (const auto link = links_.find(id); link != links_.end()) link->second->redial.notify_all();
   const bool is_new = request.header.cluster == 0;  // and waits to be added
   const bool seeks_original = id == request.header.to;
-  if (!reply && !seeks_original && (is_new || !links_.contains(id))) throw not_a_member(id);
-  if (!reply) throw ignored(request.header);
+  if (!reply) {
+    const bool is_misdirected =
+        handler_->why_ignored(request.header).starts_with(to_string(MessageFault::wrong_addressee));
+    const bool is_stranger = !seeks_original && (is_new || !links_.contains(id));
+    throw is_stranger && !is_misdirected ? not_a_member(id, is_new) : ignored(request.header);
+  }
   if (reply->welcome != Welcome::member) co_return std::move(*reply);
   const ServerId speaker = speaker_on(connection);
   if (speaker != kNobody && speaker != id) {
@@ -104,12 +109,18 @@ void RpcTransport::check_certificate(const net::RpcPeer& caller) {
   throw net::RpcError("not_a_member", advice);
 }
 
-net::RpcError RpcTransport::not_a_member(ServerId id) {
+net::RpcError RpcTransport::not_a_member(ServerId id, bool is_new) {
   const std::string advice = "server " + std::to_string(id) +
                              " is not a member of this cluster: add it (`coracle add`), or compare "
                              "the members that both servers were started with, and their cluster "
                              "ids (`coracle status`)";
-  if (const std::uint64_t count = strangers_.count()) {
+  if (const std::uint64_t count = is_new ? newcomers_.count() : 0) {
+    log_info(
+        "peer={} event=met_new_server count={} note=\"it is no member until it joins by "
+        "itself, or an operator adds it\"",
+        id, count);
+  }
+  if (const std::uint64_t count = is_new ? 0 : strangers_.count()) {
     log_warn("peer={} event=refused_stranger count={} reason=\"{}\"", id, count, advice);
   }
   return {"not_a_member", advice};

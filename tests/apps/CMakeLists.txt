@@ -111,6 +111,11 @@ add_test(NAME apps:backups COMMAND /usr/bin/python3 -B
 set_tests_properties(apps:backups PROPERTIES TIMEOUT 900)
 coracle_test_part(long:commands PROGRAMS coracle TESTS apps:backups)
 
+add_test(NAME apps:slips COMMAND /usr/bin/python3 -B
+  ${CMAKE_CURRENT_SOURCE_DIR}/slips_test.py $<TARGET_FILE:coracle>)
+set_tests_properties(apps:slips PROPERTIES TIMEOUT 900)
+coracle_test_part(long:commands PROGRAMS coracle TESTS apps:slips)
+
 add_test(NAME apps:broken_liburing COMMAND /usr/bin/python3 -B
   ${CMAKE_CURRENT_SOURCE_DIR}/broken_liburing_test.py $<TARGET_FILE:coracle>)
 set_tests_properties(apps:broken_liburing PROPERTIES TIMEOUT 900)

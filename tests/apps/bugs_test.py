@@ -286,7 +286,7 @@ class Replays(WithServers):
         self.command("log", self.folder / "1", status=1)
         self.assertEqual(self.lines("replay", "--query", "total"), [3])
 
-    def test_say_when_the_server_has_deleted_a_file_meanwhile(self):
+    def test_go_on_when_the_server_has_deleted_a_file_meanwhile(self):
         self.begin("")
         self.post("/sell", cents=3)
         last = int(self.command("backup", self.folder / "backup", *self.servers).split()[-1])
@@ -295,14 +295,28 @@ class Replays(WithServers):
         for files, first in (("snapshots/*.snapshot", last + 1), ("log/*.log", 1)):
             file = min(directory.glob(files))
             with with_bug(f"delete {file}"):
-                self.assertIn(f"{file} (its server has compacted the log meanwhile)",
-                              self.command("replay", directory, "--from", first, status=1))
+                self.assertEqual(self.lines("replay", "--from", first, "--query", "total"), [3])
+            self.assertFalse(file.exists())
 
     def test_check_the_query_before_they_read_the_directory(self):
         self.program = SHOP
         with tempfile.TemporaryDirectory() as empty:
             self.assertIn("is a command",
                           self.command("replay", empty, "--query", "sell", status=105))
+            for said, *flags in (("--query: there is no", "--query", "none"),
+                                 ("--request: unknown", "--query", "total", "--request", '{"a":1}'),
+                                 ("--request: it needs --query", "--request", '{"item":"a"}')):
+                self.assertIn(said, self.command("replay", empty, *flags, status=105))
+
+    def test_restore_warns_if_its_program_cannot_serve_the_data(self):
+        self.begin("", program=JOBS_2)
+        self.command("backup", self.folder / "backup", *self.servers)
+        for program, warning in ((JOBS_2, r"\A\Z"), (JOBS, "cannot serve .* 2"),
+                                 (SHOP, "cannot serve")):
+            ended = subprocess.run(
+                [program, "restore", self.folder / os.path.basename(program), "--id", "1", "--from",
+                 self.folder / "backup"], text=True, capture_output=True, check=True)
+            self.assertRegex(ended.stderr, warning)
 
     def test_give_way_to_commands_of_the_service(self):
         self.program = SHOP

@@ -15,6 +15,7 @@ ADVICE = {
     "std::list<int>": "use std::deque",
     "char": "neither a text nor a number.* use std::string",
     "std::wstring": "UTF-8: use std::string",
+    "std::filesystem::path": "a path has no codec.* std::string",
     "Text": "C array",
     "std::unique_ptr<int>": "a pointer means nothing",
     "std::string_view": "does not own its data",
@@ -26,6 +27,7 @@ ADVICE = {
 }
 
 HEAD = """
+#include <filesystem>
 #include <list>
 #include <unordered_map>
 #include <unordered_set>

@@ -84,6 +84,8 @@ class Members(unittest.TestCase):
     def test_a_replica_behind_a_cut_link_answers_local_reads(self):
         self.network.start(4, "--auto-join", "learner")
         self.await_roles(4, "voter", "voter", "voter", "learner")
+        self.await_log(1, " learners=4")
+        self.assertNotIn("refused_stranger", (self.network.folder / "1.log").read_text("utf-8"))
         with self.writes():
             first = self.command("set", "x", "1", "--show-position").split("position=")[1].strip()
             self.assertEqual(self.command("get", "x", on=[4]), "1\n")
@@ -187,6 +189,20 @@ class Members(unittest.TestCase):
         self.await_log(3, "start each new server with --join, and run `coracle add`")
         self.assertIn("is an address to listen on",
                       self.command("add", 4, f"0.0.0.0:{PORT}", on=[1, 2], status=1))
+
+    def test_add_warns_of_a_member_that_is_recorded_at_a_loopback_address(self):
+        program = [*self.network.on(4), CORACLE]
+        members = {1: "1=127.0.0.1:7001", 2: "1=10.0.0.4:7001,2=10.0.0.4:7002"}
+        for server, *flags in ((1, "--listen", "0.0.0.0:7001"), (2, "--join")):
+            process = self.enterContext(subprocess.Popen(
+                [*program, "serve", "--id", str(server), "--members", members[server], "--insecure",
+                 "--data", self.network.folder / f"other{server}", *flags],
+                stderr=subprocess.DEVNULL))
+            self.addCleanup(process.kill)
+        ended = subprocess.run(
+            [*program, "add", "2", "10.0.0.4:7002", "--servers", "127.0.0.1:7001"],
+            text=True, capture_output=True, timeout=PATIENCE)
+        self.assertIn("recorded server 1 at 127.0.0.1:7001, where no other machine", ended.stderr)
 
     def test_a_clients_certificate_replaces_nobody(self):
         self.lose_machine(3)

@@ -321,7 +321,8 @@ class Bank(WithService):
     def test_refuses_the_names_of_other_sites(self):
         self.begin(1, ["--api-host", "bank.example"])
         self.ask("/readyz")
-        for host, status in (("other.example", 403), ("Bank.Example:443", 200), ("[::1]:1", 200)):
+        for host, status in (("other.example", 403), ("Bank.Example:443", 200), ("[::1]:1", 200),
+                             ("notlocalhost", 403), ("app.localhost", 200)):
             self.assertEqual(self.open("/openapi.json", headers={"Host": host}).status, status)
 
     def test_simulate(self):
@@ -399,8 +400,9 @@ class Careless(WithService):
             self.assertIn(before[0]["command"] + ") -> 1", said)
 
     def test_says_if_the_history_of_a_crash_is_lost(self):
-        said = self.simulate("assertion", "--seed", 3, "--history", self.folder, seeds=1)
-        self.assertIn(f"cannot write the history to {self.folder}", said)
+        for more in ([], ["--shrink"]):
+            said = self.simulate("assertion", "--seed", 3, "--history", self.folder, *more, seeds=1)
+            self.assertIn(f"cannot write the history to {self.folder}", said)
 
     def test_the_other_process_understands_all_flags(self):
         said = self.simulate("refusal", "--faults", "", "--seed", 2**64 - 2, status=0)

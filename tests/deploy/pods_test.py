@@ -197,6 +197,12 @@ class PodsTest(unittest.TestCase):
         self.assertEqual(self.pods.ended(0), 78)
         self.found_cluster(0)
 
+    def test_alone_outlasts_a_wrong_option(self):
+        self.touch(0, "bootstraps")
+        self.pods.start(0, CORACLE_SETTING_API="0.0.0.0:0", CORACLE_TLS="")
+        self.assertEqual(self.pods.ended(0), 78)
+        self.found_cluster(0)
+
     def test_backup_of_one_pod_is_restored(self):
         self.begin_alone()
         backup = self.pipe("backup", "-")

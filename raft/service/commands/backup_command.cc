@@ -36,6 +36,16 @@ struct BackupPipe {
   bool has_begun = false;  // then no other server can continue
 };
 
+// In `backup --servers A B`, B is the file, though the user meant a server.
+bool resembles_another_server(std::string_view word, std::span<const net::HostPort> servers) {
+  const std::optional<net::HostPort> place = net::HostPort::parse(word);
+  if (!place || word.find('/') != word.npos || std::ranges::count(servers, *place) > 0)
+    return false;
+  return std::ranges::any_of(servers, [&](const net::HostPort& server) {
+    return server.host() == place->host() || server.port() == place->port();
+  });
+}
+
 void say_skipped(const net::HostPort& server, const Error& error) {
   fmt::print(stderr, "{}: skipping {}: {}\n", program_name(), server.to_string(), error.what());
 }
@@ -87,6 +97,11 @@ Task<> back_up(const BackupFlags& flags) {
   BackupPipe pipe;  // opened first, so that its reader sees the end after any failure
   if (names_stream(flags.file)) pipe.writer = co_await open_output_stream(flags.file);
   const std::vector<net::HostPort> servers = flags.servers.addresses();
+  if (resembles_another_server(flags.file, servers)) {
+    throw FlagError("file", fmt::format("`{0}` looks like a server: write `backup FILE --servers "
+                                        "A,B`, or ./{0} for a file of that name",
+                                        flags.file));
+  }
   ServerStatuses answers(servers.size());
   if (servers.size() > 1) {
     answers =

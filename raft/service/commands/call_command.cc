@@ -83,10 +83,11 @@ Task<int> call_once(const Definition& service, const CallFlags& flags) {
 
 }  // namespace
 
-ParsedCall parse_call(const Definition& service, const std::string& name, const std::string& json) {
+ParsedCall parse_call(const Definition& service, const std::string& name, const std::string& json,
+                      const char* name_flag, const char* json_flag) {
   const Method* const method = service.find(name);
   if (method == nullptr || method->kind == Method::Kind::timer) {
-    throw FlagError("method",
+    throw FlagError(name_flag,
                     "there is no " + quote(name) + ". There are:" + list_methods(service));
   }
   raft::SharedBytes request;
@@ -94,9 +95,9 @@ ParsedCall parse_call(const Definition& service, const std::string& name, const 
     request = to_packed(json, method->request.shape());
     static_cast<void>(checked_request(request, *method));
   } catch (const net::JsonError& error) {
-    throw FlagError("request", error.what());
+    throw FlagError(json_flag, error.what());
   } catch (const raft::Refused& refused) {
-    throw FlagError("request", refused.message());
+    throw FlagError(json_flag, refused.message());
   }
   return {.method = method, .request = request};
 }

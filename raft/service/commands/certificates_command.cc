@@ -89,12 +89,14 @@ Task<> store(const net::IssuedCertificate& issued, const std::string& authority,
 }
 
 // Returns    nothing for the files of a first run.
+// Throws     Error for a file that cannot be read, whose content would be lost unseen.
 Task<std::string> old_content(std::string file) {
   try {
     co_return co_await read_file(file, kAnySize);
-  } catch (const Error&) {
-    co_return std::string();
+  } catch (const Error& error) {
+    if (error.code() != std::errc::no_such_file_or_directory) throw;
   }
+  co_return std::string();
 }
 
 // A year after the first command, its --name is easily forgotten.
@@ -113,9 +115,7 @@ Task<> save_if_extended(std::string folder, std::string own, const std::string& 
   const std::string file = own + "/ca.crt";
   const std::string old = co_await old_content(file);
   if (authority.find(old) != std::string::npos) co_return;
-  std::string saved;
-  const bool has_saved = co_await file_exists(file + ".old");
-  if (has_saved) saved = co_await read_file(file + ".old", kAnySize);
+  std::string saved = co_await old_content(file + ".old");
   if (!saved.empty() && !saved.ends_with('\n')) saved += '\n';
   if (saved.find(old) == std::string::npos) saved += old;
   co_await replace_file(file + ".old", saved);

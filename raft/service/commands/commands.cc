@@ -40,7 +40,7 @@ int parse_and_run(const raft::Program& whole, int argc, char** argv,
   add_replace(program);
   add_transfer(program);
   add_backup(program);
-  add_restore(program);
+  add_restore(program, service);
   add_certificates(program);
   if (add_simulations != nullptr) add_simulations(program, service);
   add_log(program, service);

@@ -30,7 +30,7 @@ void add_status(Flags& program);
 void add_scenario(Flags& program, const Definition& service);
 void add_simulate(Flags& program, const Definition& service);
 void add_backup(Flags& program);
-void add_restore(Flags& program);
+void add_restore(Flags& program, const Definition& service);
 void add_certificates(Flags& program);
 void add_log(Flags& program, const Definition& service);
 // These came after 0.3, and give way to a command of the service with the same name.
@@ -48,9 +48,10 @@ struct ParsedCall {
   const Method* method = nullptr;
   raft::SharedBytes request{};  // packed
 };
-//   Throws     FlagError for a wrong name or request.
+//   Throws     FlagError for a wrong name or request, about these flags.
 [[nodiscard]] ParsedCall parse_call(const Definition& service, const std::string& name,
-                                    const std::string& json);
+                                    const std::string& json, const char* name_flag = "method",
+                                    const char* json_flag = "request");
 
 // Calls a command or query, as `call` does.
 //   Returns    the reply as JSON.

@@ -64,6 +64,10 @@ std::string print_members(const Members& members) {
 }
 
 net::HostPort host_port_of(const std::string& flag, const std::string& text) {
+  if (const auto member = parse_member(text)) {
+    throw FlagError(flag, "`" + text + "` begins with an id, which only --members takes: write " +
+                              member->second.to_string());
+  }
   const std::optional<net::HostPort> place = net::HostPort::parse(text);
   if (!place) throw FlagError(flag, "`" + text + "` is not of the form HOST:PORT");
   return *place;

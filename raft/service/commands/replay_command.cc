@@ -3,6 +3,8 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <map>
+#include <utility>
 
 #include <coracle/raft/disk/release_0_0.h>
 #include <coracle/raft/disk/skipped_commands.h>
@@ -69,37 +71,35 @@ class PrintedRecords final : public raft::SnapshotSink {
   std::string whole_;
 };
 
+// They are open, so a server that compacts its log does not take them away.
 struct ReplayedFiles {
   raft::StoredLog log;
   raft::SnapshotFolder snapshots;
+  std::map<raft::LogIndex, raft::SnapshotFileReader> readers{};
 };
 
 Task<ReplayedFiles> open_files(std::string directory) {
   raft::StoredLog log = co_await raft::StoredLog::open(directory);
   raft::SnapshotFolder snapshots = co_await raft::SnapshotFolder::open_to_copy(
       directory, log.scan().members().cluster, log.scan().terms());
-  co_return ReplayedFiles{std::move(log), std::move(snapshots)};
-}
-
-Task<raft::SnapshotFileReader> reopen_snapshot(std::string path) {
-  try {
-    co_return co_await raft::SnapshotFileReader::open(path);
-  } catch (const Error& error) {
-    if (error.code() != std::errc::no_such_file_or_directory) throw;
-    throw Error(ENOENT, "read", path + " (its server has compacted the log meanwhile)");
+  ReplayedFiles files{std::move(log), std::move(snapshots)};
+  for (const raft::Snapshot& snapshot : files.snapshots.kept()) {
+    raft::SnapshotFileReader reader = co_await files.snapshots.read(snapshot);
+    files.readers.emplace(snapshot.header.position.index, std::move(reader));
   }
+  co_return files;
 }
 
 // It stands between the Applier and the state machine, to see the commands of timers.
 class Replay final : private raft::StateMachine {
  public:
   Replay(const Definition& service, const ReplayFlags& flags, std::optional<ParsedCall> query,
-         raft::StoredLog& log)
-      : service_(service), flags_(flags), log_(log), query_(std::move(query)) {
+         ReplayedFiles& files)
+      : service_(service), flags_(flags), files_(files), query_(std::move(query)) {
     if (service.state != nullptr) static_cast<StructMachine&>(*machine_).report_to(call_);
   }
 
-  Task<> carry_out(const raft::SnapshotFolder& folder);
+  Task<> carry_out();
 
  private:
   Task<std::vector<raft::SharedBytes>> apply(std::span<const raft::Command> commands) override {
@@ -123,7 +123,8 @@ class Replay final : private raft::StateMachine {
   }
 
   [[nodiscard]] raft::Membership members_at(raft::LogIndex index) const;
-  Task<> begin(const raft::SnapshotFolder& folder, raft::LogIndex last);
+  Task<> begin(raft::LogIndex last);
+  Task<> warn_of_uncommitted(raft::LogIndex last);
   Task<> apply_next(raft::Entry entry, raft::Release release);
   Task<> migrate();
   Task<> commit(raft::LogIndex index);
@@ -132,7 +133,8 @@ class Replay final : private raft::StateMachine {
 
   const Definition& service_;
   const ReplayFlags& flags_;
-  raft::StoredLog& log_;
+  ReplayedFiles& files_;
+  raft::StoredLog& log_ = files_.log;
   const raft::Configurations configurations_ = log_.scan().configurations();
   const std::unique_ptr<raft::StateMachine> machine_ = service_.make_machine("");
   raft::Applier applier_{*this};
@@ -150,9 +152,9 @@ raft::Membership Replay::members_at(raft::LogIndex index) const {
   return {.release = raft::release_0_0::kRelease};
 }
 
-Task<> Replay::carry_out(const raft::SnapshotFolder& folder) {
+Task<> Replay::carry_out() {
   const raft::LogIndex last = flags_.until.value_or(log_.scan().terms().last_index());
-  co_await begin(folder, last);
+  co_await begin(last);
   while (applied_ < last) {
     raft::Entry entry = co_await log_.read(applied_ + 1);
     co_await apply_next(std::move(entry), members_at(applied_).release);
@@ -164,7 +166,18 @@ Task<> Replay::carry_out(const raft::SnapshotFolder& folder) {
   fmt::print("{}\n", json);
 }
 
-Task<> Replay::begin(const raft::SnapshotFolder& folder, raft::LogIndex last) {
+// The entries that a restore adds at the end change no state.
+Task<> Replay::warn_of_uncommitted(raft::LogIndex last) {
+  const raft::LogIndex sure = std::max(log_.scan().committed(), applied_);
+  for (raft::LogIndex index = sure + 1; index <= last; ++index) {
+    const raft::Entry entry = co_await log_.read(index);
+    if (entry.kind != raft::EntryKind::restore && entry.kind != raft::EntryKind::configuration)
+      co_return fmt::print(stderr, "Entries after {} may never have been committed.\n", sure);
+  }
+}
+
+Task<> Replay::begin(raft::LogIndex last) {
+  const raft::SnapshotFolder& folder = files_.snapshots;
   const raft::TermRuns& terms = log_.scan().terms();
   for (const std::string& damage : folder.repairs()) fmt::print(stderr, "Not used: {}\n", damage);
   const raft::LogIndex earliest = folder.earliest_state(terms.beginning());
@@ -184,17 +197,16 @@ Task<> Replay::begin(const raft::SnapshotFolder& folder, raft::LogIndex last) {
   applied_ = snapshot ? snapshot->header.position.index : 0;
   fmt::print(stderr, "Replays from {} up to entry {}.\n",
              snapshot ? fmt::format("the snapshot at entry {}", applied_) : "the beginning", last);
-  if (const raft::LogIndex sure = std::max(log_.scan().committed(), applied_); sure < last)
-    fmt::print(stderr, "Entries after {} may never have been committed.\n", sure);
+  co_await warn_of_uncommitted(last);
   for (const raft::LogIndex entry : skipped_) {
     if (std::ranges::count(flags_.skipped, entry) == 0)
       fmt::print(stderr, "Entry {} is another attempt of a skipped command.\n", entry);
   }
   if (flags_.from && (*flags_.from <= earliest || *flags_.from > last + 1))
     fmt::print(stderr, "Entry {} is not among them.\n", *flags_.from);
+  auto file = std::exchange(files_.readers, {}).extract(applied_);
   if (!snapshot) co_return;
-  raft::SnapshotFileReader file = co_await reopen_snapshot(folder.path_of(*snapshot));
-  raft::SnapshotReader in(file, snapshot->header.release.behaviour);
+  raft::SnapshotReader in(file.mapped(), snapshot->header.release.behaviour);
   co_await as("restore", applier_.restore(in));
   co_await commit(0);
 }
@@ -294,6 +306,7 @@ Task<> Replay::print_state() {
 
 Task<> replay_directory(const Definition& service, const ReplayFlags& flags) {
   if (flags.changes && !flags.query) throw FlagError("--changes", "it needs --query");
+  if (flags.request != "{}" && !flags.query) throw FlagError("--request", "it needs --query");
   if (flags.migrates && service.migrations_in == nullptr)
     throw FlagError("--migrate", "this service has no migrations");
   try {
@@ -304,13 +317,13 @@ Task<> replay_directory(const Definition& service, const ReplayFlags& flags) {
                     flags.directory + " is a file. If it is a backup, restore it first");
   }
   std::optional<ParsedCall> query;
-  if (flags.query) query = parse_call(service, *flags.query, flags.request);
+  if (flags.query) query = parse_call(service, *flags.query, flags.request, "--query", "--request");
   if (query && query->method->kind != Method::Kind::query)
     throw FlagError("--query", *flags.query + " is a command");
   const auto open = [&] { return open_files(flags.directory); };
   ReplayedFiles files = co_await raft::read_beside_server(flags.directory, open);
-  Replay replay(service, flags, std::move(query), files.log);
-  co_await replay.carry_out(files.snapshots);
+  Replay replay(service, flags, std::move(query), files);
+  co_await replay.carry_out();
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include <coracle/raft/identity/cluster_version.h>
 #include <coracle/raft/restore.h>
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/commands/members_flag.h>
@@ -53,7 +54,9 @@ void print_what_is_lost(const RestoreFlags& flags, const raft::Restored& made) {
         "later commands may now have other results than their clients were told.\n",
         made.skipped.front());
   }
-  if (made.last.index < made.source_last) {
+  if (made.last.index + 1 == made.source_last) {
+    fmt::print("Entry {} is lost, even if it was acknowledged.\n", made.source_last);
+  } else if (made.last.index < made.source_last) {
     fmt::print("Entries {} to {} are lost, even if they were acknowledged.\n", made.last.index + 1,
                made.source_last);
   }
@@ -90,7 +93,12 @@ void print_what_was_made(const RestoreFlags& flags, const raft::Restored& made) 
              made.last.index);
   if (made.log_time > 0) fmt::print("The last entry is from {}.\n", print_seconds(made.log_time));
   if (flags.until || !flags.skipped.empty()) print_what_is_lost(flags, made);
-  if (made.last.index > made.committed) {
+  if (made.last.index == made.committed + 1) {
+    fmt::print(
+        "Entry {} comes from the log of one server: it may never have been acknowledged to a "
+        "client.\n",
+        made.last.index);
+  } else if (made.last.index > made.committed) {
     fmt::print(
         "Entries {} to {} come from the log of one server: the last of them may never have "
         "been acknowledged to a client.\n",
@@ -111,6 +119,17 @@ void print_what_was_made(const RestoreFlags& flags, const raft::Restored& made) 
       "write once all are there.\n",
       made.self, others.size() == 1 ? "server" : "servers", raft::print_ids(others),
       others.size() == 1 ? "an empty" : "empty", others.size() == 1 ? "y" : "ies");
+}
+
+// The directory is fine for another program, so this is no error. To learn the version of a
+// StateMachine, one would have to be made, which may open a database.
+void warn_if_cannot_serve(const Definition& service, const raft::Restored& made) {
+  if (service.state == nullptr) return;
+  const raft::ClusterVersion binary({}, service.version, service.name);
+  if (const auto objection = binary.objection_to(made.configuration)) {
+    fmt::print(stderr, "{}: this program cannot serve the restored directory: {}\n", program_name(),
+               objection->advice);
+  }
 }
 
 // A backup is a file.
@@ -146,7 +165,7 @@ Task<raft::Restored> restore_from(std::string source, raft::NewServer server) {
   co_return co_await raft::restore_backup(source, std::move(server));
 }
 
-Task<> restore(const RestoreFlags& flags) {
+Task<> restore(const Definition& service, const RestoreFlags& flags) {
   raft::Addresses members;
   if (!flags.members.empty()) {
     for (const auto& [id, address] : members_with(flags.id, flags.members)) {
@@ -159,11 +178,12 @@ Task<> restore(const RestoreFlags& flags) {
   if (flags.until) server.stop_at(*flags.until);
   const raft::Restored made = co_await restore_from(flags.from, std::move(server));
   print_what_was_made(flags, made);
+  warn_if_cannot_serve(service, made);
 }
 
 }  // namespace
 
-void add_restore(Flags& program) {
+void add_restore(Flags& program, const Definition& service) {
   Flags command = program.add_command(
       "restore", "Bootstraps a new cluster from a backup, or from the directory of an old server");
   const auto flags = std::make_shared<RestoreFlags>();
@@ -200,7 +220,10 @@ void add_restore(Flags& program) {
       "Run it on one machine, and start the other servers with empty directories: they get the\n"
       "data from this one. docs/operate/restore.md shows each step.\n"
       "Exit codes: 0 done; 1 not done, and there is no new directory.");
-  run_when_chosen(command, flags, restore);
+  command.on_chosen([flags, &service] {
+    run_command(restore(service, *flags));
+    return 0;
+  });
 }
 
 }  // namespace coracle::service_detail

@@ -50,11 +50,16 @@ struct ServeFlags {
   raft::TimingFlags timing;
 };
 
-void read_port(const std::string& flag, const std::vector<std::string>& texts, const char* example,
+void read_port(const std::string& flag, const std::vector<std::string>& texts, int example_port,
                std::optional<net::Address>& first, std::vector<net::Address>& extra) {
   for (const std::string& text : texts) {
     const std::optional<net::Address> address = net::Address::parse(text);
-    if (!address) throw FlagError(flag, "`" + text + "` is not of the form " + example);
+    if (!address) {
+      throw FlagError(flag,
+                      fmt::format("`{0}` is not an IP address with a port: write 127.0.0.1:{1} "
+                                  "for this machine, or 0.0.0.0:{1} for all its networks",
+                                  text, example_port));
+    }
     if (address->port() != 0 && (address == first || std::ranges::count(extra, *address) > 0))
       throw FlagError(flag, "has " + text + " twice");
     if (first) {
@@ -80,9 +85,9 @@ void check_origin(std::string_view origin) {
 raft::ServerSetup setup_of(const ServeFlags& flags) {
   raft::ServerSetup server = flags.server;
   server.members = members_with(server.id, flags.members);
-  read_port("--listen", flags.listen, "0.0.0.0:7101", server.listen, server.extra_listen);
-  read_port("--http", flags.http, "127.0.0.1:8080", server.http, server.extra_http);
-  read_port("--api", flags.api, "127.0.0.1:8080", server.api, server.extra_api);
+  read_port("--listen", flags.listen, 7101, server.listen, server.extra_listen);
+  read_port("--http", flags.http, 8080, server.http, server.extra_http);
+  read_port("--api", flags.api, 8080, server.api, server.extra_api);
   for (const std::string& origin : server.api_origins) check_origin(origin);
   server.options = flags.timing.options();
   server.options.joins = flags.joins;

@@ -25,6 +25,24 @@ struct StatusFlags {
 
 constexpr Duration kCheckTimeout = std::chrono::seconds(1);
 
+// Returns    what the status of a server says about why it cannot read; empty if nothing.
+Task<std::string> why_not_ready(net::HostPort server, const net::Encryption* encryption) {
+  const ServerStatuses answers = co_await ask_all(std::span(&server, 1), kCheckTimeout, encryption);
+  if (!answers.front()) co_return "";
+  const ServerStatus& status = *answers.front();
+  if (!status.objection.empty()) co_return "a member objects: " + status.objection;
+  if (!status.founding_problem.empty()) co_return status.founding_problem;
+  if (status.leader != 0 && status.applied_index < status.commit_index) {
+    co_return fmt::format(
+        "it has {} committed entries left to apply: it is catching up, or "
+        "overloaded",
+        status.commit_index - status.applied_index);
+  }
+  co_return encryption == nullptr
+      ? ""
+      : "its peers may refuse its certificate: look for certificate_unfit in its log";
+}
+
 Task<> show_status(const StatusFlags& flags, net::HostPort server,
                    const net::Encryption* encryption) {
   if (flags.check) {
@@ -41,13 +59,17 @@ Task<int> show_each_status(const StatusFlags& flags) {
   const net::Encryption* const encryption = flags.tls.encryption();
   int exit_code = 0;
   for (const net::HostPort& server : servers) {
+    const std::string which = servers.size() > 1 ? server.to_string() + ": " : "";
     try {
       co_await show_status(flags, server, encryption);
+      continue;
     } catch (const Error& error) {
-      const std::string which = servers.size() > 1 ? server.to_string() + ": " : "";
       fmt::print(stderr, "{}: {}{}\n", program_name(), which, describe_failure(error, encryption));
-      exit_code = 1;
     }
+    exit_code = 1;
+    if (!flags.check) continue;
+    const std::string why = co_await why_not_ready(server, encryption);
+    if (!why.empty()) fmt::print(stderr, "{}: {}{}\n", program_name(), which, why);
   }
   if (flags.check) co_await demand_one_cluster(servers, kCheckTimeout, encryption);
   co_return exit_code;

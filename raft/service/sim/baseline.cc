@@ -58,6 +58,9 @@ void check_commands(const Definition& service, const Baseline& baseline) {
                       "at it: make it migration({2}), with version({2})",
                       baseline.version, since, baseline.version + 1));
     }
+    if (service.version > baseline.version)
+      throw Mistake(
+          fmt::format("the new command {} needs since({})", quote(name), service.version));
     throw Mistake(fmt::format("the new command {0} needs since({1}), and the service version({1})",
                               quote(name), baseline.version + 1));
   }
@@ -150,12 +153,19 @@ Task<> check_run(const Definition& service, const Baseline& baseline,
       throw Mistake("apply() is not deterministic: replicas in two processes differ after " +
                     name_of(command) + difference + std::string(kAdviceOnDeterminism));
     }
+    const bool has_new_version = replica.machine().newest_behaviour() > baseline.version;
+    const std::string advice =
+        has_new_version
+            ? fmt::format("Keep the old rules for commands whose service_version() is at most {}",
+                          baseline.version)
+            : fmt::format(
+                  "Use version {}, and keep the old rules for commands whose "
+                  "service_version() is lower",
+                  baseline.version + 1);
     throw Mistake(fmt::format(
-        "the behavior has changed without a new version: {} does something else than in the "
-        "baseline{}\n"
-        "  Use version {}, and keep the old rules for commands whose service_version() is lower.{}",
-        name_of(command), difference, baseline.version + 1,
-        latest_of(service, std::span(log).first(at + 1))));
+        "the behavior has changed {}: {} does something else than in the baseline{}\n  {}.{}",
+        has_new_version ? "for an old version" : "without a new version", name_of(command),
+        difference, advice, latest_of(service, std::span(log).first(at + 1))));
   }
 }
 

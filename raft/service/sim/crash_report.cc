@@ -110,7 +110,7 @@ void CrashReport::write(std::string_view ending) const {
   tell_user({"\n"});
   if (history_path_.empty()) return;
   const int file = LastWords::create(history_path_.c_str());
-  if (file < 0) tell_user({"  cannot write the history to ", history_path_, "\n"});
+  if (file < 0) tell_user({"  ", kHistoryNotWritten, history_path_, "\n"});
   for (auto each = commands_.begin(); each != end; ++each)
     LastWords::put(file, {each->second.second});
 }

@@ -19,6 +19,8 @@ class SimProcess;
 
 namespace coracle::service_detail {
 
+inline constexpr std::string_view kHistoryNotWritten = "cannot write the history to ";
+
 // While it lives, the LastWords of this thread say on standard error what the thread was doing, and
 // list the commands before that.
 // All texts are prepared beforehand, because a crashed process cannot allocate memory.

@@ -60,8 +60,10 @@ void check_layout(const Definition& service, const Layout& released) {
   for (const auto& [path, name] : released) {
     // check_run() finds out whether a database can store the state.
     if (service.open_database && (name == "state" || name.starts_with("state."))) continue;
-    if (!own.contains(path))
-      throw Mistake("stored data contains `" + name + "`, so it must keep its place and its type");
+    if (own.contains(path)) continue;
+    const bool is_date = path.find('@', path.rfind(':')) != std::string::npos;
+    throw Mistake("stored data contains `" + name + "`, so it must keep its place and its type" +
+                  (is_date ? ", with the unit of the date" : ""));
   }
   // An old server can skip a new field, but not a new enumerator or alternative.
   for (const auto& [path, name] : own) {

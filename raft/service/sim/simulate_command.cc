@@ -148,10 +148,13 @@ struct Outcome {
   std::string history_error{};  // why the script's process could not write the history
 };
 
-// After its verdict, `coracle scenario` ends with an error if it cannot write `path`.
+// After its verdict or its report of a crash, `coracle scenario` says if it cannot write `path`.
 //   Returns    that error; empty if there is none.
 std::string write_error_in(const PlayedScript& played, const std::string& path) {
-  if (path.empty() || played.status.success() || played.status.signal != 0) return {};
+  if (path.empty() || played.status.success()) return {};
+  const std::string after_crash = std::string(kHistoryNotWritten) + path;
+  if (played.errors.find(after_crash) != std::string::npos) return after_crash;
+  if (played.status.signal != 0) return {};
   std::string_view line = played.errors;
   if (line.ends_with('\n')) line.remove_suffix(1);
   line.remove_prefix(line.rfind('\n') + 1);

@@ -131,7 +131,8 @@ TEST(MessageDecoder, RefusesOtherProtocolsAtTheirFirstByte) {
     return decode(Bytes(bytes.begin(), bytes.end()), 1).front();
   };
   EXPECT_EQ(refusal("GET / HTTP/1.1\r\n"),
-            "byte 0 of the stream: a message is an array of 3 or 4 elements, got integer");
+            "byte 0 of the stream: a message is an array of 3 or 4 elements, got integer (does the "
+            "peer use HTTP? Then the port is the wrong one)");
   EXPECT_EQ(refusal("\x16\x03\x01"),
             "byte 0 of the stream: a message is an array of 3 or 4 elements, got integer (does the "
             "peer use TLS?)");

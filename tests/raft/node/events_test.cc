@@ -115,7 +115,7 @@ TEST(Explainer, KnowsWhyAnElectionBegins) {
   EXPECT_EQ(stands_after(EventKind::began_pre_vote), "A majority would vote for it: " + enters);
   EXPECT_EQ(stands_after(EventKind::accepted_transfer), "The leader asked for it: " + enters);
   EXPECT_EQ(stands_after(EventKind::lost_leader),
-            "Without a leader, server 2 need not wait: " + enters);
+            "Without a leader, server 2 need not wait for a timeout: " + enters);
   EXPECT_EQ(stands_after(EventKind::heard_leader), "Server 2's timeout ran out: " + enters);
 }
 

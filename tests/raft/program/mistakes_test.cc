@@ -285,6 +285,10 @@ TEST(SimulatedService, MustNotChangeWithoutANewVersion) {
   next.version(1);
   EXPECT_TRUE(says(check(next), "the service needs version"));
 
+  Service<Leases> careless = leases_with(Bug::shorter_lease);
+  careless.version(2);
+  EXPECT_TRUE(says(check(careless), "has changed for an old version: entry"));
+
   const auto wider = leases_with<AcquireFor>(Bug::none);
   EXPECT_TRUE(says(
       check_baseline(released.definition(), make_baseline(wider.definition(), {log_of(wider)})),

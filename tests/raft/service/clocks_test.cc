@@ -124,6 +124,16 @@ TEST(LogTime, TakesNoStepOnTheWordOfADeadServer) {
   EXPECT_LT(error_of_date(service, 2), 20s);
 }
 
+TEST(LogTime, ClocksThatStepTogetherAreNoDisagreement) {
+  ServiceWorld service;
+  for (ServerId id = 1; id <= 3; ++id) {
+    service.host(id).set_wall_time(1h);
+    service.world.run_for(300ms);
+  }
+  service.world.run_for(10s);
+  EXPECT_FALSE(mentions(service.warnings, "clocks_disagree")) << service.warnings;
+}
+
 TEST(LogTime, ASlowLinkIsNoDisagreement) {
   ServiceWorld service;
   service.host(3).pause();

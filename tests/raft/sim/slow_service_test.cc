@@ -611,6 +611,7 @@ TEST(SlowService, WarnsOfAPeerThatIsFarAwayAndOfAMissingLeader) {
   at.world.run_for(3s);
   EXPECT_EQ(at.count("event=slow_peer peer=3 round_trip=310ms"), 1) << at.warnings;
   EXPECT_EQ(at.count("--election-timeout 1600-3200ms"), 1);
+  EXPECT_EQ(at.count("whether the link is saturated"), 1);
   at.at(1).host->crash();
   at.at(2).host->crash();
   at.world.run_for(12s);
