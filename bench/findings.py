@@ -17,6 +17,22 @@ PLOTS = {  # by the unit of the comparisons that they show
     CPU: ("findings_cpu.svg", "The server's CPU time: less is better"),
 }
 
+# The names under which a run records the versions of peers, if the tables have another.
+VERSION_NAMES = {"asio": "Asio", "beast": "Boost.Beast", "bun": "Bun", "go": "Go", "grpc": "gRPC"}
+# Where the two systems do different work, by benchmark.
+DIFFERENCES = {
+    "failover": "etcd's clients use its HTTP interface, and turn to the next server after 30 ms; "
+                "Coracle's use its own client. Coracle's followers act when the kernel closes the "
+                "leader's connections, after freeing its memory; etcd's wait for their timeout.",
+    "commit": "libraft begins each write on the thread of its event loop. Coracle hands it to "
+              "another thread, so that a stalled disk cannot stop the loop. Neither applies "
+              "anything.",
+    "etcd": "etcd also maintains a database on disk. Coracle's example keeps its history in "
+            "memory, and writes only its log.",
+    "compile": "Coracle's server has an idle timeout, and uses a library that is already compiled. "
+               "Asio consists of headers.",
+}
+
 
 @dataclasses.dataclass(frozen=True)
 class Comparison:
@@ -74,6 +90,12 @@ class Finding:
     peer: str
     paired: float | None = None  # ours / theirs within rounds, if the table has such ratios
     is_clear: bool = True  # false if the quartiles of those ratios lie on both sides of 1
+
+    def peer_with_version(self, versions: Mapping[str, str]) -> str:
+        """As `etcd 50 ms (3.4.23)`."""
+        name = re.split("[ ,]", self.peer)[0]
+        version = versions.get(VERSION_NAMES.get(name, name))
+        return f"{self.peer} ({version})" if version and "(" not in self.peer else self.peer
 
     def verdict(self) -> str:
         """By the rules of method.md."""

@@ -51,7 +51,7 @@ def write(page: pathlib.Path, pictures: pathlib.Path, run: Run, results: ByBench
     found = [finding for finding in sought.values() if finding]
     blocks = ["# Benchmarks", *introduction(run, results)]
     if found:
-        blocks += summary(run, found)
+        blocks += summary(run, results, found)
     if missing := [what for what, finding in sought.items() if not finding]:
         blocks.append(paragraph(f"This run has no comparison for: {'; '.join(missing)}."))
     blocks += [picture(*plot) for plot in plots(found)]
@@ -78,7 +78,12 @@ def introduction(run: Run, results: ByBenchmark) -> Iterator[str]:
     yield "`bench/run` wrote this page from one run of one commit on one machine. Do not edit it."
 
 
-def summary(run: Run, found: list[findings.Finding]) -> Iterator[str]:
+def summary(run: Run, results: ByBenchmark, found: list[findings.Finding]) -> Iterator[str]:
+    def peer(finding: findings.Finding) -> str:
+        result = results[finding.comparison.benchmark]
+        recorded = result.record.versions if result else {}
+        return finding.peer_with_version({**run.machine, **recorded})
+
     yield "## Findings"
     yield paragraph(
         f"Medians over loopback; servers and clients share one machine (cores: "
@@ -91,8 +96,13 @@ def summary(run: Run, found: list[findings.Finding]) -> Iterator[str]:
     yield table.markdown(["measurement", "Coracle", "best peer", "Coracle is"], [
         [link(each.comparison.what, each.comparison.benchmark),
          f"{table.text(each.ours)} {each.comparison.unit}",
-         f"{each.peer}: {table.text(each.theirs)} {each.comparison.unit}", each.verdict()]
+         f"{peer(each)}: {table.text(each.theirs)} {each.comparison.unit}", each.verdict()]
         for each in found])
+    compared = {each.comparison.benchmark for each in found}
+    if notes := [f"- **{heading(benchmark)}:** {note}"
+                 for benchmark, note in findings.DIFFERENCES.items() if benchmark in compared]:
+        yield "In some rows, the two systems do different work:"
+        yield "\n".join(textwrap.fill(note, 120, subsequent_indent="  ") for note in notes)
 
 
 def plots(found: list[findings.Finding]) -> Iterator[tuple[str, str, str]]:

@@ -115,6 +115,17 @@ class Page(InFolder):
         self.assertIn("Coracle: 9,000", pathlib.Path("bench/findings_commits.svg").read_text())
         self.assertIn("| Coracle, disk | own | 1 | 1,000 |\n| libraft |", rest)
 
+    def test_findings_name_the_version_of_the_peer_and_how_its_work_differs(self) -> None:
+        headings = ["fault", "servers", "system", "median ms"]
+        rows = [["SIGSTOP", 3, "coracle", 150], ["SIGSTOP", 3, "etcd 50 ms", 75]]
+        put(report.method_path("failover"), "Its method.")
+        recorded = Record(tables=[("Pauses", table.markdown(headings, rows))],
+                          versions={"etcd": "3.4.23"})
+        first = self.page({"failover": Result("2030-01-02", recorded)}).split("## All results")[0]
+        self.assertIn("etcd 50 ms (3.4.23): 75", first)
+        self.assertIn("- **Failover:** etcd's clients", first)
+        self.assertNotIn("libraft", first)
+
     def test_compares_with_etcd_on_its_own_api_or_names_the_missing_comparison(self) -> None:
         for theirs, text in ((1000, "| etcd (3.5): 1,000 per second | 2.0 times better |"),
                              (0, "no comparison for: puts with etcd's API, 256 clients.")):
