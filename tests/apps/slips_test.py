@@ -77,6 +77,17 @@ class Slips(unittest.TestCase):
                 said := self.command("status", "--check", cluster.address(1), status=1)):
             self.assertLess(time.monotonic(), deadline, said)
 
+    def test_check_names_the_members_that_a_server_cannot_reach(self):
+        cluster = self.enterContext(Cluster(CORACLE, self.folder, (1, 2, 3)))
+        cluster.start(1, 2, 3)
+        cluster.await_answer(1, "read", "key")
+        cluster.kill(2, 3)
+        deadline = time.monotonic() + PATIENCE
+        while "cannot ask server 3" not in (
+                said := self.command("status", "--check", cluster.address(1), status=1)):
+            self.assertLess(time.monotonic(), deadline, said)
+        self.assertRegex(said, "cannot ask server 2: .*Connection refused")
+
     def test_a_server_that_is_listed_at_the_address_of_another_is_named(self):
         self.begin()
         [port] = free_ports(1)

@@ -33,7 +33,7 @@ STAND_INS = {
            '  tar -cC "$(dirname "$file")" "$(basename "$file")" |\n'
            '    ssh "$(tr -d : <<<"${!#}")" tar -x\n'
            'done',
-    "apt-get": 'dpkg-query --admindir /run/dpkg --show "${@:3}" >/dev/null',
+    "apt-get": '[ "$1" = update ] || dpkg-query --admindir /run/dpkg --show "${@:3}" >/dev/null',
 }
 
 

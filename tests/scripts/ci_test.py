@@ -218,6 +218,14 @@ class Release(InTree):
         self.commit("raft/a.cc", "changed again")
         self.assertEqual(self.passed_steps(), [])
 
+    def test_a_step_that_has_failed_since_is_not_carried_over(self):
+        self.calls_of(".ci/release")
+        self.commit("raft/a.cc", "broken")
+        self.in_fuzz("exit 1")
+        self.calls_of(".ci/release")
+        self.assertEqual(self.calls_of(".ci/release", "--after-fix"), ["ci", "fuzz"])
+        self.assertEqual(self.status, 1)
+
     def test_small_fixes_add_up_to_a_large_change(self):
         steps = len(self.calls_of(".ci/release"))
         for name, repeated in (("raft/a.cc", 1), ("raft/b.cc", steps)):

@@ -125,7 +125,8 @@ void print_what_was_made(const RestoreFlags& flags, const raft::Restored& made) 
 // StateMachine, one would have to be made, which may open a database.
 void warn_if_cannot_serve(const Definition& service, const raft::Restored& made) {
   if (service.state == nullptr) return;
-  const raft::ClusterVersion binary({}, service.version, service.name);
+  const raft::ClusterVersion binary({}, service.version, service.name,
+                                    raft::StateMachineKind::typed);
   if (const auto objection = binary.objection_to(made.configuration)) {
     fmt::print(stderr, "{}: this program cannot serve the restored directory: {}\n", program_name(),
                objection->advice);

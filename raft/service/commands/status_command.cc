@@ -6,12 +6,15 @@
 #include <system_error>
 #include <vector>
 
+#include <coracle/raft/client/operator_methods.h>
 #include <coracle/raft/servers_flags.h>
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/program_name.h>
 #include <coracle/raft/service/view/server_status.h>
 #include <coracle/raft/tls_flag.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/quote.h>
+#include <coracle/runtime/timeout.h>
 
 namespace coracle::service_detail {
 namespace {
@@ -25,22 +28,35 @@ struct StatusFlags {
 
 constexpr Duration kCheckTimeout = std::chrono::seconds(1);
 
-// Returns    what the status of a server says about why it cannot read; empty if nothing.
-Task<std::string> why_not_ready(net::HostPort server, const net::Encryption* encryption) {
-  const ServerStatuses answers = co_await ask_all(std::span(&server, 1), kCheckTimeout, encryption);
-  if (!answers.front()) co_return "";
-  const ServerStatus& status = *answers.front();
+// Returns    what a server knows about why it cannot read; empty if nothing.
+Task<std::string> ask_why_not_ready(net::HostPort server, const net::Encryption* encryption) {
+  net::RpcClient client = co_await connect_to(server, encryption);
+  const ServerStatus status = co_await client.call_reserved<ServerStatus>("status");
   if (!status.objection.empty()) co_return "a member objects: " + status.objection;
   if (!status.founding_problem.empty()) co_return status.founding_problem;
   if (status.leader != 0 && status.applied_index < status.commit_index) {
     co_return fmt::format(
-        "it has {} committed entries left to apply: it is catching up, or "
-        "overloaded",
+        "it has {} committed entries left to apply: it is catching up, or overloaded",
         status.commit_index - status.applied_index);
   }
-  co_return encryption == nullptr
-      ? ""
-      : "its peers may refuse its certificate: look for certificate_unfit in its log";
+  using raft::client_detail::MemberReport;
+  const auto reports = co_await client.call<std::vector<MemberReport>>("coracle.member_statuses");
+  std::string why;
+  for (const MemberReport& report : reports) {  // as when a peer refuses its certificate
+    if (report.status) continue;
+    why += fmt::format("{}it cannot ask server {}: {}", why.empty() ? "" : "; ", report.member.id,
+                       quote(report.trouble, 300));
+  }
+  co_return why;
+}
+
+// Scripts repeat the check, so a silent server must not prolong it much.
+Task<std::string> why_not_ready(net::HostPort server, const net::Encryption* encryption) {
+  try {
+    co_return co_await with_timeout(kCheckTimeout / 3, ask_why_not_ready(server, encryption));
+  } catch (const Error&) {
+    co_return std::string();
+  }
 }
 
 Task<> show_status(const StatusFlags& flags, net::HostPort server,
