@@ -202,8 +202,7 @@ Task<> RpcClientCore::read_until_done(RpcWaiter& waiter) {
       case Received::end:
         end(std::make_error_code(std::errc::connection_reset), "the server closed the connection");
         break;
-      case Received::malformed:
-        log_warn("rpc_closed peer={} reason={}", peer_name(), quote(link_->malformed()));
+      case Received::malformed:  // the calls and closed() tell the reason
         end(std::make_error_code(std::errc::protocol_error), link_->malformed());
         break;
       case Received::refused: refuse_calls(link_->refusal()); break;

@@ -209,9 +209,11 @@ SSL_CTX* TlsFiles::current() {
     context_ = std::move(next);
     stamps_ = present;
     has_checked_fitness_ = false;
+    last_failure_.clear();
     log_info("certificates_renewed certificate={} valid_until={}", quote(options_.certificate),
              print_wall_time(expires()));
   } catch (const Error& error) {
+    if (std::exchange(last_failure_, error.what()) != error.what()) failures_ = {};
     const std::uint64_t count = failures_.count();
     if (count > 0) {
       log_warn("certificates_not_renewed error={} count={} note=\"the old ones remain in use\"",

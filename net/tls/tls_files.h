@@ -66,6 +66,7 @@ class TlsFiles {
   UniqueSslContext context_;
   std::optional<TimePoint> checked_;
   LogThrottle failures_;
+  std::string last_failure_;  // each other one is logged at once
   bool has_checked_fitness_ = false;
 };
 

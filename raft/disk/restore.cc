@@ -29,7 +29,7 @@ namespace {
 
 [[noreturn]] void refuse_backup(const std::string& damage) {
   throw Error(EBADMSG, "restore",
-              damage + ", so it is no complete backup (it is cut off, compressed or damaged)");
+              damage + ", which is no complete backup (it is cut off, compressed or damaged)");
 }
 
 // A backup that is checked while it is read. Its blocks end only when the stream has ended well.

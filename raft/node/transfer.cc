@@ -83,6 +83,8 @@ std::string HandOver::explain_failure(ServerId to) const {
     return "server " + std::to_string(id) + " is " + (is_known ? std::to_string(missing) : "some") +
            " entries behind: let it catch up, or check its disk and its link.";
   }
+  if (to != kNobody)
+    return "server " + std::to_string(to) + " could not take over: is it up and connected?";
   return "no other server could take over: are they up and connected?";
 }
 

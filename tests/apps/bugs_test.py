@@ -317,6 +317,14 @@ class Replays(WithServers):
                 [program, "restore", self.folder / os.path.basename(program), "--id", "1", "--from",
                  self.folder / "backup"], text=True, capture_output=True, check=True)
             self.assertRegex(ended.stderr, warning)
+            self.assertEqual("Next: start" in ended.stdout, program == JOBS_2)
+
+    def test_backup_warns_of_the_cluster_of_another_service(self):
+        self.begin("", program=JOBS)
+        for program, warning in ((JOBS_2, r"\A\Z"), (CORACLE, r"\A\Z"), (SHOP, 'service "jobs"')):
+            ended = subprocess.run([program, "backup", self.folder / "backup", *self.servers],
+                                   text=True, capture_output=True, check=True)
+            self.assertRegex(ended.stderr, warning)
 
     def test_give_way_to_commands_of_the_service(self):
         self.program = SHOP

@@ -36,6 +36,13 @@ class Slips(unittest.TestCase):
         self.assertEqual(ended.returncode, status, ended.stdout + ended.stderr)
         return ended.stdout + ended.stderr
 
+    def await_failed_check(self, server, why):
+        deadline = time.monotonic() + PATIENCE
+        while why not in (said := subprocess.run([CORACLE, "status", "--check", server], text=True,
+                                                 capture_output=True).stderr):
+            self.assertLess(time.monotonic(), deadline, said)
+        return said
+
     def test_a_second_server_is_not_taken_for_the_argument(self):
         self.begin()
         other = "127.0.0.1:1"
@@ -54,8 +61,8 @@ class Slips(unittest.TestCase):
         self.begin("--api", f"127.0.0.1:{api}")
         self.assertIn(f"only --members takes: write {self.server}", self.command(
             "get", "key", "--servers", f"1={self.server}", status=WRONG_ARGUMENT))
-        self.assertIn("does the peer use HTTP?",
-                      self.command("status", f"127.0.0.1:{api}", status=1))
+        said = self.command("members", "--servers", f"127.0.0.1:{api}", "--timeout", "2s", status=1)
+        self.assertEqual(said.count("does the peer use HTTP?"), 1, said)
         for address in ("8080", ":8080", "localhost:8080"):
             self.assertIn("is not an IP address with a port: write 127.0.0.1:8080", self.command(
                 "serve", "--id", 1, "--members", f"1={self.server}", "--data", "other", "--api",
@@ -66,26 +73,42 @@ class Slips(unittest.TestCase):
         said = self.command("transfer", "--servers", self.server, "--timeout", "1h", status=1)
         self.assertIn("there is no other voter", said)
 
+    def test_ids_that_are_mistyped_or_down_are_named(self):
+        cluster = self.enterContext(Cluster(CORACLE, self.folder, (1, 2, 3)))
+        cluster.start(1, 2, 3, flags=["--election-timeout", "1s-2s"])
+        servers = ["--servers", ",".join(map(cluster.address, (1, 2, 3)))]
+        self.command("transfer", 1, "--timeout", "1m", *servers)
+        self.assertIn("Server 9 was not a member", self.command("remove", 9, *servers))
+        self.assertIn("server 2 answers there; check the id and the address",
+                      self.command("add", 4, cluster.address(2), *servers, status=1))
+        cluster.kill(3)
+        said = self.command("transfer", 3, "--timeout", "8s", *servers, status=1)
+        self.assertIn("server 3 could not take over", said)
+        self.assertCountEqual(said.splitlines(), set(said.splitlines()))
+        self.assertNotIn("not a member", self.command("remove", 3, *servers))
+
+    def test_check_says_what_a_new_server_waits_for(self):
+        cluster = self.enterContext(Cluster(CORACLE, self.folder, (1, 2, 3)))
+        for server, flags, why in ((1, [], "waits for the members 2,3"),
+                                   (2, ["--join"], "waits to be added")):
+            cluster.start(server, flags=flags)
+            self.await_failed_check(cluster.address(server), why)
+            cluster.kill(server)
+
     def test_check_names_a_bootstrap_with_other_members(self):
         cluster = self.enterContext(Cluster(CORACLE, self.folder, (1, 2, 3)))
         cluster.start(1)
         with unittest.mock.patch.object(cluster, "members_flag", return_value=",".join(
                 cluster.members_flag().split(",")[:2])):
             cluster.start(2)
-        deadline = time.monotonic() + PATIENCE
-        while "other members" not in (
-                said := self.command("status", "--check", cluster.address(1), status=1)):
-            self.assertLess(time.monotonic(), deadline, said)
+        self.await_failed_check(cluster.address(1), "other members")
 
     def test_check_names_the_members_that_a_server_cannot_reach(self):
         cluster = self.enterContext(Cluster(CORACLE, self.folder, (1, 2, 3)))
         cluster.start(1, 2, 3)
         cluster.await_answer(1, "read", "key")
         cluster.kill(2, 3)
-        deadline = time.monotonic() + PATIENCE
-        while "cannot ask server 3" not in (
-                said := self.command("status", "--check", cluster.address(1), status=1)):
-            self.assertLess(time.monotonic(), deadline, said)
+        said = self.await_failed_check(cluster.address(1), "cannot ask server 3")
         self.assertRegex(said, "cannot ask server 2: .*Connection refused")
 
     def test_a_server_that_is_listed_at_the_address_of_another_is_named(self):
@@ -113,6 +136,7 @@ class Slips(unittest.TestCase):
         self.command("set", "key", "value", "--servers", self.server)
         last = int(self.command("backup", "file", "--servers", self.server).split()[-1])
         self.command("restore", "new", "--id", 1, "--from", "file")
+        self.assertIn("restore it first", self.command("log", "file", status=WRONG_ARGUMENT))
         self.assertNotIn("committed", self.command("replay", "new"))
         self.assertIn("(it is empty)", self.command("restore", "none", "--from", "-", status=1))
         self.cluster.kill(1)

@@ -19,6 +19,7 @@
 #include <coracle/raft/tls_flag.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/files/named_stream.h>
+#include <coracle/runtime/quote.h>
 
 namespace coracle::service_detail {
 namespace {
@@ -28,6 +29,7 @@ struct BackupFlags {
   raft::ServerListFlags servers{"--server"};
   Duration timeout = std::chrono::seconds(10);
   raft::TlsFlag tls;
+  std::string service;  // empty if only a state machine would know its name
 };
 
 // Where a backup goes that is not saved to a file.
@@ -60,6 +62,16 @@ Task<bool> is_ready_for_backup(const BackupFlags& flags, const net::HostPort& se
   co_return false;
 }
 
+Task<> warn_of_other_service(const BackupFlags& flags, const net::HostPort& server) {
+  if (flags.service.empty()) co_return;
+  const ServerStatuses answers =
+      co_await ask_all(std::span(&server, 1), kStatusTimeout, flags.tls.encryption());
+  const std::string name = answers.front().value_or(ServerStatus()).state_machine;
+  if (name.empty() || name == flags.service) co_return;
+  fmt::print(stderr, "{}: this is a backup of the service {}: check --servers\n", program_name(),
+             quote(name));
+}
+
 Task<> back_up_from(const BackupFlags& flags, const net::HostPort& server, BackupPipe& pipe) {
   raft::BackupInfo backup;
   if (pipe.writer) {
@@ -75,6 +87,7 @@ Task<> back_up_from(const BackupFlags& flags, const net::HostPort& server, Backu
   }
   fmt::print(pipe.writer ? stderr : stdout, "{}: {} bytes, with all entries up to {}\n",
              flags.file == "-" ? "standard output" : flags.file, backup.bytes, backup.last_index);
+  co_await warn_of_other_service(flags, server);
 }
 
 // A server that was too slow for the first comparison may still be quick enough for a backup.
@@ -138,9 +151,10 @@ Task<> back_up(const BackupFlags& flags) {
 
 }  // namespace
 
-void add_backup(Flags& program) {
+void add_backup(Flags& program, const Definition& service) {
   Flags command = program.add_command("backup", "Saves the state of a running cluster to a file");
   const auto flags = std::make_shared<BackupFlags>();
+  if (service.state != nullptr) flags->service = service.name;
   command.add("file", flags->file, "File or pipe to write; - for standard output").required();
   flags->servers.add_to(command,
                         "Servers of the cluster; the first that is ready makes the backup");

@@ -39,7 +39,7 @@ int parse_and_run(const raft::Program& whole, int argc, char** argv,
   add_remove(program);
   add_replace(program);
   add_transfer(program);
-  add_backup(program);
+  add_backup(program, service);
   add_restore(program, service);
   add_certificates(program);
   if (add_simulations != nullptr) add_simulations(program, service);

@@ -29,7 +29,7 @@ void add_transfer(Flags& program);
 void add_status(Flags& program);
 void add_scenario(Flags& program, const Definition& service);
 void add_simulate(Flags& program, const Definition& service);
-void add_backup(Flags& program);
+void add_backup(Flags& program, const Definition& service);
 void add_restore(Flags& program, const Definition& service);
 void add_certificates(Flags& program);
 void add_log(Flags& program, const Definition& service);
@@ -43,6 +43,10 @@ void add_promote(Flags& program);
 // Program::serve(); with a CallGuard if it `owns_process`.
 [[nodiscard]] Task<> serve_configured(const Definition& service, raft::ServerSetup setup,
                                       bool owns_process);
+
+// For `log` and `replay`.
+//   Throws     FlagError if it is a file; Error if it cannot be listed.
+[[nodiscard]] Task<> demand_data_directory(std::string directory);
 
 struct ParsedCall {
   const Method* method = nullptr;

@@ -141,6 +141,15 @@ Task<> show_commands(const Definition& service, const LogFlags& flags) {
 
 }  // namespace
 
+Task<> demand_data_directory(std::string directory) {
+  try {
+    static_cast<void>(co_await list_directory(directory));
+  } catch (const Error& error) {
+    if (error.code() != std::errc::not_a_directory) throw;
+    throw FlagError("directory", directory + " is a file. If it is a backup, restore it first");
+  }
+}
+
 void add_log(Flags& program, const Definition& service) {
   Flags command = program.add_command("log", "Prints and checks a server's log (read-only)");
   const auto flags = std::make_shared<LogFlags>();
@@ -153,6 +162,7 @@ void add_log(Flags& program, const Definition& service) {
   command.add("--from", flags->from, "The same, from this entry on").excludes("--records");
   command.add("--until", flags->until, "The same, up to this entry").excludes("--records");
   command.on_chosen([flags, &service] {
+    run_command(demand_data_directory(flags->directory));
     const bool is_json = flags->commands || flags->from || flags->until;
     run_command(is_json ? show_commands(service, *flags) : show_log(*flags));
     return 0;

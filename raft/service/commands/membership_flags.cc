@@ -3,6 +3,7 @@
 #include <spdlog/fmt/fmt.h>
 
 #include <cerrno>
+#include <set>
 #include <vector>
 
 #include <coracle/raft/service/commands/members_flag.h>
@@ -50,8 +51,8 @@ Task<std::optional<ServerStatus>> find_through_cluster(const MemberFlags& flags,
 
 raft::Client MemberFlags::client() const {
   raft::ClientOptions options = this->options();
-  options.on_delay = [](const std::string& why) {
-    fmt::print(stderr, "Still trying, because {}\n", why);
+  options.on_delay = [said = std::set<std::string>()](const std::string& why) mutable {
+    if (said.insert(why).second) fmt::print(stderr, "Still trying, because {}\n", why);
   };
   return raft::Client(addresses(), options);
 }
@@ -134,10 +135,11 @@ Task<ServerStatus> meet_server(const MemberFlags& flags, const std::string& addr
     std::optional<ServerStatus> status = co_await find_through_cluster(flags, address);
     if (status) co_return *std::move(status);
   } while (!is_taken && now() < deadline);
-  throw Error(ENOENT, "find",
-              fmt::format("server {} at {} ({}; start it there, a new one with --join and a new "
-                          "data directory; nothing has been changed)",
-                          id, address, found));
+  throw Error(
+      is_taken ? EINVAL : ENOENT, "find",
+      fmt::format("server {} at {} ({}; {}; nothing has been changed)", id, address, found,
+                  is_taken ? "check the id and the address"
+                           : "start it there, a new one with --join and a new data directory"));
 }
 
 }  // namespace coracle::service_detail

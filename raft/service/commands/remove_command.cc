@@ -10,18 +10,27 @@
 namespace coracle::service_detail {
 namespace {
 
+// The command may be repeated, so that is no error. But the id may be mistyped.
+bool is_unknown_to_leader(raft::ServerId id, const ServerStatuses& answers) {
+  return std::ranges::any_of(answers, [id](const std::optional<ServerStatus>& status) {
+    return status && status->role == "leader" && status->id != id &&
+           std::ranges::count(status->members, id, &raft::MemberStatus::id) == 0;
+  });
+}
+
 // If the only server that this command knows is removed, nobody can list the members afterwards.
 Task<> remove_server(const MemberFlags& flags) {
-  co_await flags.check_servers();
-  raft::Client client = flags.client();
   const std::vector<net::HostPort> servers = flags.addresses();
+  const ServerStatuses asked =
+      co_await ask_all(servers, std::min(kStatusTimeout, flags.timeout), flags.tls.encryption());
+  check_one_cluster(servers, asked);
+  raft::Client client = flags.client();
   std::vector<raft::MemberInfo> members;
-  if (servers.size() == 1) {
-    const auto asked =
-        co_await ask_all(servers, std::min(kStatusTimeout, flags.timeout), flags.tls.encryption());
-    if (asked.front().value_or(ServerStatus()).id == flags.id) members = co_await client.members();
-  }
+  if (servers.size() == 1 && asked.front().value_or(ServerStatus()).id == flags.id)
+    members = co_await client.members();
   co_await client.remove_server(flags.id);
+  if (is_unknown_to_leader(flags.id, asked))
+    fmt::print(stderr, "Server {} was not a member.\n", flags.id);
   if (members.empty()) co_return co_await show_members(flags);
   for (const raft::MemberInfo& member : members) {
     if (member.id != flags.id) fmt::print("{}\n", describe_member(member));

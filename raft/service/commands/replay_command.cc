@@ -309,13 +309,7 @@ Task<> replay_directory(const Definition& service, const ReplayFlags& flags) {
   if (flags.request != "{}" && !flags.query) throw FlagError("--request", "it needs --query");
   if (flags.migrates && service.migrations_in == nullptr)
     throw FlagError("--migrate", "this service has no migrations");
-  try {
-    static_cast<void>(co_await list_directory(flags.directory));
-  } catch (const Error& error) {
-    if (error.code() != std::errc::not_a_directory) throw;
-    throw FlagError("directory",
-                    flags.directory + " is a file. If it is a backup, restore it first");
-  }
+  co_await demand_data_directory(flags.directory);
   std::optional<ParsedCall> query;
   if (flags.query) query = parse_call(service, *flags.query, flags.request, "--query", "--request");
   if (query && query->method->kind != Method::Kind::query)

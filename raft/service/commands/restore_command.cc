@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdio>
 #include <memory>
 #include <string>
 #include <utility>
@@ -80,7 +81,18 @@ void print_old_learners(const raft::Restored& made) {
   }
 }
 
-void print_what_was_made(const RestoreFlags& flags, const raft::Restored& made) {
+// The directory is fine for another program, so this is no error. To learn the version of a
+// StateMachine, one would have to be made, which may open a database.
+std::optional<std::string> why_cannot_serve(const Definition& service, const raft::Restored& made) {
+  if (service.state == nullptr) return std::nullopt;
+  const raft::ClusterVersion binary({}, service.version, service.name,
+                                    raft::StateMachineKind::typed);
+  const std::optional<raft::Objection> objection = binary.objection_to(made.configuration);
+  return objection ? std::optional(objection->advice) : std::nullopt;
+}
+
+void print_what_was_made(const Definition& service, const RestoreFlags& flags,
+                         const raft::Restored& made) {
   std::vector<std::uint64_t> all;
   std::vector<std::uint64_t> others;
   for (const auto& [id, address] : made.members) {
@@ -109,6 +121,11 @@ void print_what_was_made(const RestoreFlags& flags, const raft::Restored& made) 
     fmt::print("Fencing tokens were not raised: the data is from before cluster version 3.\n");
   }
   print_old_learners(made);
+  if (const std::optional<std::string> why = why_cannot_serve(service, made)) {
+    std::fflush(stdout);
+    return fmt::print(stderr, "{}: this program cannot serve the restored directory: {}\n",
+                      program_name(), *why);
+  }
   if (others.empty()) {
     return fmt::print(
         "Next: start server {}. It is the only member, so clients can write at once.\n", made.self);
@@ -119,18 +136,6 @@ void print_what_was_made(const RestoreFlags& flags, const raft::Restored& made) 
       "write once all are there.\n",
       made.self, others.size() == 1 ? "server" : "servers", raft::print_ids(others),
       others.size() == 1 ? "an empty" : "empty", others.size() == 1 ? "y" : "ies");
-}
-
-// The directory is fine for another program, so this is no error. To learn the version of a
-// StateMachine, one would have to be made, which may open a database.
-void warn_if_cannot_serve(const Definition& service, const raft::Restored& made) {
-  if (service.state == nullptr) return;
-  const raft::ClusterVersion binary({}, service.version, service.name,
-                                    raft::StateMachineKind::typed);
-  if (const auto objection = binary.objection_to(made.configuration)) {
-    fmt::print(stderr, "{}: this program cannot serve the restored directory: {}\n", program_name(),
-               objection->advice);
-  }
 }
 
 // A backup is a file.
@@ -178,8 +183,7 @@ Task<> restore(const Definition& service, const RestoreFlags& flags) {
   for (const raft::LogIndex entry : flags.skipped) server.skip(entry);
   if (flags.until) server.stop_at(*flags.until);
   const raft::Restored made = co_await restore_from(flags.from, std::move(server));
-  print_what_was_made(flags, made);
-  warn_if_cannot_serve(service, made);
+  print_what_was_made(service, flags, made);
 }
 
 }  // namespace

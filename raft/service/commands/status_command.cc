@@ -9,6 +9,7 @@
 #include <coracle/raft/client/operator_methods.h>
 #include <coracle/raft/servers_flags.h>
 #include <coracle/raft/service/commands/commands.h>
+#include <coracle/raft/service/commands/membership_flags.h>
 #include <coracle/raft/service/program_name.h>
 #include <coracle/raft/service/view/server_status.h>
 #include <coracle/raft/tls_flag.h>
@@ -34,6 +35,9 @@ Task<std::string> ask_why_not_ready(net::HostPort server, const net::Encryption*
   const ServerStatus status = co_await client.call_reserved<ServerStatus>("status");
   if (!status.objection.empty()) co_return "a member objects: " + status.objection;
   if (!status.founding_problem.empty()) co_return status.founding_problem;
+  if (!status.awaited_members.empty())
+    co_return "its new cluster waits for the members " + raft::print_ids(status.awaited_members);
+  if (is_new(status)) co_return "it is new, and waits to be added: see `add` and `replace`";
   if (status.leader != 0 && status.applied_index < status.commit_index) {
     co_return fmt::format(
         "it has {} committed entries left to apply: it is catching up, or overloaded",

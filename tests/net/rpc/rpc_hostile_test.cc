@@ -148,7 +148,7 @@ TEST(RpcHostile, AMalformedAnswerEndsTheClientsConnection) {
     EXPECT_NE(second.find("byte 4 of the stream"), std::string::npos) << second;
     EXPECT_FALSE(client.is_open());
   });
-  EXPECT_TRUE(any_contains(lines, "rpc_closed"));
+  EXPECT_FALSE(any_contains(lines, "rpc_closed")) << "each retry would log it again";
 }
 
 TEST(RpcHostile, APeerThatNeverReadsIsHeldUpAlone) {

@@ -101,6 +101,21 @@ TEST(TlsRenewal, HalfReplacedFilesLeaveTheOldOnesInUse) {
   EXPECT_NE(run.logged.find("certificates_renewed"), std::string::npos) << run.logged;
 }
 
+TEST(TlsRenewal, EachOtherFailureIsLoggedAtOnce) {
+  TlsWorld run;
+  const TlsOptions server = run.certificates.options("server");
+  EXPECT_EQ(run.say(run.certificates.options("client"), server).answer, "hello");
+  const std::string key = contents_of(server.key);
+  // The third failure of a minute would not be logged.
+  for (const std::string& file : {server.key, server.key, server.certificate}) {
+    write_file(server.key, key);
+    std::filesystem::remove(file);
+    run.world.run_for(1s);
+    EXPECT_EQ(run.say(run.certificates.options("client")).answer, "hello");
+    EXPECT_NE(run.logged.find(file + ": No such file"), std::string::npos) << run.logged;
+  }
+}
+
 // As when a tool empties the folder, or a program deletes the files once it has started.
 TEST(TlsRenewal, MissingFilesLeaveTheOldOnesInUse) {
   Renewal run;
