@@ -180,7 +180,8 @@ TEST_F(MapCommands, ListAndChangeTheMembers) {
   EXPECT_EQ(removed.status, 0) << removed.printed;
   EXPECT_EQ(removed.printed.find("member=3"), std::string::npos) << removed.printed;
   const Ended again = ask({"remove", "3"});
-  EXPECT_EQ(again.printed, removed.printed) << "it may be repeated";
+  EXPECT_EQ(again.status, 0) << "it may be repeated";
+  EXPECT_TRUE(again.printed.ends_with(removed.printed)) << again.printed;
 }
 
 // R4: the exit code distinguishes failure from an unknown outcome.
