@@ -4,6 +4,7 @@ usage: slips_test.py CORACLE [TEST...]
 """
 import os
 import pathlib
+import socket
 import subprocess
 import sys
 import tempfile
@@ -61,7 +62,7 @@ class Slips(unittest.TestCase):
         self.begin("--api", f"127.0.0.1:{api}")
         self.assertIn(f"only --members takes: write {self.server}", self.command(
             "get", "key", "--servers", f"1={self.server}", status=WRONG_ARGUMENT))
-        said = self.command("members", "--servers", f"127.0.0.1:{api}", "--timeout", "2s", status=1)
+        said = self.command("members", "--servers", f"127.0.0.1:{api}", "--timeout", "5s", status=1)
         self.assertEqual(said.count("does the peer use HTTP?"), 1, said)
         for address in ("8080", ":8080", "localhost:8080"):
             self.assertIn("is not an IP address with a port: write 127.0.0.1:8080", self.command(
@@ -110,6 +111,9 @@ class Slips(unittest.TestCase):
         cluster.kill(2, 3)
         said = self.await_failed_check(cluster.address(1), "cannot ask server 3")
         self.assertRegex(said, "cannot ask server 2: .*Connection refused")
+        host, port = cluster.address(2).split(":")
+        with socket.create_server((host, int(port))):  # it never answers
+            self.await_failed_check(cluster.address(1), "`members --health`")
 
     def test_a_server_that_is_listed_at_the_address_of_another_is_named(self):
         self.begin()
@@ -136,7 +140,7 @@ class Slips(unittest.TestCase):
         self.command("set", "key", "value", "--servers", self.server)
         last = int(self.command("backup", "file", "--servers", self.server).split()[-1])
         self.command("restore", "new", "--id", 1, "--from", "file")
-        self.assertIn("restore it first", self.command("log", "file", status=WRONG_ARGUMENT))
+        self.assertIn("restore it first", self.command("log", "file", status=1))
         self.assertNotIn("committed", self.command("replay", "new"))
         self.assertIn("(it is empty)", self.command("restore", "none", "--from", "-", status=1))
         self.cluster.kill(1)

@@ -64,15 +64,16 @@ Task<bool> is_ready_for_backup(const BackupFlags& flags, const net::HostPort& se
 
 Task<> warn_of_other_service(const BackupFlags& flags, const net::HostPort& server) {
   if (flags.service.empty()) co_return;
-  const ServerStatuses answers =
-      co_await ask_all(std::span(&server, 1), kStatusTimeout, flags.tls.encryption());
+  const ServerStatuses answers = co_await ask_all(
+      std::span(&server, 1), std::min(flags.timeout, kStatusTimeout), flags.tls.encryption());
   const std::string name = answers.front().value_or(ServerStatus()).state_machine;
   if (name.empty() || name == flags.service) co_return;
-  fmt::print(stderr, "{}: this is a backup of the service {}: check --servers\n", program_name(),
+  fmt::print(stderr, "{}: backing up the service {}: check --servers\n", program_name(),
              quote(name));
 }
 
 Task<> back_up_from(const BackupFlags& flags, const net::HostPort& server, BackupPipe& pipe) {
+  co_await warn_of_other_service(flags, server);
   raft::BackupInfo backup;
   if (pipe.writer) {
     PipeWriter& writer = *pipe.writer;
@@ -87,7 +88,6 @@ Task<> back_up_from(const BackupFlags& flags, const net::HostPort& server, Backu
   }
   fmt::print(pipe.writer ? stderr : stdout, "{}: {} bytes, with all entries up to {}\n",
              flags.file == "-" ? "standard output" : flags.file, backup.bytes, backup.last_index);
-  co_await warn_of_other_service(flags, server);
 }
 
 // A server that was too slow for the first comparison may still be quick enough for a backup.

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <stdexcept>
 #include <string>
 #include <type_traits>
 #include <vector>
@@ -162,7 +163,11 @@ void add_log(Flags& program, const Definition& service) {
   command.add("--from", flags->from, "The same, from this entry on").excludes("--records");
   command.add("--until", flags->until, "The same, up to this entry").excludes("--records");
   command.on_chosen([flags, &service] {
-    run_command(demand_data_directory(flags->directory));
+    try {
+      run_command(demand_data_directory(flags->directory));
+    } catch (const FlagError& error) {
+      throw std::runtime_error(error.what());  // scripts know the status 1 for that
+    }
     const bool is_json = flags->commands || flags->from || flags->until;
     run_command(is_json ? show_commands(service, *flags) : show_log(*flags));
     return 0;

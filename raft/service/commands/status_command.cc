@@ -29,38 +29,48 @@ struct StatusFlags {
 
 constexpr Duration kCheckTimeout = std::chrono::seconds(1);
 
-// Returns    what a server knows about why it cannot read; empty if nothing.
-Task<std::string> ask_why_not_ready(net::HostPort server, const net::Encryption* encryption) {
+// Returns    what its status says about why a server cannot read; empty if nothing.
+std::string obstacle_in(const ServerStatus& status) {
+  if (!status.objection.empty()) return "a member objects: " + status.objection;
+  if (!status.founding_problem.empty()) return status.founding_problem;
+  if (!status.awaited_members.empty()) {
+    return fmt::format("its new cluster waits for the members {}; its log says why it misses them",
+                       raft::print_ids(status.awaited_members));
+  }
+  if (is_new(status)) return "it is new, and waits to be added: by --auto-join, `add` or `replace`";
+  if (status.leader == 0 || status.applied_index >= status.commit_index) return {};
+  return fmt::format("it has {} committed entries left to apply: it is catching up, or overloaded",
+                     status.commit_index - status.applied_index);
+}
+
+// Improves `why` with each answer. The last one takes seconds if a member is silent.
+Task<> ask_why_not_ready(net::HostPort server, const net::Encryption* encryption,
+                         std::string& why) {
   net::RpcClient client = co_await connect_to(server, encryption);
   const ServerStatus status = co_await client.call_reserved<ServerStatus>("status");
-  if (!status.objection.empty()) co_return "a member objects: " + status.objection;
-  if (!status.founding_problem.empty()) co_return status.founding_problem;
-  if (!status.awaited_members.empty())
-    co_return "its new cluster waits for the members " + raft::print_ids(status.awaited_members);
-  if (is_new(status)) co_return "it is new, and waits to be added: see `add` and `replace`";
-  if (status.leader != 0 && status.applied_index < status.commit_index) {
-    co_return fmt::format(
-        "it has {} committed entries left to apply: it is catching up, or overloaded",
-        status.commit_index - status.applied_index);
-  }
+  why = obstacle_in(status);
+  if (!why.empty()) co_return;
+  why = "`members --health` and its log say which members it does not reach, and why";
   using raft::client_detail::MemberReport;
   const auto reports = co_await client.call<std::vector<MemberReport>>("coracle.member_statuses");
-  std::string why;
+  why.clear();
   for (const MemberReport& report : reports) {  // as when a peer refuses its certificate
     if (report.status) continue;
     why += fmt::format("{}it cannot ask server {}: {}", why.empty() ? "" : "; ", report.member.id,
                        quote(report.trouble, 300));
   }
-  co_return why;
 }
 
-// Scripts repeat the check, so a silent server must not prolong it much.
-Task<std::string> why_not_ready(net::HostPort server, const net::Encryption* encryption) {
+// Scripts repeat the check that `began`, so this must not prolong it much.
+Task<std::string> why_not_ready(net::HostPort server, const net::Encryption* encryption,
+                                TimePoint began) {
+  std::string why;
   try {
-    co_return co_await with_timeout(kCheckTimeout / 3, ask_why_not_ready(server, encryption));
-  } catch (const Error&) {
-    co_return std::string();
+    co_await with_deadline(began + kCheckTimeout * 4 / 3,
+                           ask_why_not_ready(server, encryption, why));
+  } catch (const Error&) {  // NOLINT(bugprone-empty-catch): the check has reported its own error
   }
+  co_return why;
 }
 
 Task<> show_status(const StatusFlags& flags, net::HostPort server,
@@ -80,6 +90,7 @@ Task<int> show_each_status(const StatusFlags& flags) {
   int exit_code = 0;
   for (const net::HostPort& server : servers) {
     const std::string which = servers.size() > 1 ? server.to_string() + ": " : "";
+    const TimePoint began = now();
     try {
       co_await show_status(flags, server, encryption);
       continue;
@@ -88,7 +99,7 @@ Task<int> show_each_status(const StatusFlags& flags) {
     }
     exit_code = 1;
     if (!flags.check) continue;
-    const std::string why = co_await why_not_ready(server, encryption);
+    const std::string why = co_await why_not_ready(server, encryption, began);
     if (!why.empty()) fmt::print(stderr, "{}: {}{}\n", program_name(), which, why);
   }
   if (flags.check) co_await demand_one_cluster(servers, kCheckTimeout, encryption);
