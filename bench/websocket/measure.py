@@ -74,7 +74,8 @@ def measure_lot(binaries: str, servers: Commands, case: str,
         def take_turn(who: str) -> dict[str, float]:
             runs[who](60)  # the kernel still acknowledges what the last server has sent
             return {"us": runs[who](100)}
-        return take_turns(list(servers), rounds, take_turn)
+        taken = take_turns(list(servers), rounds, take_turn)
+    return taken
 
 
 def compare(binaries: str, servers: Commands, case: str, rounds: int) -> list[float | None]:
