@@ -152,7 +152,7 @@ struct Outcome {
 //   Returns    that error; empty if there is none.
 std::string write_error_in(const PlayedScript& played, const std::string& path) {
   if (path.empty() || played.status.success()) return {};
-  const std::string after_crash = std::string(kHistoryNotWritten) + path;
+  std::string after_crash = std::string(kHistoryNotWritten) + path;
   if (played.errors.find(after_crash) != std::string::npos) return after_crash;
   if (played.status.signal != 0) return {};
   std::string_view line = played.errors;
