@@ -1,5 +1,6 @@
 // Many readers, slow readers and paused readers of large responses, in each protocol.
 #include <coracle/net/http2.h>
+#include <coracle/net/http2/session.h>
 #include <coracle/runtime/combinators.h>
 #include "tests/net/http/http_world.h"
 
@@ -132,6 +133,38 @@ TEST_P(LargeStreams, MayShareASlowLink) {
   network.link(b, a, {.bytes_per_second = 10'000});
   run(std::vector<Duration>(12, 0s), 12);
   EXPECT_FALSE(has_logged("http_closed")) << logged;
+}
+
+// Its peer never answers, and 1,000 bytes are ahead of the first ping.
+struct UnansweredSession final : Http2Session {
+  UnansweredSession()
+      : Http2Session(HttpSide::client, {.ping_after = 10s, .ping_timeout = 5s}, 1000) {}
+  using Http2Session::has_ended;
+  void flush() override {}
+  [[nodiscard]] const std::string& peer_name() const override { return name; }
+  std::uint32_t traffic() override { return moved; }
+  std::size_t unacknowledged_bytes() override { return 1000; }
+
+  std::string name = "b";
+  std::uint32_t moved = 100;
+};
+
+// The count of a real socket may fall a little during a write.
+TEST(Http2Ping, WaitsForTheBytesAheadAlthoughTheTrafficHasFallen) {
+  TwoHosts hosts;
+  hosts.a.start([]() -> Task<> {
+    UnansweredSession session;
+    const Http2Stream request(session);
+    co_await sleep_for(11s);
+    for (const std::uint32_t moved : {90U, 600U, 1100U}) {
+      session.moved = moved;
+      co_await sleep_for(5s);
+      EXPECT_FALSE(session.has_ended()) << moved;
+    }
+    co_await sleep_for(5s);
+    EXPECT_TRUE(session.has_ended());
+  });
+  run_to_the_end(hosts.world);
 }
 
 }  // namespace

@@ -210,6 +210,10 @@ CORACLE_FIELDS(WithNumber, title, rank, owner)
 struct WithText { std::string title, note, owner; };         CORACLE_FIELDS(WithText, title, note, owner)
 struct Swapped { std::string owner, title; };                CORACLE_FIELDS(Swapped, owner, title)
 struct Renamed { std::string title, author, owner; };        CORACLE_FIELDS(Renamed, title, author, owner)
+struct DueOnDay { std::string title, owner; std::chrono::sys_days due; };
+CORACLE_FIELDS(DueOnDay, title, owner, due)
+struct DueAtSecond { std::string title, owner; std::chrono::sys_seconds due; };
+CORACLE_FIELDS(DueAtSecond, title, owner, due)
 // clang-format on
 
 template <class Each>
@@ -230,6 +234,8 @@ CORACLE_FIELDS(Board<WithNumber>, cards)
 CORACLE_FIELDS(Board<WithText>, cards)
 CORACLE_FIELDS(Board<Swapped>, cards)
 CORACLE_FIELDS(Board<Renamed>, cards)
+CORACLE_FIELDS(Board<DueOnDay>, cards)
+CORACLE_FIELDS(Board<DueAtSecond>, cards)
 
 template <class Each>
 Service<Board<Each>> board_of() {
@@ -252,6 +258,16 @@ TEST(MovedField, IsExplainedByABaseline) {
   EXPECT_TRUE(says(check_baseline(board_of<Swapped>().definition(), baseline),
                    "^the field `state.cards.title` has moved"));
   EXPECT_EQ(check_baseline(board_of<Renamed>().definition(), baseline), "");
+}
+
+TEST(ChangedUnitOfADate, IsExplainedByABaseline) {
+  const auto released = board_of<DueOnDay>();
+  service_detail::SimulatedService load(released.definition());
+  ASSERT_EQ(play_here(1, "cluster 1\nclients 2\nrun 2s\n", load), "");
+  const std::string baseline = make_baseline(released.definition(), {load.log()});
+  EXPECT_EQ(check_baseline(released.definition(), baseline), "");
+  EXPECT_TRUE(says(check_baseline(board_of<DueAtSecond>().definition(), baseline),
+                   "^stored data contains `state.cards.due`, .* with the unit of the date"));
 }
 
 TEST(MovedField, IsExplainedByAServerThatCannotReadItsSnapshot) {
