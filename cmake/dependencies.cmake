@@ -83,7 +83,8 @@ set(CORACLE_PKG_CONFIG_protobuf "protobuf")
 set(CORACLE_PKG_CONFIG_zlib "zlib")
 set(CORACLE_PKG_CONFIG_openssl "openssl >= 3.0")
 set(CORACLE_PKG_CONFIG_prometheus "prometheus-cpp-core")
-set(CORACLE_DEBIAN_DEPENDS "libuv1-dev (>= 1.44)" libxxhash-dev "libspdlog-dev (>= 1:1.10)" zlib1g-dev)
+set(CORACLE_DEBIAN_DEPENDS "libuv1-dev (>= 1.44)" libxxhash-dev "libspdlog-dev (>= 1:1.10)" zlib1g-dev
+  ${coracle_llhttp_debian_package})
 
 coracle_need(OPENSSL_FOUND "OpenSSL 3" libssl-dev)
 coracle_need(prometheus_FOUND prometheus-cpp prometheus-cpp-dev)

@@ -6,6 +6,17 @@ find_library(LLHTTP_LIBRARY libllhttp.a)
 find_path(LLHTTP_SOURCE_DIR llhttp.c PATHS /usr/share/llhttp)
 find_library(LLHTTP_SHARED_LIBRARY libllhttp.so)
 find_path(LLHTTP_INCLUDE_DIR llhttp.h PATHS /usr/share/include/llhttp)
+
+# Our libraries must link into a shared one. Debian 14's static llhttp is not compiled for that.
+if(LLHTTP_LIBRARY AND (LLHTTP_SOURCE_DIR OR LLHTTP_SHARED_LIBRARY))
+  execute_process(COMMAND ${CMAKE_CXX_COMPILER} -shared -o ${PROJECT_BINARY_DIR}/llhttp_trial.so
+      -Wl,-z,text,--whole-archive ${LLHTTP_LIBRARY} -Wl,--no-whole-archive
+    RESULT_VARIABLE llhttp_trial_failed OUTPUT_QUIET ERROR_QUIET)
+  file(REMOVE ${PROJECT_BINARY_DIR}/llhttp_trial.so)
+  if(llhttp_trial_failed)
+    set(LLHTTP_LIBRARY OFF)
+  endif()
+endif()
 if(NOT LLHTTP_INCLUDE_DIR OR NOT (LLHTTP_LIBRARY OR LLHTTP_SOURCE_DIR OR LLHTTP_SHARED_LIBRARY))
   return()
 endif()
@@ -29,6 +40,7 @@ elseif(NOT LLHTTP_SOURCE_DIR)
   set(coracle_llhttp_objects "")
   list(APPEND CORACLE_DEPENDENCY_llhttp ${LLHTTP_SHARED_LIBRARY})
   set(CORACLE_PKG_CONFIG_llhttp libllhttp)
+  set(coracle_llhttp_debian_package libllhttp-dev)
 else()
   enable_language(C)
   add_library(llhttp_objects OBJECT EXCLUDE_FROM_ALL

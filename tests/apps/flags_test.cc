@@ -257,7 +257,8 @@ TEST(Settings, FlagsWinOverVariablesAndVariablesOverTheFile) {
 TEST(Settings, ListsHaveSeveralForms) {
   for (const std::string list :
        {"[::]:1, b", "\"[::]:1,b\"", "['[::]:1', \"b\"] # two", "[ \"[::]:1\" , 'b' ]",
-        "[\n \"[::]:1\", # it's [one\n\n \"b\",\n]", "[\n [::]:1\n b\n]"}) {
+        "[\n \"[::]:1\", # it's [one\n\n \"b\",\n]", "[\n [::]:1\n b\n]", "[[::]:1, b]",
+        "[ [::]:1 ,, '', b, ]"}) {
     const WithSettings all("servers = " + list + "\ncount = 5");
     EXPECT_EQ(all.servers, (std::vector<std::string>{"[::]:1", "b"})) << list << all.printed;
     EXPECT_EQ(all.count, 5);
@@ -267,6 +268,8 @@ TEST(Settings, ListsHaveSeveralForms) {
 TEST(Settings, TextsStayWhole) {
   EXPECT_EQ(WithSettings("name = \"a #b, c\" # comment").name, "a #b, c");
   EXPECT_EQ(WithSettings("name = it's a#b=c # comment").name, "it's a#b=c");
+  EXPECT_EQ(WithSettings("name = ['a, b']").name, "a, b");
+  EXPECT_EQ(WithSettings("name = `a`").name, "`a`");
   EXPECT_EQ(WithSettings("name = 'a\\n'").name, "a\\n");
 }
 
