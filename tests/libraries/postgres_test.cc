@@ -259,6 +259,8 @@ TEST_F(PostgresTest, SharesFourConnections) {
 TEST_F(PostgresTest, SurvivesARestartOfTheServer) {
   run([]() -> Task<> {
     PostgresPool database(options(), 2);
+    const auto ask = [&] { return database.query("select pg_postmaster_start_time()"); };
+    const PostgresResult first = co_await ask();
     std::string why;
     co_await task_group([&](TaskGroup& group) -> Task<> {
       group.spawn("slow", [&]() -> Task<> {
@@ -278,9 +280,11 @@ TEST_F(PostgresTest, SurvivesARestartOfTheServer) {
       kill(server, SIGINT);
     });
     EXPECT_NE(why.find("terminating connection due to administrator command"), why.npos) << why;
-    const auto ask = [&] { return database.query("select 'back'"); };
-    const PostgresResult back = co_await retry(1000, 50ms, ask);
-    EXPECT_EQ(only_value(back), "back");
+    // The server that stops may still answer on the other connection.
+    for (bool is_new = false; !is_new;) {
+      const PostgresResult started = co_await retry(1000, 50ms, ask);
+      is_new = only_value(started) != only_value(first);
+    }
   }());
 }
 
