@@ -1,5 +1,5 @@
-// CLI11 checks the values. Its set_config() is not used: that does nothing for a command, and lets
-// the file win over the environment.
+// CLI11 opens the file and checks the values. Its set_config() is not used: that does nothing for
+// a command, and lets the file win over the environment.
 #include <coracle/runtime/flags/settings.h>
 
 #include <unistd.h>
@@ -9,7 +9,6 @@
 #include <cctype>
 #include <cerrno>
 #include <cstdlib>
-#include <fstream>
 #include <map>
 #include <sstream>
 #include <system_error>
@@ -28,20 +27,24 @@ std::string trimmed(const std::string& text) {
 
 // ---- The file ----
 
-struct Setting {
-  std::string name;
-  std::string value;  // a list has become values between commas, as on the command line
-};
-
-// Not CLI11's reader: its versions differ in what they make of a `#` in quotes, and all of them
-// take the brackets of `[::]:7101` for their own.
-class SettingsFile {
+// Replaces CLI11's format. Version 2.1 would cut a value at a `#` in quotes, and take `[::]:7101`
+// for the start of a list. Later versions split that address in a list at its bracket.
+class SettingsFile final : public CLI::ConfigBase {
  public:
   explicit SettingsFile(std::string path) : path_(std::move(path)) {}
 
-  [[nodiscard]] std::vector<Setting> items() const {
-    std::istringstream lines(text());
-    std::vector<Setting> items;
+  [[nodiscard]] std::vector<CLI::ConfigItem> items() {
+    try {
+      return from_file(path_);
+    } catch (const CLI::FileError&) {
+      fail_to_read();
+    }
+  }
+
+ private:
+  std::vector<CLI::ConfigItem> from_config(std::istream& input) const override {
+    std::istringstream lines(text_of(input));
+    std::vector<CLI::ConfigItem> items;
     std::string setting;
     std::string place;
     int open_lists = 0;
@@ -58,7 +61,6 @@ class SettingsFile {
     return items;
   }
 
- private:
   static bool is_quote(char letter) { return letter == '"' || letter == '\''; }
 
   // In a list, a line end separates values, too.
@@ -72,17 +74,15 @@ class SettingsFile {
     throw FlagError(path_, "cannot read the settings: " + reason);
   }
 
-  [[nodiscard]] std::string text() const {
-    std::ifstream input(path_);
-    if (!input) fail_to_read();
+  std::string text_of(std::istream& input) const {
     std::string saved(std::size_t{1} << 20U, ' ');
     input.read(saved.data(), static_cast<std::streamsize>(saved.size()));
     if (input.bad()) fail_to_read();
     if (!input.eof()) throw FlagError(path_, "a file of settings must be smaller than 1 MiB");
     saved.resize(static_cast<std::size_t>(input.gcount()));
-    std::string plain = to_plain_text(saved);
-    if (plain.find('\0') != plain.npos) throw FlagError(path_, "is not a text file");
-    return plain;
+    std::string text = to_plain_text(saved);
+    if (text.find('\0') != text.npos) throw FlagError(path_, "is not a text file");
+    return text;
   }
 
   static std::string without_comment(const std::string& place, const std::string& line,
@@ -112,27 +112,27 @@ class SettingsFile {
     return is_quoted ? text.substr(1, text.size() - 2) : text;
   }
 
-  static std::string values_of_list(std::string rest) {
-    std::string values;
-    while (!(rest = trimmed(rest)).empty()) {
+  static std::vector<std::string> parts_of(const std::string& value) {
+    if (!value.starts_with('[') || !value.ends_with(']')) return {unquoted(value)};
+    std::vector<std::string> parts;
+    for (std::string rest = trimmed(value.substr(1, value.size() - 2)); !rest.empty();) {
       const std::size_t comma = rest.find(',', is_quote(rest[0]) ? rest.find(rest[0], 1) : 0);
-      const std::string value = unquoted(trimmed(rest.substr(0, comma)));
-      if (!value.empty()) values.append(values.empty() ? "" : ",").append(value);
-      rest.erase(0, comma == rest.npos ? comma : comma + 1);
+      parts.push_back(unquoted(trimmed(rest.substr(0, comma))));
+      rest = comma == rest.npos ? "" : trimmed(rest.substr(comma + 1));
     }
-    return values;
+    return parts;
   }
 
-  static Setting parse(const std::string& place, const std::string& setting) {
+  static CLI::ConfigItem parse(const std::string& place, const std::string& setting) {
     const std::size_t equals = setting.find('=');
     if (equals == setting.npos) {
       throw FlagError(place, setting.starts_with('[') ? "the file must not have sections"
                                                       : "is not of the form `name = value`");
     }
-    const std::string value = trimmed(setting.substr(equals + 1));
-    const bool is_list = value.starts_with('[') && value.ends_with(']');
-    return {.name = trimmed(setting.substr(0, equals)),
-            .value = is_list ? values_of_list(value.substr(1, value.size() - 2)) : unquoted(value)};
+    CLI::ConfigItem item;
+    item.name = trimmed(setting.substr(0, equals));
+    item.inputs = parts_of(trimmed(setting.substr(equals + 1)));
+    return item;
   }
 
   std::string path_;
@@ -174,10 +174,15 @@ CLI::Option* option_for_key(CLI::App& app, const std::string& path, const std::s
 
 using Values = std::map<const CLI::Option*, std::string>;
 
+// A list becomes values between commas, as on the command line.
 Values values_in_file(CLI::App& app, const std::string& path) {
   Values values;
-  for (const Setting& item : SettingsFile(path).items()) {
-    if (!values.emplace(option_for_key(app, path, item.name), item.value).second)
+  for (const CLI::ConfigItem& item : SettingsFile(path).items()) {
+    std::string value;
+    for (const std::string& part : item.inputs) {
+      if (!part.empty()) value.append(value.empty() ? "" : ",").append(part);
+    }
+    if (!values.emplace(option_for_key(app, path, item.name), value).second)
       throw FlagError(path, item.name + " is set twice");
   }
   return values;
