@@ -1,19 +1,20 @@
 # llhttp, the HTTP parser of Node.js. Its object files become part of our library, so that programs
 # that use an installed copy do not need it. Debian 13 and other systems have a static library;
-# Debian 12 has only the sources, in the package node-llhttp. Fedora has only a shared library, which
-# programs then link.
+# Debian 12 has only the sources, in the package node-llhttp. Programs link the shared library on Fedora,
+# which has no other, and on Debian testing, whose static one is not position-independent.
 find_library(LLHTTP_LIBRARY libllhttp.a)
 find_path(LLHTTP_SOURCE_DIR llhttp.c PATHS /usr/share/llhttp)
 find_library(LLHTTP_SHARED_LIBRARY libllhttp.so)
 find_path(LLHTTP_INCLUDE_DIR llhttp.h PATHS /usr/share/include/llhttp)
 
-# Our libraries must link into a shared one. Debian 14's static llhttp is not compiled for that.
+# Our libraries must link into a shared one. Any other failure of this trial says nothing about that.
 if(LLHTTP_LIBRARY AND (LLHTTP_SOURCE_DIR OR LLHTTP_SHARED_LIBRARY))
   execute_process(COMMAND ${CMAKE_CXX_COMPILER} -shared -o ${PROJECT_BINARY_DIR}/llhttp_trial.so
       -Wl,-z,text,--whole-archive ${LLHTTP_LIBRARY} -Wl,--no-whole-archive
-    RESULT_VARIABLE llhttp_trial_failed OUTPUT_QUIET ERROR_QUIET)
+    OUTPUT_QUIET ERROR_VARIABLE llhttp_trial_errors)
   file(REMOVE ${PROJECT_BINARY_DIR}/llhttp_trial.so)
-  if(llhttp_trial_failed)
+  if(llhttp_trial_errors MATCHES "-fPIC")
+    message(STATUS "Coracle does not use ${LLHTTP_LIBRARY}, which is not position-independent")
     set(LLHTTP_LIBRARY OFF)
   endif()
 endif()

@@ -107,17 +107,23 @@ class SettingsFile final : public CLI::ConfigBase {
     return line;
   }
 
-  static std::string unquoted(const std::string& text) {
-    const bool is_quoted = text.size() > 1 && is_quote(text.front()) && text.back() == text.front();
-    return is_quoted ? text.substr(1, text.size() - 2) : text;
+  static std::string unquoted(const std::string& place, const std::string& text) {
+    if (text.empty() || !is_quote(text[0])) return text;
+    if (text.find(text[0], 1) != text.size() - 1)
+      throw FlagError(place, "only a comma may follow a closing quotation mark");
+    return text.substr(1, text.size() - 2);
   }
 
-  static std::vector<std::string> parts_of(const std::string& value) {
-    if (!value.starts_with('[') || !value.ends_with(']')) return {unquoted(value)};
+  static std::vector<std::string> parts_of(const std::string& place, std::string rest) {
+    if (rest.starts_with('[') && rest.ends_with(']')) {
+      rest = trimmed(rest.substr(1, rest.size() - 2));
+    } else if (rest.empty() || !is_quote(rest[0])) {
+      return {rest};  // a text keeps the blanks after its commas
+    }
     std::vector<std::string> parts;
-    for (std::string rest = trimmed(value.substr(1, value.size() - 2)); !rest.empty();) {
+    while (!rest.empty()) {
       const std::size_t comma = rest.find(',', is_quote(rest[0]) ? rest.find(rest[0], 1) : 0);
-      parts.push_back(unquoted(trimmed(rest.substr(0, comma))));
+      parts.push_back(unquoted(place, trimmed(rest.substr(0, comma))));
       rest = comma == rest.npos ? "" : trimmed(rest.substr(comma + 1));
     }
     return parts;
@@ -131,7 +137,7 @@ class SettingsFile final : public CLI::ConfigBase {
     }
     CLI::ConfigItem item;
     item.name = trimmed(setting.substr(0, equals));
-    item.inputs = parts_of(trimmed(setting.substr(equals + 1)));
+    item.inputs = parts_of(place, trimmed(setting.substr(equals + 1)));
     return item;
   }
 

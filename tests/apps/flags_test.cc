@@ -258,7 +258,7 @@ TEST(Settings, ListsHaveSeveralForms) {
   for (const std::string list :
        {"[::]:1, b", "\"[::]:1,b\"", "['[::]:1', \"b\"] # two", "[ \"[::]:1\" , 'b' ]",
         "[\n \"[::]:1\", # it's [one\n\n \"b\",\n]", "[\n [::]:1\n b\n]", "[[::]:1, b]",
-        "[ [::]:1 ,, '', b, ]"}) {
+        "[ [::]:1 ,, '', b, ]", "'[::]:1', \"b\""}) {
     const WithSettings all("servers = " + list + "\ncount = 5");
     EXPECT_EQ(all.servers, (std::vector<std::string>{"[::]:1", "b"})) << list << all.printed;
     EXPECT_EQ(all.count, 5);
@@ -269,6 +269,7 @@ TEST(Settings, TextsStayWhole) {
   EXPECT_EQ(WithSettings("name = \"a #b, c\" # comment").name, "a #b, c");
   EXPECT_EQ(WithSettings("name = it's a#b=c # comment").name, "it's a#b=c");
   EXPECT_EQ(WithSettings("name = ['a, b']").name, "a, b");
+  EXPECT_EQ(WithSettings("name = a, b").name, "a, b");
   EXPECT_EQ(WithSettings("name = `a`").name, "`a`");
   EXPECT_EQ(WithSettings("name = 'a\\n'").name, "a\\n");
 }
@@ -295,6 +296,7 @@ TEST(Settings, MistakesNameTheirPlace) {
       {"[serve]", "file:1: the file must not have sections"},
       {"name = \"a", "quotation mark is not closed"},
       {R"(name = "a\n")", "in single quotes"},
+      {"servers = ['a' 'b']", "file:1: only a comma may follow"},
       {"servers = [a,\ncount = 1", "file:1: a `[` is not closed"},
       {"file = other", "must not name another file"},
       {"", "--servers is required"}};

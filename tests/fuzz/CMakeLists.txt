@@ -44,7 +44,7 @@ fuzzed(fuzzed_http net http/wire/http_grammar.cc http/http_parser.cc http/http_r
   http/wire/deflate.cc http/form_parser.cc http/http_compression.cc http/http_cookies.cc http/wire/http_fields.cc
   http/http_redirects.cc websocket/frames.cc websocket/handshake.cc websocket/payload.cc
   grpc/grpc_status.cc grpc/wire.cc)
-target_sources(fuzzed_http PRIVATE $<TARGET_OBJECTS:llhttp_objects>)
+target_sources(fuzzed_http PRIVATE ${coracle_llhttp_objects})
 target_link_libraries(fuzzed_http PUBLIC fuzzed_net ${CORACLE_DEPENDENCY_llhttp} ${CORACLE_DEPENDENCY_zlib})
 target_link_libraries(fuzzed_net PUBLIC fuzzed_runtime)
 target_link_libraries(fuzzed_raft PUBLIC fuzzed_net)
