@@ -23,6 +23,8 @@ using namespace coracle::net;
 
 constexpr MessageLimits kLimits{.message_bytes_max = 4096, .nesting_max = 16};
 constexpr std::size_t kTextBytesMax = 200;
+constexpr std::size_t kDescriptionBytesMax = kTextBytesMax + 3;  // with `...`
+constexpr std::size_t kQuotationBytesMax = kTextBytesMax + 7;    // with a last escape and `..."`
 
 struct Nested {
   std::uint64_t number = 0;
@@ -31,8 +33,8 @@ struct Nested {
 };
 
 // A description must not forge log lines.
-void check_text(const std::string& text) {
-  CORACLE_CHECK(text.size() <= kTextBytesMax + 3, "a description must be short");
+void check_text(const std::string& text, std::size_t bytes_max) {
+  CORACLE_CHECK(text.size() <= bytes_max, "a description must be short");
   CORACLE_CHECK(std::ranges::none_of(text, [](char c) { return (c >= 0 && c < ' ') || c == 127; }),
                 "a description must have no control characters");
 }
@@ -52,9 +54,9 @@ void use(const RpcMessage& message) {
   std::map<std::string, std::vector<std::byte>> table;
   static_cast<void>(unpack_params(message.params, "containers", std::tie(list, table), why));
   static_cast<void>(unpack_result(message.result, "table", table, why));
-  check_text(describe_value(message.params, kTextBytesMax));
-  check_text(describe_value(message.error, kTextBytesMax));
-  check_text(coracle::quote(message.method, kTextBytesMax));
+  check_text(describe_value(message.params, kTextBytesMax), kDescriptionBytesMax);
+  check_text(describe_value(message.error, kTextBytesMax), kDescriptionBytesMax);
+  check_text(coracle::quote(message.method, kTextBytesMax), kQuotationBytesMax);
 }
 
 struct Received {

@@ -29,5 +29,11 @@ TEST(Quote, IsCutBetweenCharacters) {
   EXPECT_EQ(quote("ü", 4), "\"ü\"");
 }
 
+TEST(Quote, ExceedsItsLimitOnlyToEndACharacterAndMarkTheCut) {
+  EXPECT_EQ(quote("abc\n\n", 5), R"("abc\x0a...")");
+  EXPECT_EQ(quote("abc🙂🙂", 5), R"("abc🙂...")");
+  EXPECT_EQ(quote("abcd\n", 5), R"("abcd...")");
+}
+
 }  // namespace
 }  // namespace coracle
