@@ -1,6 +1,6 @@
 # Coracle: coroutines, sockets and consensus on libuv. CONTRIBUTING.md explains the source tree.
 cmake_minimum_required(VERSION 3.25)
-project(Coracle VERSION 0.5.0 LANGUAGES CXX
+project(Coracle VERSION 0.6.0 LANGUAGES CXX
   DESCRIPTION "Straight-line coroutines for networked services, and Raft written with them")
 
 option(CORACLE_WERROR "Turn on our warnings, as errors" OFF)

@@ -2,9 +2,9 @@
 
     open_data.py PROGRAM FOLDER [CASE...]
 
-Each cluster must have every pair on every server, answer the last command of each session as
-before, and accept new writes; also after all its servers were killed and started again. Says what
-differs.
+Each cluster must have every pair on every server and the same roles, answer the last command of
+each session as before, and accept new writes; also after all its servers were killed and started
+again. Says what differs.
 """
 
 from __future__ import annotations
@@ -48,6 +48,10 @@ def compare(client: MapClient, expected: dict[str, Any]) -> list[str]:
             key = min(differing)
             wrong.append(f"server {server}: {len(differing)} of {len(expected['pairs'])} keys "
                          f"differ. `{key}` was {expected['pairs'].get(key)}, now {pairs.get(key)}")
+    members = client.call("coracle.members", [])
+    learners = [server for server, _, role, *_ in members if role == "learner"]
+    if learners != expected.get("learners", []):
+        wrong.append(f"the members are now {members}")
     return wrong
 
 

@@ -8,6 +8,7 @@ once    new commands
 
 from __future__ import annotations
 
+import json
 import shutil
 import tempfile
 import time
@@ -16,6 +17,7 @@ from typing import Any, NamedTuple
 
 from services import DocumentsCluster, FlagsCluster, Request, ServiceCluster
 from store_data import FOREVER
+from surface import Client
 
 SERVERS = (1, 2, 3)
 TIMER_MS = 2000  # the lease of a job
@@ -23,6 +25,8 @@ HOUR_MS = 3_600_000
 TIMERS = ["metric", "coracle_raft_timers"]
 COMMIT_INDEX = 5  # in a status
 FORWARDING_SESSION_SECONDS = 30  # how long the session of a server outlives its last command
+TEAMS = 300  # to which tickets are assigned in turn
+VERSION_1 = ("--keep-behaviour", "1")
 
 
 class Recording:
@@ -137,9 +141,9 @@ def documents(data: Recording) -> None:
     write("a")
     data.snapshot()
     write("b")
-    data.keep("watch", position, 6)  # only a database has the events from before the snapshot
     for server in SERVERS:
         data.cluster.ask(["rpc", "coracle.read_barrier"], server)
+    data.keep("watch", position, 6)  # only a database has the events from before the snapshot
     data.once.append((["rpc", "put", "counted", "", 0, [session, 7, 7]], 3))
 
 
@@ -208,7 +212,7 @@ def verified(data: Recording) -> None:
 def skipped(data: Recording) -> None:
     """What `restore --skip` makes for one of three servers; none of them has been started. It skips
     a command with an idempotency key, one in a session, one with neither, and a timer. Of a command
-    that the log has twice, it skips only the first entry."""
+    that the log has twice, it is given the first entry, and skips both. (0.4 skipped only one.)"""
     cluster = data.cluster
     session = cluster.ask(["rpc", "coracle.open_session", FOREVER])
     data.command("/submit", id="leased")
@@ -220,7 +224,8 @@ def skipped(data: Recording) -> None:
     for request in (with_key, in_session, ["rpc", "submit", {"id": "skip with neither"}]):
         cluster.ask(request)
     time.sleep(FORWARDING_SESSION_SECONDS + 2)  # so the next command is proposed twice
-    data.command("/submit", id="twice")
+    repeated = ["route", "/submit", {"id": "twice"}, "repeated"]
+    cluster.ask(repeated)
     data.command("/submit", id="later")
     leader = cluster.leader()
     cluster.stop(*SERVERS)
@@ -239,10 +244,70 @@ def skipped(data: Recording) -> None:
                 "--id", "1", "--members", cluster.members_flag())
     shutil.rmtree(source)
 
-    data.always += [(with_key, [422, {"error": "skipped"}]), (in_session, "bad_command")]
-    data.soon += [(["names", "/list"], ["later", "leased", "twice"]), (TIMERS, [0]),
+    data.always += [(request, [422, {"error": "skipped"}]) for request in (with_key, repeated)]
+    data.always.append((in_session, "bad_command"))
+    data.soon += [(["names", "/list"], ["later", "leased"]), (TIMERS, [0]),
                   (["route", "/list"], [200, {"leased": {"state": "leased"}}])]
-    data.once.append((["route", "/take", {}, "new"], [200, {"id": "twice"}]))
+    data.once.append((["route", "/take", {}, "new"], [200, {"id": "later"}]))
+
+
+def open_tickets(data: Recording, count: int) -> None:
+    """With version 1, which has no index. Once the migration has built the index, the same queries
+    must find the same tickets, with the same dates."""
+    cluster = data.cluster
+    client = Client(cluster.ports[cluster.leader()])
+    for number in range(count):
+        error, _ = client.call("open", [["title", f"team {number % TEAMS}", number % 7 or None]])
+        if error is not None:
+            raise RuntimeError(str(error))
+    for due in ("0001-01-01", "1969-12-31", "2028-02-29", "9999-12-31"):
+        data.command("/open", title="dated", assignee="team 0", due=due)
+    data.command("/close", id=1)
+    data.soon += [(["migration"], {"state": "finished"}), (TIMERS, [1])]
+    data.keep("route", "/assigned", {"assignee": "team 0"})
+    data.keep("route", "/assigned", {"assignee": f"team {TEAMS - 1}"})
+    data.once.append((["route", "/open", {"title": "new", "due": "2031-05-17"}, "new"],
+                      [200, {"due": "2031-05-17", "closed": None}]))
+
+
+def migrating(data: Recording) -> None:
+    """Servers that were killed between two parts of a migration. One of them has a snapshot with a
+    cursor, and a further part after it. Slow links leave time for that."""
+    cluster = data.cluster
+    open_tickets(data, 7500)
+    slow = ["--breakable", "--election-timeout", "2s-3s"]
+    cluster.stop(*SERVERS)
+    cluster.start(3, flags=[*slow, *VERSION_1])
+    cluster.start(1, 2, flags=slow)
+    cluster.ask(["position"])
+    cluster.stop(3)
+    cluster.ask(["position"])
+    leader = cluster.leader()
+    for peer in set(SERVERS) - {leader}:
+        cluster.ask(["rpc", "break_link", peer, False, 300_000_000], leader)
+    cluster.start(3, flags=slow)
+    cluster.ask(["migration"], leader, until=lambda now: now["calls"] > 0)
+    cluster.ask(["rpc", "coracle.take_backup"], leader)
+    in_snapshot = cluster.ask(["migration"], leader)["calls"]
+    cluster.ask(["migration"], leader, until=lambda now: now["calls"] != in_snapshot)
+    cluster.kill(*SERVERS)
+    for server in SERVERS:
+        state = json.loads(cluster.run("replay", str(cluster.directory / str(server)), "--state"))
+        if state["migrations"]["running"] != 2:
+            raise RuntimeError(f"server {server} is not migrating: try again on an idle machine")
+
+
+def migrated(data: Recording) -> None:
+    """A finished migration: in the snapshot of one server, and in the logs of the others."""
+    cluster = data.cluster
+    open_tickets(data, 1500)
+    cluster.stop(*SERVERS)
+    cluster.start(*SERVERS)
+    cluster.ask(["migration"], 1, until=lambda now: now["state"] == "finished")
+    cluster.ask(["rpc", "coracle.take_backup"], 1)
+    data.command("/assign", id=2, assignee="later")
+    data.command("/open", title="later", assignee="later", due="2030-01-01")
+    data.keep("route", "/assigned", {"assignee": "later"})
 
 
 class Case(NamedTuple):
@@ -251,6 +316,7 @@ class Case(NamedTuple):
     since: tuple[int, int]  # the first release that can make it
     cluster: type[ServiceCluster] = ServiceCluster
     leaves_short_timers: bool = False  # which must not fire before the recording ends
+    first_flags: tuple[str, ...] = ()  # of the servers that `fill` gets
 
 
 CASES = {
@@ -263,5 +329,7 @@ CASES = {
     "database": Case(jobs, "sqlite_jobs", (0, 4), leaves_short_timers=True),
     "callers": Case(callers, "feature_flags", (0, 4), FlagsCluster),
     "verified": Case(verified, "jobs", (0, 4)),
-    "skipped": Case(skipped, "jobs", (0, 4)),
+    "skipped": Case(skipped, "jobs", (0, 5)),
+    "migrating": Case(migrating, "tickets", (0, 5), first_flags=VERSION_1),
+    "migrated": Case(migrated, "tickets", (0, 5), first_flags=VERSION_1),
 }

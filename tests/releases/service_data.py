@@ -3,8 +3,8 @@
     service_data.py record PROGRAMS FOLDER            adds the cases that FOLDER lacks
     service_data.py check PROGRAMS FOLDER [CASE...]   opens them, and says what differs
 
-PROGRAMS is a folder with the programs that service_cases.py names. FOLDER has jobs.baseline, and
-for each case CASE.tar.xz and CASE.json, with its requests and their answers.
+PROGRAMS is a folder with the programs that service_cases.py names. FOLDER has PROGRAM.baseline for
+some of them, and for each case CASE.tar.xz and CASE.json, with its requests and their answers.
 """
 
 from __future__ import annotations
@@ -25,13 +25,15 @@ from services import ServiceCluster, differences
 from store_data import change, pack
 from surface import run
 
+BASELINES = {"jobs": (0, 3), "tickets": (0, 5)}  # with the first release that has the program
+
 
 def record_case(name: str, programs: pathlib.Path, folder: pathlib.Path) -> None:
     case = CASES[name]
     with tempfile.TemporaryDirectory(prefix="coracle-service-") as directory:
         with case.cluster(str(programs / case.program), pathlib.Path(directory),
                           SERVERS) as cluster:
-            cluster.start(*SERVERS)
+            cluster.start(*SERVERS, flags=case.first_flags)
             cluster.ask(["position"])
             data, began = Recording(cluster), time.monotonic()
             case.fill(data)
@@ -74,8 +76,9 @@ def open_case(name: str, programs: pathlib.Path, folder: pathlib.Path) -> None:
 
 
 def check(programs: pathlib.Path, folder: pathlib.Path, names: list[str]) -> bool:
-    baseline = [str(programs / "jobs"), "simulate", "--baseline", str(folder / "jobs.baseline")]
-    passed = subprocess.run(baseline, check=False).returncode == 0 and bool(names)
+    statuses = [subprocess.run([programs / baseline.stem, "simulate", "--baseline", baseline],
+                               check=False).returncode for baseline in folder.glob("*.baseline")]
+    passed = set(statuses) == {0} and bool(names)
     for name in names:
         try:
             open_case(name, programs, folder)
@@ -88,11 +91,12 @@ def check(programs: pathlib.Path, folder: pathlib.Path, names: list[str]) -> boo
 
 def record(programs: pathlib.Path, folder: pathlib.Path) -> None:
     folder.mkdir(parents=True, exist_ok=True)
-    if not (folder / "jobs.baseline").exists():
-        change(str(programs / "jobs"), "simulate", "--seeds", "3", "--time", "20s",
-               "--save-baseline", str(folder / "jobs.baseline"))
     said = run(str(programs / "coracle"), "--version")
     version = tuple(map(int, re.findall(r"\d+", said)))
+    for name, since in BASELINES.items():
+        if version >= since and not (folder / f"{name}.baseline").exists():
+            change(str(programs / name), "simulate", "--seeds", "3", "--time", "20s",
+                   "--save-baseline", str(folder / f"{name}.baseline"))
     for name, case in CASES.items():
         if version >= case.since and not (folder / f"{name}.json").exists():
             record_case(name, programs, folder)

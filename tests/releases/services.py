@@ -178,6 +178,11 @@ class ServiceCluster(Cluster):
                 for entry in map(json.loads, said.splitlines())
                 if first <= entry["index"] <= (last or entry["index"])]
 
+    def migration(self, server: int) -> dict[str, Any]:
+        """How far the migrations have come, as /status shows it."""
+        with self.send(self.pages[server], "/status") as response:
+            return dict(json.load(response)["migration"])
+
     def verify(self, server: int) -> int:
         """The exit status."""
         return subprocess.run([self.program, "verify", "--servers", self.servers_flag()],

@@ -7,6 +7,7 @@ was acknowledged:
 
 members     the servers, with the addresses that they had. Their directories are named after their
             ids; the case `backup` has the file `backup` instead
+learners    the ids of those members that are read replicas, if there are any
 pairs       the whole map. `open_data.py` compares long texts by their SHA-256
 unanswered  keys that may also exist: the servers were killed before they answered
 commands    the last command of each session, with its answer. Sent again, it must get the same one,
@@ -200,6 +201,33 @@ def members(program: str, directory: pathlib.Path) -> dict[str, Any]:
         return summary
 
 
+def replica(program: str, directory: pathlib.Path) -> dict[str, Any]:
+    """Three voters and a read replica, whose role is in the snapshots of servers 1 and 4, and only
+    in the logs of the others. The replica lacks the last writes."""
+    with Cluster(program, directory, [1, 2, 3, 4]) as cluster:
+        ports = cluster.ports
+        cluster.ports = {server: ports[server] for server in (1, 2, 3)}
+        cluster.start(1, 2, 3)
+        store = Store(cluster)
+        session = Session(store)
+        store.write(session, 300)
+        cluster.ports = ports
+        cluster.start(4, flags=["--join"])
+        cluster.await_answer(4, "status")
+        change(program, "add", "4", cluster.address(4), "--learner",
+               "--servers", cluster.address(1))
+        store.write(session, 300)
+        for server in (1, 4):
+            store.client.call_server(server, "coracle.take_backup", [])
+        store.write(session, 300)
+        store.check()
+        cluster.kill(4)
+        store.write(session, 100)
+        summary = store.summary(session)
+        cluster.kill(1, 2, 3)
+        return summary | {"learners": [4]}
+
+
 def backup(program: str, directory: pathlib.Path) -> dict[str, Any]:
     """The file that `coracle backup` makes."""
     with Cluster(program, directory, [1]) as cluster:
@@ -253,6 +281,7 @@ CASES: dict[str, tuple[Callable[[str, pathlib.Path], dict[str, Any]], tuple[int,
     "backup": (backup, (0, 1)),
     "restored": (restored, (0, 2)),
     "converted": (converted, (0, 2)),
+    "replica": (replica, (0, 5)),
 }
 
 
