@@ -4,6 +4,7 @@
 #include <coracle/runtime/duration_text.h>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <stdexcept>
@@ -20,7 +21,8 @@ class Option;
 namespace coracle {
 namespace flags_detail {
 class Settings;
-}
+struct Shared;
+}  // namespace flags_detail
 
 // The value of an option such as `--quota 2GiB`. Units are KB, MB, GB and TB, or KiB to TiB, in any
 // letter case; K, M, G, T and Ki to Ti mean the binary units.
@@ -32,8 +34,6 @@ struct SizeFlag {
 // chained.
 class Flag {
  public:
-  explicit Flag(CLI::Option& option) : option_(option) {}
-
   // The user must set it.
   Flag& required();
 
@@ -46,7 +46,7 @@ class Flag {
   Flag& one_of(const std::vector<std::string>& words);
 
   // It cannot be combined with `other`.
-  //   Requires   `other` has been added.
+  //   Requires   `other` is added before parse().
   Flag& excludes(const std::string& other);
 
   // If it is set, `other` is no longer required, and must not be set.
@@ -58,9 +58,16 @@ class Flag {
   Flag& hidden();
 
  private:
+  friend class Flags;
+
+  Flag(CLI::Option& option, std::shared_ptr<flags_detail::Shared> shared, bool gives_way)
+      : option_(option), shared_(std::move(shared)), gives_way_(gives_way) {}
+
   Flag& limit(const std::string& limits, std::function<bool(const std::string&)> allows);
 
   CLI::Option& option_;
+  std::shared_ptr<flags_detail::Shared> shared_;
+  bool gives_way_;
 };
 
 // An option has an invalid value. parse() shows the message to the user.
@@ -116,12 +123,26 @@ class Flags {
   //   Throws     whatever the command's action throws, except FlagError and MissingFlag.
   [[nodiscard]] std::optional<int> parse(int argc, const char* const* argv);
 
+  // ---- Mechanism: for a framework, which adds its options and commands after the program's ----
+
+  // Returns    the same options, but what is added through the result gives way: if the program has
+  //            taken `--NAME` or `NAME`, it is called `--coracle-NAME` or `coracle-NAME`.
+  [[nodiscard]] Flags giving_way() const { return {app_, shared_, /*gives_way=*/true}; }
+  // Returns    the names that have given way in any command, each with the name that it has now.
+  [[nodiscard]] const std::map<std::string, std::string>& renamed() const;
+
  private:
   friend class flags_detail::Settings;
 
-  explicit Flags(std::shared_ptr<CLI::App> app) : app_(std::move(app)) {}
+  Flags(std::shared_ptr<CLI::App> app, std::shared_ptr<flags_detail::Shared> shared, bool gives_way)
+      : app_(std::move(app)), shared_(std::move(shared)), gives_way_(gives_way) {}
+
+  // Returns    the name under which an option or command is to be added.
+  [[nodiscard]] std::string name_for(const std::string& wanted);
 
   std::shared_ptr<CLI::App> app_;
+  std::shared_ptr<flags_detail::Shared> shared_;  // by a program and its commands
+  bool gives_way_ = false;
 };
 
 }  // namespace coracle

@@ -11,6 +11,7 @@
 #include <limits>
 #include <span>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <coracle/runtime/duration_text.h>
@@ -18,6 +19,13 @@
 #include <coracle/runtime/standard_output.h>
 
 namespace coracle {
+
+struct flags_detail::Shared {
+  std::map<std::string, std::string> renamed;
+  // They wait for parse(), because a program may name an option that its framework adds later.
+  std::vector<std::pair<CLI::Option*, std::string>> exclusions;
+};
+
 namespace {
 
 // ---- Values ----
@@ -273,7 +281,8 @@ Flag& Flag::one_of(const std::vector<std::string>& words) {
 }
 
 Flag& Flag::excludes(const std::string& other) {
-  option_.excludes(other);
+  const bool has_given_way = gives_way_ && shared_->renamed.contains(other);
+  shared_->exclusions.emplace_back(&option_, has_given_way ? shared_->renamed[other] : other);
   return *this;
 }
 
@@ -307,7 +316,8 @@ Flag& Flag::limit(const std::string& limits, std::function<bool(const std::strin
 
 // ---- Flags ----
 
-Flags::Flags(const std::string& about) : app_(std::make_shared<CLI::App>(about)) {
+Flags::Flags(const std::string& about)
+    : app_(std::make_shared<CLI::App>(about)), shared_(std::make_shared<flags_detail::Shared>()) {
   app_->set_help_flag("-h,--help", "Prints this help");
   app_->formatter_fn(help_text);
   app_->failure_message(CLI::FailureMessage::help);
@@ -315,7 +325,7 @@ Flags::Flags(const std::string& about) : app_(std::make_shared<CLI::App>(about))
 
 template <class T>
 Flag Flags::add(const std::string& name, T& value, const std::string& help) {
-  return Flag(*add_to(*app_, name, value, help));
+  return Flag(*add_to(*app_, name_for(name), value, help), shared_, gives_way_);
 }
 
 template Flag Flags::add(const std::string&, bool&, const std::string&);
@@ -337,10 +347,19 @@ bool Flags::has(const std::string& name) const {
   return app_->get_option_no_throw(name) != nullptr || !app_->get_subcommands(is_named).empty();
 }
 
+std::string Flags::name_for(const std::string& wanted) {
+  if (!gives_way_ || !has(wanted)) return wanted;
+  return shared_->renamed[wanted] =
+             std::string(wanted).insert(wanted.find_first_not_of('-'), "coracle-");
+}
+
+const std::map<std::string, std::string>& Flags::renamed() const { return shared_->renamed; }
+
 Flags Flags::add_command(const std::string& name, const std::string& about) {
   app_->require_subcommand(1);
   app_->failure_message(CLI::FailureMessage::simple);  // the help of commands is long
-  return Flags(app_->get_subcommand_ptr(app_->add_subcommand(name, about)));
+  return {app_->get_subcommand_ptr(app_->add_subcommand(name_for(name), about)), shared_,
+          /*gives_way=*/false};
 }
 
 void Flags::on_chosen(std::function<int()> action) {
@@ -358,6 +377,8 @@ void Flags::explain(const std::string& text) { app_->footer(text); }
 
 std::optional<int> Flags::parse(int argc, const char* const* argv) {
   const std::span words(argv, static_cast<std::size_t>(argc));
+  for (const auto& [option, other] : std::exchange(shared_->exclusions, {}))
+    option->excludes(other);
   try {
     app_->parse(argc, argv);
     return std::nullopt;

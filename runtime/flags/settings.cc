@@ -232,9 +232,10 @@ void set_missing_options(CLI::App& app, const CLI::Option& file, std::string pat
 
 // CLI11 calls the option's function after it has read the command line, and before it checks which
 // options are required.
-void Settings::add_to(Flags& command, const std::string& file_option, const std::string& help,
+void Settings::add_to(Flags& command, const std::string& name, const std::string& help,
                       std::vector<std::string>& unknown) {
   CLI::App& app = *command.app_;
+  const std::string file_option = command.name_for(name);
   const auto complete = [&app, file_option](const std::string& path) {
     const bool wants_help = app.count("--help") > 0;
     if (app.parsed() && !wants_help) set_missing_options(app, *app.get_option(file_option), path);

@@ -19,7 +19,7 @@ class Settings {
   // Gives each option of `command` a variable and a key, and adds the option that names the file.
   // parse() puts the names of variables that belong to no option into `unknown`.
   //   Borrows    `unknown` until parse() has returned.
-  static void add_to(Flags& command, const std::string& file_option, const std::string& help,
+  static void add_to(Flags& command, const std::string& name, const std::string& help,
                      std::vector<std::string>& unknown);
 
   // Returns    the names of all variables with the prefix. An empty variable counts as not set.

@@ -86,14 +86,17 @@ int main(int argc, char** argv) {
   shop.events<int>();
   if (kBug == "thread") shop.run_on_thread();
   if (kBug == "own") {
+    shop.random_request([](const Shop&, Random&) { return Sell{"tea", 1}; });
     std::signal(SIGABRT, [](int) { _exit(6); });
     std::signal(SIGUSR1, [](int) { _exit(8); });
     shop.add_flags([](Flags& serve) {
       static std::string unused;
       for (const char* name : {"--config-file", "--log-format"}) serve.add(name, unused, "Its own");
+      for (const char* name : {"--log", "--heartbeat"})
+        serve.add(name, unused, "Its own").one_of({"own"});
     });
     shop.add_commands([](Flags& program) {
-      for (const char* name : {"verify", "replay", "elections", "measure"})
+      for (const char* name : {"verify", "replay", "elections", "measure", "simulate", "scenario"})
         program.add_command(name, "Its own").on_chosen([] { return 7; });
     });
   }

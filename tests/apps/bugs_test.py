@@ -331,6 +331,9 @@ class Replays(WithServers):
         with with_bug("own"):
             for name in ("replay", "verify", "elections", "measure"):
                 self.command(name, status=7)
+            self.assertIn("--servers", self.command("coracle-verify", "--help"))
+            self.assertIn("2 passed, 0 failed",
+                          self.command("coracle-simulate", "--seeds", "2", "--time", "2s"))
 
 
 class OwnNames(WithServers):
@@ -340,6 +343,18 @@ class OwnNames(WithServers):
             process = self.begin("own").processes[1]
         process.send_signal(signal.SIGUSR1)
         self.assertEqual(process.wait(PATIENCE), 8)
+
+    def test_the_flags_of_the_framework_then_have_a_prefix(self):
+        with unittest.mock.patch.dict(os.environ, CORACLE_SETTING_CORACLE_LOG_FORMAT="json"):
+            self.begin("own")
+        self.logged('"event":"became_leader"')
+
+    def test_the_demo_gives_its_servers_the_flags_of_the_framework(self):
+        with with_bug("own"):
+            ended = subprocess.run([SHOP, "demo", "--nodes", "1", "--no-browser"], text=True,
+                                   input="wait-leader 60s\nquit\n", capture_output=True)
+        self.assertEqual(ended.returncode, 0, ended.stderr)
+        self.assertRegex(ended.stdout, "leader=1")
 
 
 class Differences(WithServers):

@@ -86,6 +86,48 @@ TEST(Flags, ReadSizes) {
     EXPECT_EQ(size_of(text), 0U) << text;
 }
 
+// A program has `--log` and a command `verify`, and so has its framework.
+struct Clash {
+  Clash() {
+    program.add_command("verify", "Its own").on_chosen([] { return 7; });
+    Flags framework = program.giving_way();
+    framework.add_command("verify", "The framework's").on_chosen([] { return 8; });
+    Flags own = framework.add_command("serve", "Runs");
+    own.add("-l,--log", own_log, "Its own");
+    own.add("--fast", fast, "Its own").excludes("--safe");
+    Flags serve = own.giving_way();
+    serve.add("--log", log, "The framework's");
+    serve.add("--safe", safe, "The framework's").excludes("--log");
+  }
+
+  Flags program{""};
+  std::string own_log;
+  std::string log;
+  bool fast = false;
+  bool safe = false;
+};
+
+TEST(Flags, OfAProgramWinOverThoseOfItsFramework) {
+  Clash both;
+  EXPECT_EQ(CommandLine(both.program, {"serve", "--log", "a", "--coracle-log", "b"}).exit_code,
+            std::nullopt);
+  EXPECT_EQ(both.own_log, "a");
+  EXPECT_EQ(both.log, "b");
+  EXPECT_EQ(CommandLine(Clash().program, {"verify"}).exit_code, 7);
+  EXPECT_EQ(CommandLine(Clash().program, {"coracle-verify"}).exit_code, 8);
+  const std::map<std::string, std::string> renamed{{"--log", "--coracle-log"},
+                                                   {"verify", "coracle-verify"}};
+  EXPECT_EQ(both.program.renamed(), renamed);
+}
+
+TEST(Flags, ExcludeTheOptionThatTheirAuthorMeans) {
+  EXPECT_EQ(CommandLine(Clash().program, {"serve", "--safe", "--log", "a"}).exit_code,
+            std::nullopt);
+  EXPECT_NE(CommandLine(Clash().program, {"serve", "--safe", "--coracle-log", "a"}).exit_code,
+            std::nullopt);
+  EXPECT_NE(CommandLine(Clash().program, {"serve", "--safe", "--fast"}).exit_code, std::nullopt);
+}
+
 TEST(Flags, HelpIsTheSameWithEveryVersionOfCli11) {
   const CommandLine help(AllKinds().flags, {"--help"});
   EXPECT_EQ(help.exit_code, 0);

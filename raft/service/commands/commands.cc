@@ -22,15 +22,17 @@ void report_last_error(const std::string& what) {
 int parse_and_run(const raft::Program& whole, int argc, char** argv,
                   AddCommands add_simulations) try {
   const Definition& service = whole.definition();
-  Flags program(service.about);
-  const std::string own = service.state == nullptr ? "" : " " + std::to_string(service.version);
+  Flags own(service.about);
+  const std::string its_version =
+      service.state == nullptr ? "" : " " + std::to_string(service.version);
   const std::string ours = " (Coracle " + std::string(version()) + ", release " +
                            std::to_string(raft::kNewestRelease) + ")";
-  program.add_version(service.version_line.empty() ? service.name + own + ours
-                                                   : service.version_line);
+  own.add_version(service.version_line.empty() ? service.name + its_version + ours
+                                               : service.version_line);
+  for (const auto& add : service.add_commands) add(own);
+  Flags program = own.giving_way();
   add_demo(program, service);
   add_serve(program, whole);
-  for (const auto& add : service.add_commands) add(program);
   add_call(program, service);
   add_status(program);
   add_members(program);
@@ -53,6 +55,7 @@ int parse_and_run(const raft::Program& whole, int argc, char** argv,
       "`COMMAND --help` lists any others. An interrupted command ends by its signal, which a "
       "shell\n"
       "reports as 130 or 143; `serve` and `demo` then end with 0.");
+  renamed_words() = program.renamed();
   return program.parse(argc, argv).value_or(0);
 } catch (const raft::MustNotRun& error) {
   report_last_error("cannot " + std::string(error.operation()) + ' ' + named(error.subject()));

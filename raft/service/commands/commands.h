@@ -33,7 +33,6 @@ void add_backup(Flags& program, const Definition& service);
 void add_restore(Flags& program, const Definition& service);
 void add_certificates(Flags& program);
 void add_log(Flags& program, const Definition& service);
-// These came after 0.3, and give way to a command of the service with the same name.
 void add_replay(Flags& program, const Definition& service);
 void add_verify(Flags& program);
 void add_elections(Flags& program);

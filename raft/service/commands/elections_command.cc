@@ -43,7 +43,6 @@ Task<> explain_elections(const ElectionsFlags& flags) {
 }  // namespace
 
 void add_elections(Flags& program) {
-  if (program.has("elections")) return;
   Flags command = program.add_command("elections", "Says when and why the leader has changed");
   const auto flags = std::make_shared<ElectionsFlags>();
   flags->cluster.timeout = kStatusTimeout;

@@ -57,7 +57,6 @@ Task<int> measure_cluster(const MeasureFlags& flags) {
 }  // namespace
 
 void add_measure(Flags& program) {
-  if (program.has("measure")) return;
   Flags command = program.add_command(
       "measure", "Measures commits and pauses in writes, and says which timeouts fit");
   const auto flags = std::make_shared<MeasureFlags>();

@@ -17,7 +17,6 @@ Task<> promote_learner(const MemberFlags& flags) {
 }  // namespace
 
 void add_promote(Flags& program) {
-  if (program.has("promote")) return;
   Flags command = program.add_command("promote", "Makes a read replica (a learner) a voter");
   const auto flags = std::make_shared<MemberFlags>();
   flags->timeout = kCatchUpTimeout;

@@ -323,7 +323,6 @@ Task<> replay_directory(const Definition& service, const ReplayFlags& flags) {
 }  // namespace
 
 void add_replay(Flags& program, const Definition& service) {
-  if (program.has("replay")) return;
   Flags command =
       program.add_command("replay", "Applies a server's log in this process (read-only)");
   const auto flags = std::make_shared<ReplayFlags>();

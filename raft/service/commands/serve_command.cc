@@ -32,7 +32,6 @@ struct ServeFlags {
   std::vector<std::string> listen;
   std::vector<std::string> http;
   std::vector<std::string> api;
-  std::optional<std::uint64_t> cluster;  // its number; clusters have chosen their own since
   std::optional<std::uint64_t> keep_release;
   std::uint64_t keep_behaviour = 0;
   std::string log = "info";
@@ -75,9 +74,10 @@ void check_origin(std::string_view origin) {
   std::string_view host = scheme == origin.npos ? "" : origin.substr(scheme + 3);
   if (host.ends_with('/')) host.remove_suffix(1);
   if (host.empty() || host.find_first_of("/*?#@ ") != host.npos) {
-    throw FlagError("--api-origin", quote(origin) +
-                                        " is not of the form https://app.example or "
-                                        "http://localhost:5173, without a path or a wildcard");
+    throw FlagError(spelled("--api-origin"),
+                    quote(origin) +
+                        " is not of the form https://app.example or "
+                        "http://localhost:5173, without a path or a wildcard");
   }
 }
 
@@ -85,9 +85,9 @@ void check_origin(std::string_view origin) {
 raft::ServerSetup setup_of(const ServeFlags& flags) {
   raft::ServerSetup server = flags.server;
   server.members = members_with(server.id, flags.members);
-  read_port("--listen", flags.listen, 7101, server.listen, server.extra_listen);
-  read_port("--http", flags.http, 8080, server.http, server.extra_http);
-  read_port("--api", flags.api, 8080, server.api, server.extra_api);
+  read_port(spelled("--listen"), flags.listen, 7101, server.listen, server.extra_listen);
+  read_port(spelled("--http"), flags.http, 8080, server.http, server.extra_http);
+  read_port(spelled("--api"), flags.api, 8080, server.api, server.extra_api);
   for (const std::string& origin : server.api_origins) check_origin(origin);
   server.options = flags.timing.options();
   server.options.joins = flags.joins;
@@ -104,7 +104,7 @@ raft::ServerSetup setup_of(const ServeFlags& flags) {
   if (!flags.auto_join.empty())
     server.auto_join = flags.auto_join == "voter" ? raft::JoinAs::voter : raft::JoinAs::learner;
   if ((flags.joins || server.auto_join) && server.members.size() == 1) {
-    throw FlagError(flags.joins ? "--join" : "--auto-join",
+    throw FlagError(spelled(flags.joins ? "--join" : "--auto-join"),
                     "--members must also name servers of the cluster that " +
                         std::to_string(server.id) + " will be added to");
   }
@@ -159,56 +159,18 @@ Task<> despite_signals(std::vector<int> signals, Task<> serving) {
 }
 
 void warn_of_ignored_settings(const ServeFlags& flags) {
-  const auto warn = [](const std::string& text) {
+  for (const std::string& name : flags.unknown_variables) {
+    const std::string text = name + " is ignored, because `serve` has no such option";
     std::cerr << in_log_format("warning", "ignored_setting", program_name() + ": " + text);
-  };
-  if (flags.cluster) warn("--cluster is ignored, because a cluster now chooses its own id");
-  for (const std::string& name : flags.unknown_variables)
-    warn(name + " is ignored, because `serve` has no such option");
-}
-
-// These came after 0.3, so a service may have a flag of its own with the same name.
-void add_later_flags(Flags& command, ServeFlags& flags) {
-  const auto add = [&command](const std::string& name, auto& value, const std::string& help) {
-    if (!command.has(name)) command.add(name, value, help);
-  };
-  add("--api-origin", flags.server.api_origins,
-      "Origins whose web pages may use --api (CORS), for example https://app.example");
-  add("--keep-behaviour", flags.keep_behaviour,
-      "As --keep-release, for the version of the service, which `status` shows as behaviour. With "
-      "0, it is not pinned");
-  add("--command-wait-max", flags.command_wait_max,
-      "A command is refused if it would wait longer than this for earlier commands. With 0, none "
-      "is");
-  add("--memory-budget", flags.memory_budget,
-      "Memory for large messages of clients, at each port and for each of receiving, handling and "
-      "sending. Beyond it they wait; beyond eight times as much they are refused");
-  add("--idempotency-room", flags.idempotency_room,
-      "Memory for idempotency keys and their replies. Beyond it, the oldest replies are dropped");
-  if (!command.has("--auto-join")) {
-    command
-        .add(
-            "--auto-join", flags.auto_join,
-            "As --join, but the server itself asks to be added, with this role. If a silent member "
-            "has its id and its address, it replaces that member, and gets that member's role")
-        .one_of({"voter", "learner"});
   }
-  if (!command.has("--log-format")) {
-    command.add("--log-format", flags.log_format, "The format of log lines")
-        .one_of({"text", "json"});
-  }
-  flags_detail::Settings::add_to(
-      command, command.has("--config-file") ? "--coracle-config-file" : "--config-file",
-      "A file with options, as lines such as `data = /var/lib/data`. Each option also has a "
-      "variable, such as CORACLE_SETTING_DATA. Flags win over variables, and variables over the "
-      "file",
-      flags.unknown_variables);
 }
 
 }  // namespace
 
 void add_serve(Flags& program, const raft::Program& service) {
-  Flags command = program.add_command("serve", "Runs one server of a cluster, until Ctrl-C");
+  Flags own = program.add_command("serve", "Runs one server of a cluster, until Ctrl-C");
+  for (const auto& add : service.definition().add_flags) add(own);
+  Flags command = own.giving_way();
   const auto flags = std::make_shared<ServeFlags>();
   command.add("--id", flags->server.id, "This server's id in --members").required();
   command
@@ -234,9 +196,22 @@ void add_serve(Flags& program, const raft::Program& service) {
   command.add("--api-host", flags->server.api_hosts,
               "Names that a proxy on this machine sends to --api as Host. Without --tls or "
               "--insecure, other names than localhost are refused");
+  command.add("--api-origin", flags->server.api_origins,
+              "Origins whose web pages may use --api (CORS), for example https://app.example");
   command.add("--keep-idempotency-keys", flags->server.key_lifetime,
               "How long an Idempotency-Key is remembered, instead of " +
                   print_duration(service.definition().key_lifetime) + "; at least 1m");
+  command.add(
+      "--idempotency-room", flags->idempotency_room,
+      "Memory for idempotency keys and their replies. Beyond it, the oldest replies are dropped");
+  command.add(
+      "--command-wait-max", flags->command_wait_max,
+      "A command is refused if it would wait longer than this for earlier commands. With 0, none "
+      "is");
+  command.add(
+      "--memory-budget", flags->memory_budget,
+      "Memory for large messages of clients, at each port and for each of receiving, handling and "
+      "sending. Beyond it they wait; beyond eight times as much they are refused");
   command.add("--connections-max", flags->server.connections_max,
               "Connections that may be open at each port; each takes up to 500 KB. Further ones "
               "wait, also those of other servers. With 0, only descriptors limit them");
@@ -244,19 +219,27 @@ void add_serve(Flags& program, const raft::Program& service) {
       "--join", flags->joins,
       named("If the data directory is new, waits until `coracle add` or `coracle replace` makes "
             "this server a member of a running cluster. --members must name some of its servers"));
+  command
+      .add("--auto-join", flags->auto_join,
+           "As --join, but the server itself asks to be added, with this role. If a silent member "
+           "has its id and its address, it replaces that member, and gets that member's role")
+      .one_of({"voter", "learner"});
   command.add(
       "--breakable", flags->breakable,
       named("Lets whoever reaches this server cut and slow down its links to the others, "
             "stall its disk and its state machine, and see its latest commands and its state: for "
             "experiments, as in `coracle demo`"));
   command.add("--data", flags->server.data, "This server's data directory").required();
-  command.add("--cluster", flags->cluster, "Ignored: earlier releases needed it").hidden();
   command
       .add("--keep-release", flags->keep_release,
            "Pins the cluster version: a rolling upgrade is not finalized beyond it, so that all "
            "servers can still be downgraded (docs/operate/upgrade.md). One server with this "
            "option is enough")
       .between(1, raft::kNewestRelease);
+  command.add(
+      "--keep-behaviour", flags->keep_behaviour,
+      "As --keep-release, for the version of the service, which `status` shows as behaviour. With "
+      "0, it is not pinned");
   flags->tls.add_to(command);
   command
       .add("--insecure", flags->server.insecure,
@@ -277,8 +260,14 @@ void add_serve(Flags& program, const raft::Program& service) {
       .add("--log", flags->log,
            "What to log: every event, elections and connections, or only warnings and errors")
       .one_of({"debug", "info", "warn"});
-  for (const auto& add : service.definition().add_flags) add(command);
-  add_later_flags(command, *flags);
+  command.add("--log-format", flags->log_format, "The format of log lines")
+      .one_of({"text", "json"});
+  flags_detail::Settings::add_to(
+      command, "--config-file",
+      "A file with options, as lines such as `data = /var/lib/data`. Each option also has a "
+      "variable, such as CORACLE_SETTING_DATA. Flags win over variables, and variables over the "
+      "file",
+      flags->unknown_variables);
   command.explain(named(
       "A new cluster starts once all its members have connected. After that, --members does not\n"
       "change who belongs to it: `coracle add` and `coracle remove` do. Its addresses are tried\n"

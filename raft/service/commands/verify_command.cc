@@ -34,7 +34,6 @@ Task<int> verify_states(const MemberFlags& flags) {
 }  // namespace
 
 void add_verify(Flags& program) {
-  if (program.has("verify")) return;
   Flags command = program.add_command("verify", "Compares the whole state of all servers");
   const auto flags = std::make_shared<MemberFlags>();
   flags->timeout = kCatchUpTimeout;

@@ -4,6 +4,7 @@
 
 #include <coracle/net/rpc_client.h>
 #include <coracle/net/tcp.h>
+#include <coracle/raft/service/program_name.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/random.h>
@@ -58,16 +59,16 @@ DemoCluster::DemoCluster(const std::string& program, const Members& members,
 }
 
 void DemoCluster::make_server(std::uint64_t id, const std::vector<std::string>& more) {
-  std::vector<std::string> arguments{"serve",
-                                     "--id",
+  std::vector<std::string> arguments{spelled("serve"),
+                                     spelled("--id"),
                                      std::to_string(id),
-                                     "--members",
+                                     spelled("--members"),
                                      print_members(members_),
-                                     "--data",
+                                     spelled("--data"),
                                      directory_ + "/node-" + std::to_string(id),
-                                     "--log",
+                                     spelled("--log"),
                                      "debug",
-                                     "--breakable"};
+                                     spelled("--breakable")};
   arguments.insert(arguments.end(), more.begin(), more.end());
   if (flags_of_) std::ranges::copy(flags_of_(id), std::back_inserter(arguments));
   servers_.push_back(std::make_unique<DemoServer>(id, members_.at(id), program_,
@@ -99,7 +100,7 @@ DemoServer& DemoCluster::prepare_server() {
     address = free_members(1).at(1);  // that of a server that is down
   }
   members_.emplace(id, address);
-  make_server(id, {"--join"});
+  make_server(id, {spelled("--join")});
   return *servers_.back();
 }
 

@@ -42,7 +42,8 @@ net::Address nth_address(std::uint64_t first_port, std::uint64_t id) {
 
 std::vector<std::string> server_flags(const DemoFlags& flags, std::uint64_t id) {
   std::vector<std::string> all = flags.for_servers;
-  if (flags.api_port) all.push_back("--api=" + nth_address(*flags.api_port, id).to_string());
+  if (flags.api_port)
+    all.push_back(spelled("--api") + "=" + nth_address(*flags.api_port, id).to_string());
   return all;
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <coracle/raft/service/demo/pipe_lines.h>
+#include <coracle/raft/service/program_name.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/flags/settings.h>
 
@@ -33,7 +34,7 @@ std::string how_it_ended(const ExitStatus& status) {
 
 void DemoServer::start(TaskGroup& group) {
   std::vector<std::string> arguments = arguments_;
-  arguments.insert(arguments.end(), timing_.begin(), timing_.end());
+  for (const std::string& word : timing_) arguments.push_back(spelled(word));
   ProcessOptions options(program_, arguments);
   options.input = ChildStream::null;
   options.error = ChildStream::pipe;

@@ -90,7 +90,7 @@ std::string_view host_of(std::string_view failure) {
 
 Task<PlayedScript> play_script(std::string script, std::vector<std::string> arguments,
                                Recording* recording) {
-  arguments.insert(arguments.begin(), {"scenario", "-"});
+  arguments.insert(arguments.begin(), {spelled("scenario"), "-"});
   if (recording != nullptr) arguments.emplace_back("--records");
   ProcessOptions options(this_program(), arguments);
   options.input = options.output = options.error = ChildStream::pipe;

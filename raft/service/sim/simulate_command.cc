@@ -126,7 +126,8 @@ struct SimulateFlags {
 
   // Returns    the command that runs one seed again.
   [[nodiscard]] std::string command_for(std::uint64_t one_seed) const {
-    std::string text = fmt::format("{} simulate --seed {}", program_name(), one_seed);
+    std::string text =
+        fmt::format("{} {} --seed {}", program_name(), spelled("simulate"), one_seed);
     if (nodes) text += fmt::format(" --nodes {}", *nodes);
     text += fmt::format(" --time {} --faults {}", print_duration(time),
                         faults.empty() ? "none" : faults);
@@ -290,7 +291,8 @@ class Tally {
       fmt::print("{}   # {}\n", flags_.command_for(seed), outcome.failure);
       if (!outcome.page.empty()) fmt::print("  replay it: {}\n", outcome.page);
       if (!outcome.script.empty())
-        fmt::print("  with fewer faults: {} scenario {}\n", program_name(), outcome.script);
+        fmt::print("  with fewer faults: {} {} {}\n", program_name(), spelled("scenario"),
+                   outcome.script);
       if (flags_.seeds == 1 || (outcome.is_mistake && failed_ == 1))
         fmt::print("{}", outcome.details);
       std::fflush(stdout);
