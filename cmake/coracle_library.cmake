@@ -3,8 +3,6 @@
 include(coracle_headers)
 set(coracle_include ${PROJECT_BINARY_DIR}/include)
 coracle_link_headers(${PROJECT_SOURCE_DIR} ${coracle_include})
-set(coracle_earlier_include ${PROJECT_BINARY_DIR}/earlier_include)
-coracle_forward_headers(${PROJECT_SOURCE_DIR} ${coracle_earlier_include})
 
 # Definitions and link options that are also needed by code that uses our headers or libraries.
 set(coracle_public_definitions "")
@@ -91,8 +89,8 @@ function(coracle_use target)
   endforeach()
 endfunction()
 
-# In the first release, these libraries included their simulators. So linking one of them still links
-# its simulator, too: an archive that a program does not use adds nothing to it.
+# Linking one of these libraries links its simulator, too (docs/guide/install.md): an archive that a
+# program does not use adds nothing to it.
 set(coracle_with_simulator runtime net raft)
 
 # A user's project compiles this target only if it links it, or installs Coracle.
@@ -127,8 +125,7 @@ function(coracle_library_code target)
   coracle_compile_options(${target})
   coracle_use(${target} ${ARGN})
   target_include_directories(${target} PUBLIC
-    $<BUILD_INTERFACE:${coracle_include}> $<BUILD_INTERFACE:${coracle_earlier_include}>
-    $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
+    $<BUILD_INTERFACE:${coracle_include}> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
 endfunction()
 
 # coracle_library(net SOURCES tcp.cc ... HEADERS tcp.h ... USES runtime msgpack)

@@ -47,14 +47,13 @@ endfunction()
 # Installs what all libraries share. Called after all of them are defined.
 function(coracle_package)
   set(folder ${CMAKE_INSTALL_LIBDIR}/cmake/Coracle)
-  # What was written for a release works with every later one.
+  # A project names the oldest version that it needs (docs/guide/install.md).
   write_basic_package_version_file(${PROJECT_BINARY_DIR}/CoracleConfigVersion.cmake
     COMPATIBILITY AnyNewerVersion)
   install(FILES ${PROJECT_BINARY_DIR}/CoracleConfigVersion.cmake
     ${PROJECT_SOURCE_DIR}/cmake/CoracleConfig.cmake ${PROJECT_SOURCE_DIR}/cmake/CoracleGrpc.cmake
     DESTINATION ${folder})
   install(EXPORT CoracleTargets NAMESPACE Coracle:: DESTINATION ${folder})
-  install(DIRECTORY ${coracle_earlier_include}/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
   install(FILES ${PROJECT_SOURCE_DIR}/LICENSE
     DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/libcoracle-dev RENAME copyright)
   coracle_package_deployment(${folder})

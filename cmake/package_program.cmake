@@ -1,8 +1,7 @@
 # CPack reads this when it runs. The program gets a package only if it has been built, which then
-# depends on the packages of its libraries. The link that apps/demo of 0.3 has left there is not the
-# whole program.
+# depends on the packages of its libraries.
 set(CPACK_COMPONENTS_ALL Unspecified)
-if(EXISTS ${CPACK_CORACLE_PROGRAM} AND NOT IS_SYMLINK ${CPACK_CORACLE_PROGRAM})
+if(EXISTS ${CPACK_CORACLE_PROGRAM})
   list(APPEND CPACK_COMPONENTS_ALL program)
   execute_process(COMMAND ${CPACK_CORACLE_LIST_LIBRARIES} ${CPACK_CORACLE_PROGRAM}
     OUTPUT_VARIABLE packages COMMAND_ERROR_IS_FATAL ANY)

@@ -583,14 +583,4 @@ struct Codec<T> {
   }
 };
 
-// For the codecs of earlier releases: reads the first `present` fields, like unpack_fields().
-// `place(number)` names a field in an error ("field 2").
-template <typename Place, typename... Field>
-bool unpack_each(Unpacker& in, std::uint32_t present, Place place,
-                 const std::tuple<Field&...>& fields) {
-  const std::size_t failed =
-      codec_detail::unpack_all(in, present, fields, std::index_sequence_for<Field...>());
-  return failed == 0 || in.fail_in(place(failed));
-}
-
 }  // namespace coracle::net

@@ -54,15 +54,6 @@ class Listener {
     return core().accept_queued(attempt) ? attempt.take() : Stream();
   }
 
-  // Earlier names. No kind of socket holds clients back, so hold_back() only returns false.
-  // leave_shared_port() is stop_listening() for a listener with `reuse_port`, and returns false for
-  // others.
-  [[nodiscard]] bool hold_back() { return static_cast<void>(core()), false; }
-  [[nodiscard]] bool leave_shared_port() {
-    if (core().shares_port()) stop_listening();
-    return core().shares_port();
-  }
-
   // Mechanism: how many calls of serve() take connections from it.
   [[nodiscard]] int& servers() { return core().servers(); }
 

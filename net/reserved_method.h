@@ -3,9 +3,6 @@
 // application may use every other name, whatever methods later releases add.
 #pragma once
 
-#include <cstddef>
-#include <functional>
-#include <span>
 #include <string>
 #include <string_view>
 
@@ -21,12 +18,9 @@ inline constexpr std::string_view kReservedPrefix = "coracle.";
 // How to register a reserved method: see RpcServer::handle_reserved().
 struct ReservedMethod {
   std::string_view name;  // without the prefix
-  // Whether callers may leave out the prefix. Only for methods of release 0.1, which had none: a
-  // new method must not answer to a name that an application could use.
-  bool has_bare_name = false;
-  // If the application has a method with the bare name, too: returns whether a call with these
-  // parameters is for the reserved one. Empty: no call is.
-  std::function<bool(std::span<const std::byte> params)> claims{};
+  // Whether statistics and metrics name it without the prefix, unless the application has a method
+  // with that name.
+  bool has_short_label = false;
 };
 
 }  // namespace coracle::net

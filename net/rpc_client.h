@@ -110,14 +110,12 @@ class RpcClient {
   }
 
   // Calls a method that a library has added to the server (RpcServer::handle_reserved()), by the
-  // name `coracle.METHOD`. Servers of release 0.1 know such methods by their bare names: if the
-  // server does not know the first name, it is called again by the second.
-  //   Returns, Throws, Canceled, Borrows, Requires   as call(), with `call_timeout` for each.
+  // name `coracle.METHOD`.
+  //   Returns, Throws, Canceled, Borrows, Requires   as call().
   template <class Result = void, class... Args>
   [[nodiscard]] Task<Result> call_reserved(std::string_view method, Args&&... args) {
     check_arguments<Args...>();
-    return call_by_both_names<Result, std::decay_t<Args>...>(*core_, std::string(method),
-                                                             std::forward<Args>(args)...);
+    return begin_and_run<Result>(*core_, false, reserved_name(method), args...);
   }
 
   // Sends a notification: a call without a reply. There is no way to know whether it arrived.
@@ -161,17 +159,6 @@ class RpcClient {
     Packer out(request.bytes());
     (pack_value(out, args), ...);
     return RpcCallFor<Result>::run(core, std::move(request), idempotent);
-  }
-
-  template <class Result, class... Args>
-  static Task<Result> call_by_both_names(RpcClientCore& core, std::string method, Args... args) {
-    const std::string reserved = reserved_name(method);
-    try {
-      co_return co_await begin_and_run<Result>(core, false, reserved, args...);
-    } catch (const RpcError& refusal) {
-      if (refusal.fault().code != kUnknownMethod) throw;
-    }
-    co_return co_await begin_and_run<Result>(core, false, method, args...);
   }
 
   template <class... Args>

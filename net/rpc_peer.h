@@ -90,14 +90,6 @@ class RpcPeer {
   [[nodiscard]] PooledBuffer take_buffer() { return buffers_.take(); }
   [[nodiscard]] std::size_t message_bytes_max() const { return message_bytes_max_; }
 
-  // Earlier names, without effect.
-  [[nodiscard]] virtual bool try_reserve(std::size_t /*bytes*/) { return true; }
-  [[nodiscard]] virtual Task<std::size_t> reserve(const HeldBytes::Estimate& /*size*/) {
-    co_return 0;
-  }
-  virtual void end_reservation(std::size_t /*bytes*/) {}
-  virtual void remove_decoded(std::size_t /*bytes*/) {}
-
  protected:
   explicit RpcPeer(std::size_t message_bytes_max) : message_bytes_max_(message_bytes_max) {}
   virtual ~RpcPeer() = default;

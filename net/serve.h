@@ -33,8 +33,6 @@ struct ServeOptions {
   // false: its connection ends. true: serve() cancels all connections and throws the exception. For
   // programs that would rather restart than continue after a bug.
   bool stop_on_bugs = false;
-  // Has no effect: `drain` always includes the clients in the kernel's queue.
-  bool drains_queue = false;
   // How many connections may be open at a time. Further clients wait in the kernel's queue, as they
   // do when descriptors have run out. Each may take about 500 KB for its buffers.
   std::size_t connections_max = std::numeric_limits<std::size_t>::max();

@@ -131,7 +131,6 @@ coracle_library(raft
     node/state_digests.cc
     node/transfer.cc
     state/options.cc
-    state/state_earlier_names.cc
   HEADERS
     auto_join.h
     client.h
@@ -195,7 +194,6 @@ coracle_library(raft
     node/leader_tasks.h
     node/members.h
     node/progress_journal.h
-    node/server.h
     node/snapshot_sender.h
     node/snapshots.h
     node/transfer.h
@@ -220,7 +218,6 @@ coracle_library(raft
     shared_bytes.h
     snapshot.h
     snapshot_info.h
-    state/founding.h
     state/proposals.h
     state/state.h
     state_machine.h

@@ -64,9 +64,7 @@ class ClientService {
   // number, and `coracle.close_session(session)`; `coracle.read_barrier`, for health checks;
   // `coracle.take_backup` and `coracle.read_backup(id, offset)` (client_backup.h); and
   // `coracle.transfer_leadership(id)`, `coracle.add_server(id, address)`,
-  // `coracle.remove_server(id)` and `coracle.members`, for operators. Clients may leave out
-  // `coracle.`, as those of release 0.1 do, unless the service has a method of its own with that
-  // name.
+  // `coracle.remove_server(id)` and `coracle.members`, for operators.
   //
   // Also registers `coracle.status` (server_status.h); `coracle.cluster([reports_progress])`, which
   // returns ClusterInfo, and with `true` calls RpcPeer::report_progress(); and

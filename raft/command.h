@@ -66,8 +66,7 @@ struct Command {
 
   // Sets a timer, which replaces any timer with this key. Once `steady_time` has advanced by
   // `after`, the timer fires: `command` is applied exactly once, at an index of its own. Timers
-  // fire in the order of their deadlines, and then of their keys. Servers of 0.2 cannot read a log
-  // with timers, so a service that had none must set them only from its next `behaviour` on.
+  // fire in the order of their deadlines, and then of their keys.
   void set_timer(std::string_view key, TimeSpan after, SharedBytes command = {}) const;
   // Cancels the timer with this key, if there is one: it never fires, even if it is overdue.
   void cancel_timer(std::string_view key) const;

@@ -23,7 +23,6 @@ class CopyOnWriteMap {
     std::string key;
     std::shared_ptr<std::string> value;  // never null
   };
-  using Group = std::vector<Pair>;  // sorted by key, and never empty
 
   [[nodiscard]] std::size_t size() const { return pairs_.size(); }
   [[nodiscard]] bool empty() const { return pairs_.empty(); }
@@ -48,9 +47,6 @@ class CopyOnWriteMap {
   // Adds to the end of the value, which is empty if there is no such key.
   void append(std::string_view key, std::string_view value);
   void erase(std::string_view key);
-
-  // Mechanism: moves the pairs out, in order. Kept for programs of earlier releases.
-  [[nodiscard]] std::vector<std::shared_ptr<const Group>> take_groups() &&;
 
  private:
   // A Pair is handed out as a whole, so all of it is the table's key.

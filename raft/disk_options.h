@@ -2,9 +2,6 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
-
-#include <coracle/raft/release.h>
 
 namespace coracle::raft {
 
@@ -12,8 +9,6 @@ struct DiskLogOptions {
   // The disk space that is reserved for each segment of the log before it is used. A larger batch
   // gets a segment of its own size.
   std::size_t segment_bytes = std::size_t{16} << 20;
-  // Has no effect: the log has the format of its cluster version. See Options::keep_release.
-  std::uint64_t release = kNewestRelease;
   // A start reads only the last segments of the log, and the snapshot only if it is restored: for a
   // DurableStateMachine with much data. Damage elsewhere is then found when that data is needed.
   bool quick_start = false;

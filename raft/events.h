@@ -65,11 +65,6 @@ enum class EventKind : std::uint8_t {
   results_differ,  // from a peer's -> peer; position: of the first entry that may; count: how many
                    // may (R16)
   states_differ,   // -> peer; position: of the entry `verify`
-
-  // Earlier names.
-  missed_pre_vote = pre_vote_denied,
-  missed_vote = vote_denied,
-  missed_append = append_rejected,
 };
 inline constexpr std::size_t kEventKinds = static_cast<std::size_t>(EventKind::states_differ) + 1;
 
@@ -104,9 +99,9 @@ enum class MessageFault : std::uint8_t {
   deletes_committed,    // AppendEntries that would replace committed entries (A2)
   outdated,             // the sender's binary does not know the cluster version (U3)
   other_state_machine,  // the server has another state machine than its cluster (U6)
+  too_old,              // no rolling upgrade starts from the sender's binary (U7)
 };
-inline constexpr std::size_t kMessageFaults =
-    static_cast<std::size_t>(MessageFault::other_state_machine) + 1;
+inline constexpr std::size_t kMessageFaults = static_cast<std::size_t>(MessageFault::too_old) + 1;
 
 // Why a server cannot bootstrap a cluster together with another one. (M9, M13)
 enum class Obstacle : std::uint8_t {
@@ -115,7 +110,7 @@ enum class Obstacle : std::uint8_t {
   other_members,        // it was started with other members
   other_data,           // both were restored, but from different sources
   other_cluster,        // this one was restored, and it still belongs to another cluster
-  is_too_old,           // this one was restored, and its binary could not read the data
+  is_too_old,           // its binary is too old for this server's binary (U7), or its restored data
   other_state_machine,  // its state machine has another name or kind (U6)
 };
 
@@ -135,7 +130,7 @@ struct Event {
   Release release{};
   std::string advice{};
   TransferCause cause = TransferCause::requested;
-  std::optional<TransferCause> told_cause{};  // a leader before 0.5 names only `requested`
+  std::optional<TransferCause> told_cause{};  // the cause that the leader has named, if any
   std::vector<ServerId> learners{};
 };
 
@@ -152,7 +147,7 @@ using EventSink = std::function<void(const Event&)>;
 // is only missing.
 [[nodiscard]] std::string_view advice_for(Obstacle obstacle);
 
-// Returns the kind of event with this name, which may be an earlier one; nothing if there is none.
+// Returns the kind of event with this name; nothing if there is none.
 [[nodiscard]] std::optional<EventKind> event_named(std::string_view name);
 
 // Formats an event without the fields that the node's logger adds (node, role and term), such as

@@ -92,14 +92,6 @@ struct Membership {
 // Returns    "1,2,3".
 [[nodiscard]] std::string print_ids(const std::vector<ServerId>& servers);
 
-// ---- Mechanism: for directories of 0.0 (disk/release_0_0.cc) ----
-
-// Returns    the number of a data directory that no server has drawn: all servers of a cluster
-//            compute the same ones, from a number that they have in common.
-[[nodiscard]] std::uint64_t derived_directory(std::uint64_t common, ServerId server);
-// Returns    the first configuration of a cluster, from the cluster id that its operator chose.
-[[nodiscard]] Membership members_of_first_release(ClusterId cluster, const Addresses& members);
-
 // ---- Mechanism: starts ----
 
 // Each start of a server draws a random number, and its directory keeps this many of them.

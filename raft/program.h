@@ -174,7 +174,8 @@ class Program {
   void describe(std::string_view text);
   void describe_version(std::string_view line);
 
-  // Let `add` add flags to `serve`, and commands to the program.
+  // Let `add` add flags to `serve`, and commands to the program. They keep their names: a flag of
+  // Coracle with the same name is then `--coracle-NAME`, and such a command `coracle-NAME`.
   void add_flags(std::function<void(Flags& serve)> add);
   void add_commands(std::function<void(Flags& program)> add);
 
@@ -215,9 +216,6 @@ class Program {
   void set_records_callers();
   void set_state_text(std::function<std::string(const StateMachine&)> describe);
   void set_draw(std::function<ServiceRequest(const StateMachine&, Random&)> draw);
-  void add_invariant(
-      std::string_view rule,
-      std::function<bool(const StateMachine& before, const StateMachine& after)> holds);
   void add_rule(std::string_view rule,
                 std::function<bool(const StateMachine& before, const StateMachine& after,
                                    const TimersAndEvents& effects)>

@@ -15,8 +15,8 @@
 namespace coracle::raft {
 
 // Counts the releases of Coracle that changed what is stored, sent or decided together; the table
-// in docs/operate/upgrade.md has their versions. The same binary supports each cluster version, as
-// old logs must open: `if (release.number >= 1)`.
+// in docs/operate/upgrade.md has their versions. The same binary supports each cluster version,
+// because old data must open.
 inline constexpr std::uint64_t kNewestRelease = 4;
 
 // The cluster version (`number`), and the state machine version of the service (`behaviour`).
@@ -33,35 +33,8 @@ struct Release {
   friend bool operator==(const Release&, const Release&) = default;
 };
 
-// The version that is assumed for a peer that reports none (0.1). Its logs and messages do not name
-// a version either.
+// The version of data that names none, as 0.1 has written it.
 inline constexpr Release kUnnamedRelease{.number = 1, .behaviour = 1};
-
-// Returns    whether configurations of this cluster version name the state machine. (U6)
-[[nodiscard]] constexpr bool names_state_machine(const Release& release) {
-  return release.number >= 3;
-}
-
-// Returns    whether all members of this cluster version know the entries for the steady clock,
-//            timers and fencing tokens. (R7, R9, R11)
-[[nodiscard]] constexpr bool has_steady_clock(const Release& release) {
-  return release.number >= 3;
-}
-
-// Returns    whether all members of this cluster version know keyed commands that say since when
-//            they are proposed, or that drop stored results. (R13)
-[[nodiscard]] constexpr bool dates_keyed_commands(const Release& release) {
-  return release.number >= 4;
-}
-
-// Returns    whether servers of this version compare their replicas, and know the entries of
-//            `verify` and of a restore that skips commands. (R16, R17)
-[[nodiscard]] constexpr bool compares_replicas(const Release& release) {
-  return release.number >= 4;
-}
-
-// Returns    whether all members of this cluster version read the caller in a typed command.
-[[nodiscard]] constexpr bool knows_callers(const Release& release) { return release.number >= 4; }
 
 // The two kinds have different commands and snapshots. The numbers are stored and sent.
 enum class StateMachineKind : std::uint8_t {
@@ -69,9 +42,6 @@ enum class StateMachineKind : std::uint8_t {
   typed = 1,   // the struct of a Service, also one in a database (service.h)
   custom = 2,  // any other StateMachine
 };
-
-// Returns    whether configurations of this cluster version record that kind. (U6)
-[[nodiscard]] constexpr bool records_kind(const Release& release) { return release.number >= 4; }
 
 // Returns    whether both are known, and differ.
 [[nodiscard]] constexpr bool kinds_differ(StateMachineKind one, StateMachineKind other) {

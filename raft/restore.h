@@ -39,10 +39,6 @@ class NewServer {
       : directory_(directory.substr(0, directory.find_last_not_of('/') + 1)),
         self_(self),
         members_(std::move(members)) {}
-  // The form of earlier releases, whose servers did not choose the cluster id
-  // themselves. It is no longer used.
-  NewServer(const std::string& directory, ServerId self, ClusterId /*cluster*/, Addresses members)
-      : NewServer(directory, self, std::move(members)) {}
 
   // The margin must exceed what the tokens have risen since the data was copied: by one for each
   // log entry, and by the margin of any other restore. All restored servers need the same margin.

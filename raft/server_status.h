@@ -22,8 +22,8 @@ struct ServerStatus {
   std::uint64_t commit_index = 0;
   std::uint64_t last_index = 0;
   std::uint64_t applied_index = 0;
-  // Servers of earlier releases do not report these: each must have a default that is true then.
-  // New fields go last.
+  // Even the status of a server that is too old can be read, to show that: so each of these has a
+  // default that is true if it is missing. New fields go last.
   std::uint64_t first_index = 1;
   std::uint64_t snapshot_index = 0;
   std::uint64_t snapshot_bytes = 0;

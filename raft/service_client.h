@@ -81,7 +81,7 @@ class ServiceClient : public Client {
 
   // Calls a command or query. If the state is a StateMachine, name the type of the reply. A query
   // can also set `position`, to watch from the state that it has read. For a command, `position`
-  // includes the command, for a later call_local(); a server before 0.5 refuses such a call.
+  // includes the command, for a later call_local().
   // An older server accepts a request whose newer fields have their defaults.
   //   Returns    a Task of the reply.
   //   Throws     Refused, without its HTTP status; what Client::write() throws. std::logic_error

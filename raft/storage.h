@@ -96,8 +96,6 @@ class Storage {
   [[nodiscard]] virtual const Recovered& recovered() const = 0;
   // Returns    the damage that was found and repaired, one sentence each.
   [[nodiscard]] virtual const std::vector<std::string>& repairs() const = 0;
-  // The first release's name of repairs().
-  [[nodiscard]] const std::vector<std::string>& damages() const { return repairs(); }
 
   // Stores changes, in order.
   //   Returns    when all of them would survive any crash.

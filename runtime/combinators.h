@@ -75,17 +75,4 @@ template <Awaitable A>
   return combinator_detail::Many<A>::race(std::move(awaitables));
 }
 
-// ---- Earlier names ----
-
-// Use WhenAnyResult.
-template <class... T>
-using RaceResult = WhenAnyResult<T...>;
-
-// Use when_any().
-template <Awaitable... A>
-  requires(sizeof...(A) > 0)
-[[nodiscard]] Task<RaceResult<AwaitedValue<A>...>> race(A... awaitables) {
-  return when_any(std::move(awaitables)...);
-}
-
 }  // namespace coracle

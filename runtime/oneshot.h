@@ -188,14 +188,4 @@ class [[nodiscard]] Oneshot<T>::Receive final : public Waiter {
   Oneshot* remote_;
 };
 
-// ---- Earlier names ----
-
-// Use Oneshot.
-template <class T = void>
-using Remote = Oneshot<T>;
-
-// Use OneshotSender.
-template <class T = void>
-using RemoteSender = OneshotSender<T>;
-
 }  // namespace coracle

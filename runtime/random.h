@@ -40,11 +40,4 @@ class Random {
 //   Requires   a current loop.
 [[nodiscard]] Random& rng();
 
-// The first release's name of rng(). A template, so that `random()` still means that of <cstdlib>
-// after `using namespace coracle`.
-template <class /*Unused*/ = void>
-[[nodiscard]] Random& random() {
-  return rng();
-}
-
 }  // namespace coracle

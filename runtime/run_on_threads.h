@@ -47,10 +47,4 @@ using CoreMain = std::function<Task<>(std::size_t core)>;
 // daemon() before run_on_threads().
 void run_on_threads(std::size_t cores, const CoreMain& make_main, const RunOptions& options = {});
 
-// Earlier name: use run_on_threads().
-inline void run_on_cores(std::size_t cores, const CoreMain& make_main,
-                         const RunOptions& options = {}) {
-  run_on_threads(cores, make_main, options);
-}
-
 }  // namespace coracle

@@ -44,11 +44,4 @@ template <Work W>
 // is none. For telling another service how long it has.
 [[nodiscard]] inline TimePoint current_deadline() { return DeadlineScope::earliest(); }
 
-// Earlier name: use try_for().
-template <Work W>
-[[nodiscard]] Task<typename timeout_detail::TryFor<Awaited<W>>::type> within(TimeSpan span,
-                                                                             W work) {
-  return try_for(span, std::move(work));
-}
-
 }  // namespace coracle

@@ -24,6 +24,7 @@ add_subdirectory(net)
 add_subdirectory(raft)
 add_subdirectory(conformance)
 
+set(coracle_options_for_gdb -g2 $<$<CXX_COMPILER_ID:Clang>:-fstandalone-debug>)
 set(coracle_part apps)
 add_subdirectory(apps)
 add_subdirectory(libraries)

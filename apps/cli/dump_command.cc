@@ -35,7 +35,6 @@ void add_dump(Flags& program) {
   const auto flags = std::make_shared<DumpFlags>();
   command.add("--local", flags->local,
               "Prints the first server's own copy, which may be out of date");
-  command.add("--held", flags->local, "The earlier name of --local").hidden();
   flags->add_to(command);
   run_when_chosen(command, flags, dump);
   command.explain(

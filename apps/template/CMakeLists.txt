@@ -13,7 +13,7 @@ if(CORACLE_GIT_URL)
   FetchContent_Declare(Coracle GIT_REPOSITORY ${CORACLE_GIT_URL} GIT_TAG ${CORACLE_GIT_TAG})
   FetchContent_MakeAvailable(Coracle)
 else()
-  find_package(Coracle 0.4 REQUIRED COMPONENTS service)
+  find_package(Coracle 0.5 REQUIRED COMPONENTS service)
 endif()
 
 add_executable(counter counter.cc)

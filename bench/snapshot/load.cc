@@ -124,7 +124,7 @@ Task<> take_snapshot(const Settings& settings) {
   patient.call_timeout = std::chrono::minutes(30);
   net::RpcClient client = co_await net::RpcClient::connect(settings.address, patient);
   const TimePoint begin = now();
-  const auto taken = co_await client.call<raft::BackupInfo>("take_backup");
+  const auto taken = co_await client.call_reserved<raft::BackupInfo>("take_backup");
   std::printf("{\"seconds\": %.3f, \"bytes\": %llu}\n",
               std::chrono::duration<double>(now() - begin).count(),
               static_cast<unsigned long long>(taken.bytes));

@@ -10,10 +10,7 @@ OPTIONS = re.compile(r".*(Options|Limits|Lifetime)|raft::(Timing|Replication)|ne
                      r"|Backoff|net::sim::Link|sim::DiskDelays")
 FIRST = ["raft::Options", "raft::Replication", "raft::Timing"]  # in their layer
 # The fields that applications need not set, which are listed at the end.
-APART = {"net::ServeOptions::drains_queue": "obsolete",
-         "raft::DiskLogOptions::release": "obsolete",
-         "raft::RpcTransportOptions::sizes": "obsolete",
-         "raft::Options::newest_release": "for tests"}
+APART = ["raft::Options::newest_release"]
 LAYERS = ["runtime", "net", "raft"]
 UNITS = {"microseconds": "µs", "milliseconds": "ms", "seconds": "s", "minutes": "min", "hours": "h",
          "10": "KiB", "20": "MiB", "30": "GiB"}
@@ -78,14 +75,11 @@ def table(name: str, struct: ElementTree.Element, names: dict[str, str]) -> list
 
 
 def table_apart(structs: dict[str, ElementTree.Element], names: dict[str, str]) -> list[str]:
-    out = ["## Obsolete fields and fields for tests", "",
-           "Applications need not set these fields. Obsolete fields remain so that existing code "
-           "compiles.", "",
-           "| field | status | type | default | meaning |", "| --- | --- | --- | --- | --- |"]
-    for full_name, status in APART.items():
+    out = ["## Fields for tests", "", "Applications need not set these fields.", "",
+           "| field | type | default | meaning |", "| --- | --- | --- | --- |"]
+    for full_name in APART:
         name, _, field = full_name.rpartition("::")
-        out.append(f"| [`{full_name}`](#{anchor(name)}) | {status} | "
-                   f"{fields(structs[name], names)[field]} |")
+        out.append(f"| [`{full_name}`](#{anchor(name)}) | {fields(structs[name], names)[field]} |")
     return out + [""]
 
 

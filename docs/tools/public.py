@@ -43,8 +43,7 @@ def headers() -> list[str]:
     """Returns the public headers, as in `net/tcp.h`."""
     installed = subprocess.run([ROOT / "tests/consumer/public_headers", ROOT], check=True,
                                stdout=subprocess.PIPE, text=True).stdout.split()
-    present = [header for header in installed if (ROOT / header).exists()]  # not the earlier places
-    if gone := sorted(set(FROM_SUBFOLDERS) - set(present)):
+    if gone := sorted(set(FROM_SUBFOLDERS) - set(installed)):
         raise SystemExit(f"docs/tools/public.py names headers that are not installed: {gone}")
-    return sorted(header for header in present if header in FROM_SUBFOLDERS or (
+    return sorted(header for header in installed if header in FROM_SUBFOLDERS or (
         re.fullmatch(r"\w+/(sim/)?\w+\.h", header) and not MARK.search(opening_paragraph(header))))

@@ -66,12 +66,6 @@ Task<HeldBytes::Part> HeldBytes::Share::reserve(std::size_t bytes) {
   co_return part;
 }
 
-Task<std::size_t> HeldBytes::Share::take_guess(const Estimate& estimate) {
-  const std::size_t bytes = estimate.bytes();
-  co_await take(bytes, Use::response);
-  co_return bytes;
-}
-
 bool HeldBytes::Share::refuses_large(std::size_t bytes, const void* common) const {
   if (is_exempt_ || all_.common_.contains(common) || !all_.is_beyond(kBudgetsBeforeRefusal) ||
       all_.fits_among_equals(*this, bytes_ + common_ + bytes))

@@ -54,7 +54,6 @@ class HeldBytes final : private TimerNode {
  public:
   class Part;
   class Share;
-  class Estimate;
 
   // A connection may always hold so much.
   static constexpr std::size_t kFreeBytes = std::size_t{64} << 10;
@@ -69,9 +68,8 @@ class HeldBytes final : private TimerNode {
   void raise_limit(std::size_t bytes) { bytes_max_ = std::max(bytes, bytes_max_); }
 
   enum class Use : std::uint8_t {
-    request,           // more of the request that is being read
-    response,          // a whole response, which is made next
-    guess = response,  // its earlier name
+    request,   // more of the request that is being read
+    response,  // a whole response, which is made next
   };
 
  private:
@@ -170,10 +168,6 @@ class HeldBytes::Share {
     return !all_.wishes_.empty() || all_.bytes_beside(*this) > all_.bytes_max_ / 2;
   }
 
-  // ---- Earlier names ----
-  [[nodiscard]] Task<std::size_t> take_guess(const Estimate& estimate);
-  void end_guess(std::size_t bytes) { remove(bytes); }
-
  private:
   friend class HeldBytes;
 
@@ -258,16 +252,6 @@ struct HeldShares {
   HeldBytes::Share receiving;
   HeldBytes::Share sending;
   HeldBytes::Share handling;
-};
-
-// An earlier name. No server guesses the size of a response.
-class HeldBytes::Estimate {
- public:
-  [[nodiscard]] std::size_t bytes() const { return bytes_; }
-  void learn(std::size_t bytes) { bytes_ = std::max(bytes, bytes_ / 4); }
-
- private:
-  std::size_t bytes_ = 0;
 };
 
 }  // namespace coracle::net

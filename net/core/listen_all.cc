@@ -28,7 +28,6 @@ class listener_detail::Combined final : public ListenerCore {
     for (const auto& socket : sockets_) all.push_back(socket->descriptor());
     return all;
   }
-  [[nodiscard]] bool shares_port() const override { return sockets_.front()->shares_port(); }
 
   // In turn, so that a busy address does not starve the others.
   StreamCore* try_accept(int& error) override {

@@ -71,7 +71,6 @@ class ListenerCore {
     return is_listening_ && accept_into(waiter) && waiter.core_ != nullptr;
   }
   [[nodiscard]] virtual int descriptor() const { return -1; }
-  [[nodiscard]] virtual bool shares_port() const { return false; }
   [[nodiscard]] int& servers() { return servers_; }
 
  protected:

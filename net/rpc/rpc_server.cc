@@ -15,31 +15,22 @@ namespace coracle::net {
 void RpcServer::add(std::string name, std::unique_ptr<RpcMethod> method, RpcGuard guard) {
   CORACLE_CHECK(!name.starts_with(kReservedPrefix),
                 "the name of an application's method must not begin with `coracle.`");
-  const auto place = methods_.try_emplace(std::move(name)).first;
-  Named& named = place->second;
-  CORACLE_CHECK(!named.own, "the name of a method must not be registered already");
-  named.own.emplace(
-      Method{.name = place->first, .method = std::move(method), .guard = std::move(guard)});
-  named.own->count_as(place->first);
-  if (named.reserved != nullptr) named.reserved->count_as(named.reserved->name);
+  const auto [place, added] = methods_.try_emplace(
+      std::move(name), Method{.method = std::move(method), .guard = std::move(guard)});
+  CORACLE_CHECK(added, "the name of a method must not be registered already");
+  place->second.count_as(place->first);
+  const auto reserved = methods_.find(reserved_name(place->first));
+  if (reserved != methods_.end()) reserved->second.count_as(reserved->first);
 }
 
 void RpcServer::add_reserved(ReservedMethod reserved, std::unique_ptr<RpcMethod> method,
                              RpcGuard guard) {
-  const auto [place, added] = methods_.try_emplace(reserved_name(reserved.name));
+  const auto [place, added] = methods_.try_emplace(
+      reserved_name(reserved.name), Method{.method = std::move(method), .guard = std::move(guard)});
   CORACLE_CHECK(added, "the name of a reserved method must not be registered already");
-  Method& own = place->second.own.emplace(
-      Method{.name = place->first, .method = std::move(method), .guard = std::move(guard)});
-  if (!reserved.has_bare_name) return own.count_as(own.name);
-  const auto bare = methods_.try_emplace(std::string(reserved.name)).first;
-  bare->second.reserved = &own;
-  bare->second.claims = std::move(reserved.claims);
-  own.count_as(bare->second.own ? own.name : bare->first);
-}
-
-RpcServer::Method& RpcServer::Named::choose(std::span<const std::byte> params) {
-  const bool is_reserved = reserved != nullptr && (!own || (claims && claims(params)));
-  return is_reserved ? *reserved : *own;
+  const bool is_short = reserved.has_short_label && !methods_.contains(reserved.name);
+  place->second.count_as(
+      std::string_view(place->first).substr(is_short ? kReservedPrefix.size() : 0));
 }
 
 void RpcServer::Method::count_as(std::string_view label) {
@@ -71,12 +62,12 @@ std::optional<PooledBuffer> RpcServer::start(TaskGroup& group, RpcReply& reply,
     return reply.with_fault(kUnknownMethod, "there is no method " + quote(message.method));
   }
   reply.set_method(found->first);
-  Method& called = found->second.choose(message.params);
+  Method& called = found->second;
   if (called.statistics == nullptr) called.find_statistics();
   reply.set_counted(CountedRequest(*called.statistics, Loop::current().work_began()));
   const TaskLocalScope of_this_call;  // which inherits what the guards set
   try {
-    for (const auto& guard : guards_) guard(reply.peer(), called.name);
+    for (const auto& guard : guards_) guard(reply.peer(), found->first);
     if (called.guard) called.guard(reply.peer());
   } catch (...) {
     return reply.with_failure(std::current_exception());

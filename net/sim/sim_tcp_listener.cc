@@ -28,7 +28,6 @@ class SimTcpListener final : public SimListener {
     return new SimTcp(net(), end);
   }
 
-  [[nodiscard]] bool shares_port() const override { return options_.reuse_port; }
   void close_socket() override { port_.reset(); }
   void listen_again() override {
     SocketEvents& events = *this;

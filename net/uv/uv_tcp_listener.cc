@@ -44,7 +44,6 @@ class UvTcpListener final : public UvListener {
     return new UvTcp(net(), unmapped(from_system(peer)), std::move(socket));
   }
 
-  [[nodiscard]] bool shares_port() const override { return port_.options.reuse_port; }
   void listen_again() override { use(port_.open(net())); }
 
   TcpPort port_;

@@ -36,7 +36,7 @@ Task<std::optional<bool>> ping(net::RpcClient& server) {
     const LeaderInfo info = co_await ask_who_leads(server, std::nullopt);
     co_return info.leader == info.server;
   } catch (const net::RpcError&) {
-    co_return false;  // a server of 0.2 cannot say
+    co_return false;  // it lives, but refuses to say
   } catch (const Error&) {
     co_return std::nullopt;  // the operation fails, too
   }

@@ -20,7 +20,6 @@
 namespace coracle::raft {
 
 // Asks a server who leads. With `after`, it first waits for the leader of a later term.
-//   Throws     net::RpcError (`unknown_method`) for a server of 0.2.
 [[nodiscard]] Task<LeaderInfo> ask_who_leads(net::RpcClient& server, std::optional<Term> after);
 
 // One attempt to have a server carry out an operation.

@@ -5,8 +5,7 @@
 #include <vector>
 
 #include <coracle/raft/client.h>
-#include <coracle/raft/client/operator_methods.h>
-#include <coracle/raft/server_status.h>
+#include <coracle/raft/node.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/log.h>
@@ -24,29 +23,10 @@ struct Applicant {
   ServerId id;
   std::string address;
   JoinAs role;
-  const net::Encryption* encryption;
 };
 
-// A leader before 0.5 cannot replace a member in one step. So this server makes the leader's
-// checks, and has the old voter removed. The next attempt adds this server.
-Task<> remove_silent_voter(Client& cluster, const Applicant& self) {
-  const ServerStatus found = co_await client_detail::status_at(self.address, self.encryption);
-  const ServerStatus leader = co_await cluster.read<ServerStatus>("coracle.status");
-  const Binary binary{.knows = found.known_release,
-                      .state_machine = found.state_machine,
-                      .state_machine_kind = found.state_machine_kind};
-  std::string refusal =
-      why_cannot_join(binary, leader.release, leader.state_machine, leader.state_machine_kind);
-  if (found.id != self.id || found.term != 0) refusal = "is another one";
-  if (!refusal.empty())
-    throw Error(EINVAL, "join", "(the server at " + self.address + " " + refusal + ")");
-  const auto former = std::ranges::find(leader.members, self.id, &MemberStatus::id);
-  if (former != leader.members.end() && former->silent >= 5s)
-    co_await cluster.remove_server(self.id);
-}
-
 Task<> ask_to_join(Client& cluster, const Applicant& applicant) {
-  const auto& [state, self, address, role, encryption] = applicant;
+  const auto& [state, self, address, role] = applicant;
   const std::vector<MemberInfo> members = co_await cluster.members();
   const auto former = std::ranges::find(members, self, &MemberInfo::id);
   if (former == members.end()) {
@@ -66,16 +46,10 @@ Task<> ask_to_join(Client& cluster, const Applicant& applicant) {
                             "`replace {0} {2}`)",
                             self, former->address, address));
   }
-  try {
-    co_await cluster.replace_server(self);
-    if (state.has_configuration()) co_return;
-    throw Error(EADDRINUSE, "join",
-                fmt::format("(the member {} still answers at {})", self, address));
-  } catch (const net::RpcError& refusal) {
-    const bool are_voters = former->role != "learner" && role == JoinAs::voter;
-    if (refusal.fault().code != net::kUnknownMethod || !are_voters) throw;
-  }
-  co_await remove_silent_voter(cluster, applicant);
+  co_await cluster.replace_server(self);
+  if (state.has_configuration()) co_return;
+  throw Error(EADDRINUSE, "join",
+              fmt::format("(the member {} still answers at {})", self, address));
 }
 
 Task<> keep_asking_to_join(Client& cluster, const Applicant& self) {
@@ -111,7 +85,7 @@ Task<> auto_join(Node& node, Addresses members, JoinAs role, const net::Encrypti
   }
   Client cluster(others, {.encryption = encryption});
   log_info("node={} event=asks_to_join as={}", self, role == JoinAs::voter ? "voter" : "learner");
-  const Applicant applicant{state, self, members.at(self), role, encryption};
+  const Applicant applicant{state, self, members.at(self), role};
   co_await when_any(keep_asking_to_join(cluster, applicant), await_configuration(state));
 }
 

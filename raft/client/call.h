@@ -54,7 +54,7 @@ enum class CallKind : std::uint8_t {
   service_read,  // one that any server can answer
 };
 
-// The SessionCommand of a typed write. Servers before 0.5 ignore the last field.
+// The SessionCommand of a typed write. A client may leave out the last field.
 struct CommandAttempt {
   SessionId session = 0;
   std::uint64_t sequence = 0;

@@ -50,19 +50,10 @@ Task<> publish(std::string draft, std::string path) {
   }
 }
 
-// Says that it could also take a stream, unless the server is of 0.3.
-Task<BackupInfo> ask_for_snapshot(net::RpcClient& client) {
-  try {
-    co_return co_await client.call_reserved<BackupInfo>("take_backup", false);
-  } catch (const net::RpcError& refusal) {
-    if (refusal.fault().code != net::kBadParams) throw;
-  }
-  co_return co_await client.call_reserved<BackupInfo>("take_backup");
-}
-
+// With `false`, a server whose disk is nearly full refuses, and can then be asked for a stream.
 Task<BackupInfo> take_backup(net::RpcClient& client) {
   try {
-    co_return co_await ask_for_snapshot(client);
+    co_return co_await client.call_reserved<BackupInfo>("take_backup", false);
   } catch (const net::RpcError& refusal) {
     if (refusal.fault().code != kNotLeader) throw;
   }
@@ -114,20 +105,12 @@ Task<BackupInfo> stream_backup(net::HostPort server, const WriteBackup& write, D
                     .write = write,
                     .check = SnapshotDecoder("the backup from " + server.to_string()),
                     .timeout = timeout};
-  std::exception_ptr not_stored;
   try {
     download.backup = co_await take_backup(client);
   } catch (const net::RpcError& refusal) {
-    if (refusal.fault().code != net::kFailed) throw;
-    not_stored = std::current_exception();  // its disk may be full
+    if (refusal.fault().code != net::kFailed) throw;  // else its disk may be full: it streams
   }
-  try {
-    co_await receive_all(client, download);
-  } catch (const net::RpcError& refusal) {
-    const bool cannot_stream = not_stored && refusal.fault().code == net::kBadParams;  // 0.3
-    if (cannot_stream) std::rethrow_exception(not_stored);
-    throw;
-  }
+  co_await receive_all(client, download);
   co_return *download.backup;
 }
 

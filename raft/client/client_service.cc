@@ -22,9 +22,8 @@ constexpr Duration kLongestPoll = std::chrono::seconds(10);
 }  // namespace
 
 void ClientService::add_to(net::RpcServer& server) {
-  // Clients of release 0.1 call all of these by their bare names. New methods have none.
   const auto add = [&server](std::string_view name, auto method) {
-    server.handle_reserved({.name = name, .has_bare_name = true}, std::move(method));
+    server.handle_reserved({.name = name, .has_short_label = true}, std::move(method));
   };
   add("open_session", [this](std::int64_t idle_max) { return open_session(idle_max); });
   add("close_session",

@@ -37,11 +37,6 @@ class WatchCall final : public Call {
   std::string prefix_;
 };
 
-// A server of 0.2 lacks the method.
-bool lacks_events(const net::RpcFault& fault) {
-  return fault.code == kWatchExpired || fault.code == net::kUnknownMethod;
-}
-
 // As Dispatcher::attempt(), but sets `lack` if the server does not have the events.
 Task<bool> attempt_watch(Dispatcher& dispatcher, Operation& operation, KnownServer& server,
                          WatchCall& call, std::optional<net::RpcFault>& lack,
@@ -50,7 +45,7 @@ Task<bool> attempt_watch(Dispatcher& dispatcher, Operation& operation, KnownServ
   try {
     co_return co_await dispatcher.attempt(operation, server, call, none, until);
   } catch (const net::RpcError& refusal) {
-    if (!lacks_events(refusal.fault())) throw;
+    if (refusal.fault().code != kWatchExpired) throw;
     lack = refusal.fault();
   }
   co_return false;
@@ -58,13 +53,12 @@ Task<bool> attempt_watch(Dispatcher& dispatcher, Operation& operation, KnownServ
 
 // Asks all other servers, and once more those that cannot tell. After an expiry, it does not wait
 // for them any longer: a server may be down for days, and the reader can begin with the state.
-Task<bool> watch_elsewhere(Dispatcher& dispatcher, Operation& operation, WatchCall& call,
-                           const KnownServer& first, net::RpcFault fault) {
+Task<> watch_elsewhere(Dispatcher& dispatcher, Operation& operation, WatchCall& call,
+                       const KnownServer& first, const net::RpcFault& expiry) {
   call.waits = false;
   std::vector<KnownServer*> left = dispatcher.servers().in_order();
   std::erase(left, &first);
-  const bool is_restored = fault.code == kWatchExpired && first.cluster_id() != 0 &&
-                           first.cluster_id() != call.cluster();
+  const bool is_restored = first.cluster_id() != 0 && first.cluster_id() != call.cluster();
   if (is_restored) left.clear();  // a server of the old cluster may still run
   const int doublings = operation.doublings;
   for (int round = 0; round < 2 && !left.empty(); ++round) {
@@ -83,15 +77,12 @@ Task<bool> watch_elsewhere(Dispatcher& dispatcher, Operation& operation, WatchCa
         done = co_await attempt_watch(dispatcher, operation, *server, call, lack, until);
       if (done) {
         dispatcher.watch_target = server;
-        co_return true;
+        co_return;
       }
       if (!lack) left.push_back(server);
-      if (lack && fault.code != kWatchExpired) fault = *lack;
     }
   }
-  if (fault.code == kWatchExpired) throw WatchExpired(fault.text);
-  if (left.empty()) throw net::RpcError(fault, first.address.to_string());
-  co_return false;
+  throw WatchExpired(expiry.text);
 }
 
 Task<> persist_in_watch(Dispatcher& dispatcher, Operation& operation, WatchCall& call) {
@@ -99,11 +90,10 @@ Task<> persist_in_watch(Dispatcher& dispatcher, Operation& operation, WatchCall&
     KnownServer& server = dispatcher.watch_target != nullptr ? *dispatcher.watch_target
                                                              : dispatcher.servers().target();
     std::optional<net::RpcFault> fault;
-    bool done = co_await attempt_watch(dispatcher, operation, server, call, fault);
+    const bool done = co_await attempt_watch(dispatcher, operation, server, call, fault);
     if (done) co_return;
     if (dispatcher.watch_target == &server) dispatcher.watch_target = nullptr;
-    if (fault) done = co_await watch_elsewhere(dispatcher, operation, call, server, *fault);
-    if (done) co_return;
+    if (fault) co_return co_await watch_elsewhere(dispatcher, operation, call, server, *fault);
     co_await operation.rest();
   }
 }

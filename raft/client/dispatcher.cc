@@ -20,7 +20,7 @@ using namespace std::chrono_literals;
 constexpr Duration kLearnEvery = 5s;
 constexpr Duration kLearnWithin = 100ms;
 
-bool is_no_member(const KnownServer& server) { return server.cluster && server.cluster->id == 0; }
+bool is_no_member(const KnownServer& server) { return server.cluster_id() == 0; }
 
 }  // namespace
 

@@ -31,14 +31,13 @@ Task<> KnownServer::connect(const ClientOptions& options, TimePoint dial_until,
     turn = std::move(*held);
   }
   connection = client;
-  if (!cluster || cluster->id != 0) co_return;
+  if (cluster.id != 0) co_return;
   static const std::string method = net::reserved_name("cluster");
   const TimePoint asked = now();
   try {
     cluster = co_await connection->call<ClusterInfo>(method, /*reports_progress=*/true);
   } catch (const net::RpcError& refusal) {
-    if (refusal.fault().code != net::kUnknownMethod) throw Error(EAGAIN, "ask", refusal.what());
-    cluster.reset();
+    throw Error(EAGAIN, "ask", refusal.what());
   }
   heard_at = now();
   round_trip = heard_at - asked;
@@ -53,7 +52,7 @@ Task<> KnownServer::dial(const ClientOptions& options, TimePoint until) {
   net::RpcClient dialed = co_await net::RpcClient::connect(address, calls);
   dialed.on_progress([this] { heard_at = progressed_at = now(); });
   client = std::make_shared<net::RpcClient>(std::move(dialed));
-  cluster.emplace();
+  cluster = {};
   leads = false;
   heard_at = now();
 }
@@ -67,8 +66,8 @@ KnownServers::KnownServers(const std::vector<net::HostPort>& listed) : listed_(l
   target_ = order_.front();
 }
 
-// The port of a stopping server may still take connections that nobody answers: with a server of
-// 0.4, or if a service manager holds the socket. Unlike leave(), this counts no failed attempt.
+// The port of a stopping server may still take connections that nobody answers, if a service
+// manager holds the socket. Unlike leave(), this counts no failed attempt.
 KnownServer& KnownServers::target() {
   if (target_->seems_to_stop()) {
     target_->client.reset();
@@ -165,16 +164,12 @@ void KnownServers::learn_from(const KnownServers& other) {
   learn(members);
 }
 
-// A server that cannot say may be a member until the cluster version is 3.
 KnownServers::Admission KnownServers::admit(const KnownServer& server) {
-  const ClusterInfo its = server.cluster.value_or(ClusterInfo());
-  const bool differs = server.cluster ? its.id != cluster_.id : cluster_.release >= 3;
-  if (cluster_.id == 0 || !differs) {
-    if (its.id != 0) cluster_ = {.id = its.id, .release = std::max(its.release, cluster_.release)};
-    return Admission::same_cluster;
-  }
+  const ClusterId its = server.cluster.id;
+  if (cluster_ == 0) cluster_ = its;
+  if (its == cluster_) return Admission::same_cluster;
   if (!is_listed(server)) return Admission::foreign;
-  if (server.cluster && its.id == 0) return Admission::same_cluster;  // it waits to be added
+  if (its == 0) return Admission::same_cluster;  // it waits to be added
   cluster_ = its;
   learn({});
   return Admission::new_cluster;

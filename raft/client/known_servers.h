@@ -6,7 +6,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -27,8 +26,7 @@ struct KnownServer {
   net::Connector& connector;
   Mutex dialing;
   std::shared_ptr<net::RpcClient> client;  // closed after the last call that uses it
-  // What it has said on that connection; nothing if it is from before 0.3, and cannot say.
-  std::optional<ClusterInfo> cluster;
+  ClusterInfo cluster;                     // what it has said on that connection
   std::size_t hints_to_ignore = 0;
 
   // Signs of life (attempt_watch.h).
@@ -50,8 +48,8 @@ struct KnownServer {
   }
   // Returns    whether the server has closed a connection on which it has answered a moment ago.
   [[nodiscard]] bool seems_to_stop() const;
-  [[nodiscard]] ClusterId cluster_id() const { return cluster ? cluster->id : 0; }
-  [[nodiscard]] ServerId id() const { return cluster ? cluster->server : kNobody; }
+  [[nodiscard]] ClusterId cluster_id() const { return cluster.id; }
+  [[nodiscard]] ServerId id() const { return cluster.server; }
 
   // Sets `connection` once there is one, and returns when the server has said which cluster it
   // belongs to. A server that has none yet is asked again each time.
@@ -112,7 +110,7 @@ class KnownServers {
   // Compares the cluster of a server that has just been connected to with that of the client.
   [[nodiscard]] Admission admit(const KnownServer& server);
   // Returns    the cluster of the client; 0 if it is not known.
-  [[nodiscard]] ClusterId cluster() const { return cluster_.id; }
+  [[nodiscard]] ClusterId cluster() const { return cluster_; }
 
  private:
   [[nodiscard]] KnownServer& known(const net::HostPort& address);
@@ -125,7 +123,7 @@ class KnownServers {
   std::size_t at_ = 0;      // the server in `order_` that was asked last
   std::size_t silent_ = 0;  // how many in a row have not answered
   KnownServer* target_;
-  ClusterInfo cluster_;
+  ClusterId cluster_ = 0;
 };
 
 }  // namespace coracle::raft

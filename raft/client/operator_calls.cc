@@ -12,17 +12,6 @@
 namespace coracle::raft {
 namespace {
 
-// Returns    nothing for a server of 0.2, which cannot say.
-Task<std::optional<LeaderInfo>> try_who_leads(net::RpcClient& server) {
-  std::optional<LeaderInfo> info;
-  try {
-    info = co_await ask_who_leads(server, std::nullopt);
-  } catch (const net::RpcError& refusal) {
-    if (refusal.fault().code != net::kUnknownMethod) throw;
-  }
-  co_return info;
-}
-
 // A client first goes where a follower sends it. If it is sent to the same address again, it could
 // not reach the leader there, and asks the follower to forward the call.
 class LeaderCall : public client_detail::Call {
@@ -32,31 +21,17 @@ class LeaderCall : public client_detail::Call {
  protected:
   template <class Result, class... Args>
   Task<Result> ask(net::RpcClient& server, std::string_view method, Args... args) {
-    const std::string name = net::reserved_name(method);
-    // The bare name of a method that 0.1 lacks may be a method of the service.
-    const bool has_bare_name =
-        method == "add_server" || method == "remove_server" || method == "transfer_leadership";
     try {
-      if (has_bare_name) co_return co_await server.call_reserved<Result>(method, args...);
-      co_return co_await server.call<Result>(name, args...);
+      co_return co_await server.call_reserved<Result>(method, args...);
     } catch (const net::RpcError& refusal) {
       const net::RpcFault& fault = refusal.fault();
       if (fault.code != kNotLeader || fault.text.empty()) throw;
       if (sent_to_.insert(fault.text).second) throw;
-      hint_ = fault.text;
     }
     const ScopeGuard at_end([this] { is_forwarded_ = false; });
     is_forwarded_ = true;
     reaches_leader();
-    try {
-      co_return co_await server.call<Result>(name, args..., true);
-    } catch (const net::RpcError& refusal) {
-      const std::string& code = refusal.fault().code;
-      const bool is_before_0_5 =
-          code == net::kBadParams || (has_bare_name && code == net::kUnknownMethod);
-      if (is_before_0_5) throw net::RpcError(kNotLeader, hint_);
-      throw;
-    }
+    co_return co_await server.call_reserved<Result>(method, args..., true);
   }
 
   // The call is about to be sent to the leader, or to be forwarded there.
@@ -64,7 +39,6 @@ class LeaderCall : public client_detail::Call {
 
  private:
   std::set<std::string> sent_to_;
-  std::string hint_;  // the last of these
   bool is_forwarded_ = false;
 };
 
@@ -74,28 +48,14 @@ class MemberChangeCall final : public LeaderCall {
   explicit MemberChangeCall(std::string_view method, Args... args)
       : method_(method), args_(std::move(args)...) {}
 
-  // During an upgrade, the leader may know a method that this server lacks.
   Task<> send(net::RpcClient& server, const SessionCommand& /*once*/) override {
-    const auto with = [&](const Args&... args) { return ask<void>(server, method_, args...); };
-    was_forwarded_ = false;
-    try {
-      co_return co_await std::apply(with, args_);
-    } catch (const net::RpcError& refusal) {
-      if (refusal.fault().code != net::kUnknownMethod) throw;
-    }
-    const std::optional<LeaderInfo> info = co_await try_who_leads(server);
-    if (info && info->leader != info->server && !was_forwarded_)
-      throw net::RpcError(kNotLeader, info->address);
-    throw net::RpcError(net::kUnknownMethod, "the leader's version of Coracle has no " +
-                                                 std::string(method_) + ": upgrade it first");
+    return std::apply([&](const Args&... args) { return ask<void>(server, method_, args...); },
+                      args_);
   }
 
  private:
-  void reaches_leader() override { was_forwarded_ = true; }
-
   const std::string_view method_;
   const std::tuple<Args...> args_;
-  bool was_forwarded_ = false;
 };
 
 // If a transfer to any other server takes long, the call is repeated, and the next leader must not
@@ -105,7 +65,7 @@ class TransferCall final : public LeaderCall {
   explicit TransferCall(ServerId to) : to_(to) {}
 
   Task<> send(net::RpcClient& server, const SessionCommand& /*once*/) override {
-    if (to_ == kNobody) seen_ = co_await try_who_leads(server);
+    if (to_ == kNobody) seen_ = co_await ask_who_leads(server, std::nullopt);
     if (seen_ && asked_ && seen_->term > asked_->term && seen_->leader != asked_->leader) {
       if (seen_->leader == kNobody) throw net::RpcError(kNotLeader, "");
       leader = seen_->leader;
@@ -140,9 +100,7 @@ class VerifyCall final : public LeaderCall {
       found = co_await ask<StateVerification>(server, "verify", (deadline_ - now()) / 10 * 9);
     } catch (const net::RpcError& refusal) {
       has_begun_ = refusal.fault().code == kOutcomeUnknown;
-      if (refusal.fault().code != net::kUnknownMethod) throw;
-      throw net::RpcError(kBadCommand,
-                          "a server is older than Coracle 0.4, and cannot be compared");
+      throw;
     }
   }
 

@@ -105,6 +105,13 @@ Task<> admit_at(Node& node, ServerId id, std::string address) {
 
 // ---- The status of other servers ----
 
+Task<ServerStatus> status_at(std::string address, const net::Encryption* encryption) {
+  co_return co_await with_timeout(kStatusTimeout, [&]() -> Task<ServerStatus> {
+    net::RpcClient other = co_await dial_member(address, encryption);
+    co_return co_await other.call<ServerStatus>("coracle.status");
+  });
+}
+
 // A caller's rights are for this cluster only.
 Task<ServerStatus> find_server(AskedServer self, std::string address) {
   ServerStatus status = co_await status_at(address, self.encryption);
@@ -144,21 +151,14 @@ Task<std::vector<MemberReport>> report_members(AskedServer self) {
 
 }  // namespace
 
-Task<ServerStatus> status_at(std::string address, const net::Encryption* encryption) {
-  co_return co_await with_timeout(kStatusTimeout, [&]() -> Task<ServerStatus> {
-    net::RpcClient other = co_await dial_member(address, encryption);
-    co_return co_await other.call<ServerStatus>("coracle.status");
-  });
-}
-
 void add_operator_methods(net::RpcServer& server, Node& node, const net::Encryption* encryption) {
   const AskedServer self{.node = node, .encryption = encryption};
   add_for_leader<ServerId, ServerId>(server, self,
-                                     {.name = "transfer_leadership", .has_bare_name = true},
+                                     {.name = "transfer_leadership", .has_short_label = true},
                                      &Node::transfer_leadership);
   add_for_leader<void, ServerId, std::string>(
-      server, self, {.name = "add_server", .has_bare_name = true}, admit_at<&Node::add_server>);
-  add_for_leader<void, ServerId>(server, self, {.name = "remove_server", .has_bare_name = true},
+      server, self, {.name = "add_server", .has_short_label = true}, admit_at<&Node::add_server>);
+  add_for_leader<void, ServerId>(server, self, {.name = "remove_server", .has_short_label = true},
                                  &Node::remove_server);
   add_for_leader<void, ServerId, std::string>(server, self, {.name = "add_learner"},
                                               admit_at<&Node::add_learner>);

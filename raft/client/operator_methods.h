@@ -26,9 +26,6 @@ struct MemberReport {
 // For the status of one server.
 inline constexpr Duration kStatusTimeout = std::chrono::seconds(2);
 
-//   Throws     Error if no server answers there within kStatusTimeout.
-[[nodiscard]] Task<ServerStatus> status_at(std::string address, const net::Encryption* encryption);
-
 //   Borrows    `node` and `encryption` as long as `server` serves.
 void add_operator_methods(net::RpcServer& server, Node& node, const net::Encryption* encryption);
 

@@ -13,6 +13,7 @@
 #include <coracle/raft/disk/leftover_segments.h>
 #include <coracle/raft/disk/log_record.h>
 #include <coracle/raft/disk/segment_slice.h>
+#include <coracle/raft/log/version_rules.h>
 #include <coracle/raft/must_not_run.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/error.h>
@@ -102,6 +103,9 @@ constexpr std::size_t kPercentForAccepted = 40;
 
 // How long a batch waits before it checks for space again.
 constexpr Duration kSpacePause = std::chrono::milliseconds(100);
+
+static_assert(log_format_for(kUnnamedRelease) == kOldestWrittenLogFormat);
+static_assert(log_format_for(Release()) == kLogFormat);
 
 // A program that knows only an earlier release refuses the segment, instead of misreading what
 // comes after a configuration with a later one.

@@ -139,7 +139,7 @@ class DiskLog {
   DiskLogOptions options_;
   std::unique_ptr<Mutex> adding_ = std::make_unique<Mutex>();  // one segment at a time
   std::deque<SegmentHeader> headers_;                          // without gaps
-  std::uint64_t format_ = log_format_for(kUnnamedRelease);     // at least, for what is appended
+  std::uint64_t format_ = kOldestWrittenLogFormat;             // at least, for what is appended
   std::uint64_t current_ = 0;              // the number of the segment that is appended to
   std::shared_ptr<File> file_;             // its file
   std::uint64_t seed_ = 0;                 // for the checksums of its records

@@ -8,6 +8,7 @@
 
 #include <coracle/raft/disk/database_reserve.h>
 #include <coracle/raft/disk/release_0_0.h>
+#include <coracle/raft/log/version_rules.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
@@ -149,7 +150,7 @@ Task<> DiskStorage::write_runs(std::span<const Change> changes) {
   while (!changes.empty()) {
     const std::span<const Change> run = first_run(changes);
     const Change& last = run.back();
-    if (log_.format() >= log_format_for({.number = 3})) hard_state_.need_release_3();
+    if (protects_checkpoints(release_of_log_format(log_.format()))) hard_state_.need_release_3();
     switch (kind_of(last)) {
       case Kind::hard_state:
         co_await hard_state_.save(std::get<HardState>(last.what), last.number, log_.change());

@@ -9,6 +9,7 @@
 
 #include <coracle/raft/disk/release_0_0.h>
 #include <coracle/raft/log/little_endian.h>
+#include <coracle/raft/log/version_rules.h>
 
 namespace coracle::raft {
 namespace {
@@ -57,7 +58,7 @@ std::vector<std::byte> segment_header_block(const SegmentHeader& header) {
   std::vector<std::byte> block(kSegmentHeaderBytes);
   std::vector<std::uint64_t> words{header.server, header.directory, header.number, header.size};
   if (header.format == kFirstLogFormat) words = release_0_0::words_of(header);
-  if (header.format >= 4) words.push_back(header.format - 2);  // the release that introduced it
+  if (header.format >= 4) words.push_back(release_of_log_format(header.format).number);
   words.insert(words.begin(), {kSegmentMagic, header.format});
   for (std::size_t i = 0; i < words.size(); ++i) put_little_endian(block, 8 * i, words[i]);
   put_little_endian(block, kHeaderChecked,

@@ -41,13 +41,8 @@ namespace coracle::raft {
 inline constexpr std::size_t kSegmentHeaderBytes = 4096;
 inline constexpr std::uint64_t kLogFormat = 6;
 inline constexpr std::uint64_t kFirstLogFormat = 1;
+inline constexpr std::uint64_t kOldestWrittenLogFormat = 3;
 inline constexpr std::uint64_t kFormatWithCommits = 4;  // the first whose entries name them (D11)
-
-// Returns    the format of segments for a cluster that works by this release.
-[[nodiscard]] constexpr std::uint64_t log_format_for(const Release& release) {
-  if (release == kUnnamedRelease) return 3;
-  return release.number < 3 ? 4 : release.number < 4 ? 5 : kLogFormat;
-}
 
 struct SegmentHeader {
   ServerId server = kNobody;

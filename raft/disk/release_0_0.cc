@@ -6,7 +6,7 @@
 
 #include <coracle/raft/log/little_endian.h>
 
-namespace coracle::raft {
+namespace coracle::raft::release_0_0 {
 
 std::uint64_t derived_directory(std::uint64_t common, ServerId server) {
   const std::array<std::uint64_t, 2> seed{common, server};
@@ -15,8 +15,8 @@ std::uint64_t derived_directory(std::uint64_t common, ServerId server) {
 
 // Servers that are started with other ids get another cluster, so that a mistyped list cannot form
 // a second majority.
-Membership members_of_first_release(ClusterId cluster, const Addresses& members) {
-  Membership membership{.release = release_0_0::kRelease};
+Membership first_members(ClusterId cluster, const Addresses& members) {
+  Membership membership{.release = kRelease};
   std::vector<std::uint64_t> seed{cluster};
   for (const auto& [id, address] : members) {
     membership.members.push_back(
@@ -26,8 +26,6 @@ Membership members_of_first_release(ClusterId cluster, const Addresses& members)
   membership.cluster = XXH3_64bits(seed.data(), seed.size() * sizeof seed.front()) | 1U;
   return membership;
 }
-
-namespace release_0_0 {
 
 HardStateRecord read_record(std::span<const std::byte> slot) {
   const auto word = [&](std::size_t n) { return get_little_endian<std::uint64_t>(slot, 8 * n); };
@@ -77,5 +75,4 @@ std::string fault_of(const Addresses& members, ServerId self, const HardState& s
   return {};
 }
 
-}  // namespace release_0_0
-}  // namespace coracle::raft
+}  // namespace coracle::raft::release_0_0

@@ -40,8 +40,13 @@ inline constexpr std::uint64_t kHardStateFormat = 2;
 // Returns    whether 0.0 has written this segment in the directory that had these numbers.
 [[nodiscard]] bool has_written(const SegmentHeader& header, const FirstRelease& directory);
 
-// Returns    the number of its cluster, if a directory still needs its first configuration
-//            (members_of_first_release() in membership.h).
+// Returns    the number of a data directory that no server has drawn: all servers of a cluster
+//            compute the same ones, from a number that they have in common.
+[[nodiscard]] std::uint64_t derived_directory(std::uint64_t common, ServerId server);
+// Returns    the first configuration of a cluster, from the cluster id that its operator chose.
+[[nodiscard]] Membership first_members(ClusterId cluster, const Addresses& members);
+
+// Returns    the number of its cluster, if a directory still needs its first configuration.
 [[nodiscard]] std::optional<ClusterId> cluster_to_convert(const HardStateRecord& record,
                                                           const Configurations& found);
 // Returns    why these cannot be the members of the server's cluster; empty if they can.

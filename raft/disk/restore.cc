@@ -16,6 +16,7 @@
 #include <coracle/raft/disk_storage.h>
 #include <coracle/raft/log/skipped_entry.h>
 #include <coracle/raft/log/token_margin.h>
+#include <coracle/raft/log/version_rules.h>
 #include <coracle/raft/machine/snapshot_begin.h>
 #include <coracle/raft/transport/wire.h>
 #include <coracle/runtime/error.h>
@@ -126,7 +127,7 @@ Membership with_version_of(const Membership& old, Membership members) {
 
 // Earlier versions have no upgrade that could be stored with a single entry.
 void check_can_skip(const Configurations& old, LogIndex first) {
-  if ((!old.empty() || old.is_restored()) && has_steady_clock(old.at(first).release)) return;
+  if ((!old.empty() || old.is_restored()) && can_skip_commands(old.at(first).release)) return;
   throw Error(ENOTSUP, "skip",
               "entry " + std::to_string(first) +
                   " (it is from before cluster version 3: stop before it instead)");
@@ -217,7 +218,7 @@ class Making {
                   .members = server_.members(),
                   .source_first = snapshot.index,
                   .source_last = snapshot.index,
-                  .was_upgraded = has_skipped_ && !compares_replicas(latest_.release),
+                  .was_upgraded = has_skipped_ && !has_skipped_entries(latest_.release),
                   .skipped = server_.skipped()};
     if (made.was_upgraded) co_await raise_version(made.committed);
     made.configuration = latest_;
@@ -252,7 +253,7 @@ class Making {
   Task<> raise_tokens(std::int64_t log_time, LogIndex committed) {
     const std::uint64_t margin =
         std::min(server_.token_margin(), kRestoredTokenMax + 1) + lost_margin_;
-    if (margin == 0 || !has_steady_clock(latest_.release)) co_return;
+    if (margin == 0 || !has_token_margin(latest_.release)) co_return;
     const LogPosition last = log_.terms().last();
     const std::uint64_t room =
         kRestoredTokenMax - std::min(token_offset_ + last.index, kRestoredTokenMax);
@@ -323,13 +324,14 @@ Task<Restored> make_from_storage(DiskStorage& old, NewServer server, std::string
     first = found.configurations.at(start.index);
   }
   // Servers that have left out other entries must not bootstrap a cluster together.
-  std::uint64_t source = derived_directory(found.change, old.identity().incarnation.directory);
+  std::uint64_t source =
+      release_0_0::derived_directory(found.change, old.identity().incarnation.directory);
   if (until < last.index) source = Random(source - until).next();
   for (const LogIndex entry : server.skipped()) source = Random(source + entry).next();
   if (!server.skipped().empty()) {
     check_can_skip(found.configurations, server.skipped().front());
-    // Release 0.4 gave all entries version 4.
-    if (!compares_replicas(first.release)) source = Random(source).next();
+    // 0.4 has made other data of the same source: it gave all entries version 4.
+    if (!has_skipped_entries(first.release)) source = Random(source).next();
   }
   Making making =
       co_await Making::begin(std::move(server), draft, std::max<Term>(last.term, 1), first, source);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include <coracle/raft/log/version_rules.h>
 #include <coracle/runtime/check.h>
 
 namespace coracle::raft {
@@ -33,14 +34,13 @@ Obstacle Bootstrap::obstacle(ServerId member) const {
   if (met == met_.end()) return Obstacle::is_missing;
   const auto& [other, members, has_cluster] = met->second;
   if (has_cluster) return Obstacle::other_cluster;
+  if (is_too_old(other.knows)) return Obstacle::is_too_old;
   if (!fits(other, members)) return Obstacle::other_members;
   const std::optional<Origin>& own = about_self_.restored;
   if (own && other.restored && *other.restored != *own) return Obstacle::other_data;
-  const bool reads_data = other.knows.number >= 2 && other.knows.includes(about_self_.needs);
-  if (own && !reads_data) return Obstacle::is_too_old;
-  const bool differs = names_state_machine(common(other.knows, about_self_.knows)) &&
-                       (other.state_machine != about_self_.state_machine ||
-                        kinds_differ(other.state_machine_kind, about_self_.state_machine_kind));
+  if (own && !other.knows.includes(about_self_.needs)) return Obstacle::is_too_old;
+  const bool differs = other.state_machine != about_self_.state_machine ||
+                       kinds_differ(other.state_machine_kind, about_self_.state_machine_kind);
   return differs ? Obstacle::other_state_machine : Obstacle::none;
 }
 

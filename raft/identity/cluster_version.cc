@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include <coracle/raft/log/version_rules.h>
 #include <coracle/raft/peers/liveness.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/quote.h>
@@ -20,7 +21,6 @@ std::string text_of_kind(StateMachineKind kind) {
 
 }  // namespace
 
-// Before release 2, no log can name the behaviour of a service.
 ClusterVersion::ClusterVersion(const Options& options, std::uint64_t newest_behaviour,
                                std::string state_machine, StateMachineKind kind)
     : own_{.knows = {.number = options.newest_release, .behaviour = newest_behaviour},
@@ -30,11 +30,9 @@ ClusterVersion::ClusterVersion(const Options& options, std::uint64_t newest_beha
                 "the name of a state machine must have at most 255 bytes");
   if (options.keep_behaviour > 0)
     own_.accepts.behaviour = std::min(newest_behaviour, options.keep_behaviour);
-  if (own_.accepts.number <= kUnnamedRelease.number) {
-    own_.accepts = common(own_.accepts, kUnnamedRelease);
-  }
-  if (names_state_machine(own_.knows)) own_.state_machine = std::move(state_machine);
-  if (records_kind(own_.knows)) own_.state_machine_kind = kind;
+  if (!names_service_version(own_.accepts)) own_.accepts = common(own_.accepts, kUnnamedRelease);
+  own_.state_machine = std::move(state_machine);
+  own_.state_machine_kind = kind;
 }
 
 // A cluster without a name gets one with its next upgrade.
@@ -67,6 +65,7 @@ std::optional<Objection> ClusterVersion::objection_to(const SharedBytes& configu
 // name.
 std::string why_cannot_join(const Binary& newcomer, const Release& version, const std::string& name,
                             StateMachineKind kind) {
+  if (is_too_old(newcomer.knows)) return std::string(kTooOld);
   if (!newcomer.knows.includes(version))
     return "is too old: " + advice_for(newcomer.knows, version);
   const bool is_open =

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <coracle/raft/disk/release_0_0.h>
+#include <coracle/raft/log/version_rules.h>
 
 namespace coracle::raft {
 namespace {
@@ -60,7 +61,7 @@ void Handshake::start(const Addresses& started_with, const Recovered& recovered,
   if (const std::optional<ClusterId>& cluster = recovered.first_release_cluster) {
     std::string advice = release_0_0::fault_of(started_with, self, recovered.hard_state);
     if (!advice.empty()) return dismiss({MessageFault::other_members, advice}, self, server);
-    server.join(members_of_first_release(*cluster, started_with), std::nullopt);
+    server.join(release_0_0::first_members(*cluster, started_with), std::nullopt);
   }
   const Configurations& found = server.configurations;
   if (!found.empty() || found.is_restored()) {
@@ -124,6 +125,10 @@ std::optional<HelloReply> Handshake::answer(const Hello& request, const ReplyHea
   const ServerId self = server.identity.self;
   HelloReply reply = describe_self(HelloReply{.header = header}, server);
   if (caller.from == self && caller.to == self) return answer_copy(request, std::move(reply));
+  if (is_too_old(request.knows)) {  // (U7)
+    server.report(caller.from, MessageFault::too_old);
+    return std::nullopt;
+  }
   MessageFault fault = caller.to == self ? MessageFault::none : MessageFault::wrong_addressee;
   if (caller.from == self || caller.from == kNobody) fault = MessageFault::own_id;
   if (bootstrap_ && fault == MessageFault::none) {
@@ -171,7 +176,6 @@ std::optional<HelloReply> Handshake::answer_member(const Hello& request, HelloRe
   is_checkpoint_due_ = is_checkpoint_due_ || request.has_copy.value_or(false);
   if (server.peers.is_outdated(caller.from, committed.release)) {
     server.report(caller.from, MessageFault::outdated);
-    if (!request.knows) return std::nullopt;  // its binary does not know this answer either
     reply.welcome = Welcome::outdated;
     reply.needs = committed.release;
     reply.is_final = server.has_leader;
@@ -204,7 +208,7 @@ HelloReply Handshake::refuse_copy(const Hello& request, const ReplyHeader& heade
                                   const Server& server) const {
   server.report(request.header.from, MessageFault::old_copy);
   HelloReply reply = describe_self(HelloReply{.header = header}, server);
-  reply.welcome = request.knows ? Welcome::copy : Welcome::old_copy;  // 0.1 knows only the second
+  reply.welcome = Welcome::copy;
   reply.is_final = server.leads;
   // It may have been removed while its original was asked.
   if (const Peer* const peer = server.peers.find(request.header.from)) reply.known = peer->known;
@@ -214,14 +218,15 @@ HelloReply Handshake::refuse_copy(const Hello& request, const ReplyHeader& heade
 Meeting Handshake::handle(const HelloReply& reply, const Server& server) {
   const ServerId peer = reply.header.from;
   if (!verdict_.dismissal().empty()) return Meeting::refused;
+  // Its objections do not count, unless it is the original of this server's directory. (U7)
+  if (reply.knows && is_too_old(*reply.knows) && peer != server.identity.self) {
+    server.report(peer, MessageFault::too_old);
+    if (reply.welcome != Welcome::new_server) return Meeting::refused;
+  }
   if (reply.welcome == Welcome::new_server) {
     meet_new_server(reply, server);
     return Meeting::waits;
   }
-  // A process of 0.2 at this server's own address objects even if it is the older one.
-  const bool is_predecessor = peer == server.identity.self && own_.is_tentative() &&
-                              reply.header.incarnation.start < own_.last_known().start;
-  if (is_predecessor) return Meeting::waits;
   if (reply.welcome != Welcome::member) {
     hear_objection(reply, server);
     return Meeting::refused;
@@ -328,7 +333,8 @@ bool Handshake::begin_checkpoint(bool has_promised, const Server& server) {
   if (!verdict_.takes_part() || (stored_checkpoint_ == 1 && !is_due)) return false;
   if (!server.has_space && stored_checkpoint_ > 1) return false;
   ++stored_checkpoint_;
-  const bool is_finalized = !bootstrap_ && committed_members_of(server).release.number >= 3;
+  const bool is_finalized =
+      !bootstrap_ && protects_checkpoints(committed_members_of(server).release);
   if (stores_checkpoints_ && is_finalized) stored_checkpoint_ |= kIndelible;
   store_own_record(server);
   return true;

@@ -135,7 +135,7 @@ class Handshake {
   Incarnations own_;                     // as far as that is durable
   std::uint32_t stored_checkpoint_ = 0;  // perhaps not durable yet; 0 if none are counted
   bool is_checkpoint_due_ = false;       // it has joined, or a copy was seen, since the last one
-  bool stores_checkpoints_;              // a Storage that was written for 0.2 does not
+  bool stores_checkpoints_;              // a program's own Storage need not
   ClusterVersion version_;
   Verdict verdict_;
   std::vector<ServerId> started_with_;

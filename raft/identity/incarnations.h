@@ -48,10 +48,8 @@ class Incarnations {
   }
   void set_checkpoint(std::uint32_t checkpoint);
 
-  // Returns    whether the current start has only introduced itself so far. Members do not remember
-  //            such a start: it may be a copy that is about to be refused.
-  [[nodiscard]] bool is_tentative() const { return checkpoint() == 1; }
   // Returns    the last checkpoint that members remember, of this start or of an earlier one.
+  //            They do not remember a start that has only introduced itself: it may be a copy.
   [[nodiscard]] KnownStart last_known() const;
   // Returns    whether `known` proves that this directory has forgotten something.
   [[nodiscard]] bool lacks(const KnownStart& known) const;

@@ -91,9 +91,6 @@ class SteadyClock {
   std::int64_t ahead_ = 0;
 };
 
-// The name in 0.2.
-using SessionClock = SteadyClock;
-
 // Returns    `time` plus `by`, or the end of time. A negative `by` counts as 0.
 [[nodiscard]] inline std::int64_t time_after(std::int64_t time, Duration by) {
   return deadline_after(TimePoint(Duration(time)), by).time_since_epoch().count();

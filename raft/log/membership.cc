@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <coracle/raft/log/little_endian.h>
+#include <coracle/raft/log/version_rules.h>
 #include <coracle/runtime/check.h>
 
 namespace coracle::raft {

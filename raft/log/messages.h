@@ -125,11 +125,11 @@ struct Hello {
 
   RequestHeader header{};
   Timing timing{};
-  std::vector<std::uint64_t> draws{};  // of its last starts, the latest last
-  std::uint64_t version = 0;           // of the newest configuration that it knows
-  std::optional<Release> knows{};      // the newest release; nothing: kUnnamedRelease (U1)
-  std::optional<Release> accepts{};    // the newest one that the cluster may go on to; likewise
-  std::optional<std::string> state_machine{};               // its name (U6)
+  std::vector<std::uint64_t> draws{};          // of its last starts, the latest last
+  std::uint64_t version = 0;                   // of the newest configuration that it knows
+  Release knows{};                             // the newest cluster version (U1)
+  Release accepts{};                           // the newest one that the cluster may go on to
+  std::optional<std::string> state_machine{};  // its name (U6)
   std::optional<std::vector<std::uint32_t>> checkpoints{};  // the last one of each start in `draws`
   std::optional<bool> has_copy{};  // the addressee's directory was started a second time (D12)
   std::optional<StateMachineKind> state_machine_kind{};
@@ -148,9 +148,8 @@ enum class Welcome : std::uint8_t {
   lost_directory = 2,  // the configuration names a different data directory for it (D8)
   old_copy = 3,        // its data directory lacks a start that the answering server knows (D8)
   removed = 4,         // it is no longer a member (M11)
-  // Only sent to servers that name a release:
-  outdated = 5,  // it does not know the cluster's release
-  copy = 6,      // the process that it claims to have followed still runs (D12)
+  outdated = 5,        // it does not know the cluster's release
+  copy = 6,            // the process that it claims to have followed still runs (D12)
 };
 inline constexpr Welcome kLastWelcome = Welcome::copy;
 
@@ -166,7 +165,7 @@ struct HelloReply {
   SharedBytes configuration{};           // if the other server has none: see membership.h
   Term term = 0;                         // the same: it must not vote in this term
   std::uint64_t version = 0;             // of the newest configuration that the server knows
-  std::optional<Release> knows{};        // as in Hello
+  std::optional<Release> knows{};        // as in Hello; a refusal may tell nothing
   std::optional<Release> accepts{};
   std::optional<Release> needs{};              // if outdated: the cluster's release
   std::optional<Origin> restored{};            // if new_server: of its data
@@ -354,8 +353,8 @@ struct Fitness {
   std::uint32_t priority = 1;  // Options::priority
   bool can_serve = true;       // it keeps up in applying, and is not about to stop
   LogIndex applied = 0;
-  Duration write_time{};              // how long its disk takes for a write and its sync
-  std::optional<bool> runs_trials{};  // it knows TimeoutNow::trial
+  Duration write_time{};    // how long its disk takes for a write and its sync
+  bool runs_trials = true;  // until 0.7: without it, a leader of 0.5 skips the trial (L11)
 
   static auto fields(auto& self) {
     return std::tie(self.priority, self.can_serve, self.applied, self.write_time, self.runs_trials);

@@ -13,6 +13,7 @@
 #include <coracle/raft/log/bytes_codec.h>
 #include <coracle/raft/log/skipped_entry.h>
 #include <coracle/raft/log/token_margin.h>
+#include <coracle/raft/log/version_rules.h>
 #include <coracle/raft/machine/machine_call.h>
 #include <coracle/raft/machine/result_sums.h>
 #include <coracle/raft/machine/snapshot_begin.h>
@@ -145,7 +146,7 @@ Task<std::vector<Applied>> Applier::apply(LogIndex first, std::span<const Entry>
     if (keys_.size() > 0) keys_.collect(time);
     if (index % kEntriesPerLimit == 0) {
       if (waiting.in_session) co_await flush(waiting, applied);
-      if (release.number >= 1) sessions_.limit_results();  // the first release had no limit
+      if (limits_session_results(release)) sessions_.limit_results();
     }
 
     const Command command = command_of(index, entry, release, time, applied[place]);
@@ -237,7 +238,7 @@ Task<> Applier::take_keyed(Command command, std::size_t place, Waiting& waiting,
 }
 
 std::int64_t Applier::advance_clock(const Entry& entry, const Release& release) {
-  if (release.number < 2) return clock_.set(entry.term, entry.log_time);
+  if (!has_steady_clock(release)) return clock_.set(entry.term, entry.log_time);
   if (entry.kind == EntryKind::restore) return clock_.time();  // no leader has stamped it
   if (entry.kind != EntryKind::tick || entry.data.empty())
     return clock_.at(entry.term, entry.log_time);
@@ -330,8 +331,8 @@ SnapshotBegin Applier::first_record() const {
 Task<std::unique_ptr<StateImage>> Applier::image(const Membership& configuration) {
   SnapshotBegin begin = first_record();
   begin.configuration = encode(configuration);
-  if (configuration.release.number < 2) begin.clock.reset();
-  if (!has_steady_clock(configuration.release) && timers_.size() + keys_.size() == 0)
+  if (!has_steady_clock(configuration.release)) begin.clock.reset();
+  if (!snapshots_effects(configuration.release) && timers_.size() + keys_.size() == 0)
     begin.effects.reset();
   std::unique_ptr<StateImage> machine = co_await machine_.image();
   if (machine == nullptr) co_return nullptr;

@@ -53,16 +53,4 @@ void CopyOnWriteMap::erase(std::string_view key) {
   pairs_.erase(key);
 }
 
-std::vector<std::shared_ptr<const CopyOnWriteMap::Group>> CopyOnWriteMap::take_groups() && {
-  constexpr std::size_t kGroupMax = 128;
-  const Rows rows = std::exchange(*this, {}).pairs_;
-  std::vector<std::shared_ptr<Group>> groups;
-  for (const auto& [row, nothing] : rows) {
-    if (groups.empty() || groups.back()->size() == kGroupMax)
-      groups.push_back(std::make_shared<Group>());
-    groups.back()->push_back(row.pair);
-  }
-  return {groups.begin(), groups.end()};
-}
-
 }  // namespace coracle::raft

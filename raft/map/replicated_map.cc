@@ -3,6 +3,7 @@
 #include <utility>
 
 #include <coracle/raft/client_codec.h>
+#include <coracle/raft/log/version_rules.h>
 #include <coracle/raft/machine/free_aside.h>
 #include <coracle/runtime/run/run_aside.h>
 
@@ -54,7 +55,7 @@ SharedBytes ReplicatedMap::apply_one(const Command& entry) {
   std::optional<MapCommand> command = decode_map_command(entry.data);
   if (!command) return {};
   const bool expires = command->time_to_live > Duration::zero();
-  if (expires && !has_steady_clock({.number = entry.cluster_version})) return {};
+  if (expires && !has_time_to_live({.number = entry.cluster_version})) return {};
   return encode(carry_out(*std::move(command), entry));
 }
 

@@ -14,7 +14,7 @@
 namespace coracle::raft {
 
 ApplyLoop::ApplyLoop(NodeCore& node, StateMachine& machine, Snapshots& snapshots, Watches& watches,
-                     LeaderTasks& leader_tasks, StateDigests* digests)
+                     LeaderTasks& leader_tasks, StateDigests& digests)
     : node_(node),
       state_(node.state),
       snapshots_(snapshots),
@@ -150,7 +150,7 @@ Task<> ApplyLoop::apply_committed() {
     state_.liveness().pauses().end_batch(now());
     const bool is_verified =
         rest[done - 1].kind == EntryKind::verify && !(journal_ && journal_->is_ahead());
-    if (is_verified && digests_ != nullptr) co_await digests_->take_images(rest[done - 1].data);
+    if (is_verified) co_await digests_.take_images(rest[done - 1].data);
     rest = rest.subspan(done);
   }
   if (rest.size() == entries.size()) co_return;

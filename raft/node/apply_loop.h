@@ -22,7 +22,7 @@ class StateDigests;
 class ApplyLoop {
  public:
   ApplyLoop(NodeCore& node, StateMachine& machine, Snapshots& snapshots, Watches& watches,
-            LeaderTasks& leader_tasks, StateDigests* digests = nullptr);
+            LeaderTasks& leader_tasks, StateDigests& digests);
 
   // Runs until it is canceled.
   //   Throws     Error when the state machine or the disk fails.
@@ -53,7 +53,7 @@ class ApplyLoop {
   Snapshots& snapshots_;
   Watches& watches_;
   LeaderTasks& leader_tasks_;
-  StateDigests* digests_;
+  StateDigests& digests_;
   std::optional<ProgressJournal> journal_;  // if the state machine is durable
   Mutex changing_;
   TimePoint apply_waits_since_ = kNever;  // for `changing_`

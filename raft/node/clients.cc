@@ -5,6 +5,7 @@
 
 #include <coracle/raft/log/keyed_command.h>
 #include <coracle/raft/log/skipped_entry.h>
+#include <coracle/raft/log/version_rules.h>
 #include <coracle/raft/node/clients.h>
 #include <coracle/raft/node/command_queue.h>
 #include <coracle/raft/peers/liveness.h>
@@ -18,8 +19,7 @@
 namespace coracle::raft {
 namespace {
 
-// Overload has no Outcome of its own: it is `not_appended` with a result that is not empty. So a
-// server of 0.3, which ignores the result, tries again.
+// Overload has no Outcome of its own: it is `not_appended` with a result that is not empty.
 CommandResult refusal_of_overload() {
   return {.outcome = Outcome::not_appended, .result = SharedBytes("overloaded")};
 }
@@ -105,7 +105,7 @@ Task<SessionId> Clients::open_session(Duration idle_max) {
 SharedBytes Clients::assign_session_id(SharedBytes session_change) {
   std::optional<SessionChange> change = decode_change(session_change);
   auto* const open = change ? std::get_if<OpenSession>(&*change) : nullptr;
-  if (open == nullptr || state_.release().number < 2) return session_change;
+  if (open == nullptr || !draws_session_ids(state_.release())) return session_change;
   open->session = draw_session(rng());
   return encode(*open);
 }

@@ -4,6 +4,7 @@
 #include <cerrno>
 
 #include <coracle/raft/client_codec.h>
+#include <coracle/raft/log/version_rules.h>
 #include <coracle/raft/peers/liveness.h>
 #include <coracle/raft/proposal_errors.h>
 #include <coracle/runtime/core/scope_guard.h>
@@ -56,7 +57,7 @@ std::string Comparisons::obstacle_to(ServerId peer) const {
   if (!state_.is_peer(peer)) return "it was removed";
   if (!pairs_.contains(peer)) return "it does not answer";
   const Release theirs = state_.release_known_by(peer);
-  if (theirs == state_.knows() && compares_replicas(theirs)) return {};
+  if (theirs == state_.knows()) return {};
   return "its binary knows " + to_string(theirs) + ", and the leader's " +
          to_string(state_.knows());
 }
@@ -188,7 +189,7 @@ Task<StateVerification> Comparisons::verify(Duration patience) {
   for (const Member& member : state_.members().members) {
     std::string& failure = reports_[member.id].failure;
     if (!state_.full_disks().empty()) failure = "the entry cannot be stored: a disk is full";
-    if (!compares_replicas(state_.release())) failure = "the cluster version is below 4";
+    if (!has_verify_entries(state_.release())) failure = "the cluster version is below 4";
   }
   co_await await_reports(leadership, now() + (deadline - now()) / 2);
   const auto takes_part = [](const auto& each) { return !each.second.is_final(); };

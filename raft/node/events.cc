@@ -2,6 +2,7 @@
 
 #include <spdlog/fmt/fmt.h>
 
+#include <coracle/raft/log/version_rules.h>
 #include <coracle/raft/machine/result_sums.h>
 #include <coracle/raft/membership.h>
 
@@ -43,6 +44,8 @@ void add_facts_about_peers(Pairs& pairs, const Event& event) {
     case EventKind::ignored_message:
       pairs.add("sender", event.peer).add("reason", to_string(event.fault));
       if (breaks_raft(event.fault)) pairs.add("advice", kCompareServers);
+      if (event.fault == MessageFault::too_old)
+        pairs.add("advice", "\"the sender " + std::string(kTooOld) + '"');
       break;
     case EventKind::awaits_members:
       pairs.add("missing", print_ids(event.servers)).add("note", kNewCluster);
@@ -133,9 +136,6 @@ std::string_view to_string(EventKind kind) {
 }
 
 std::optional<EventKind> event_named(std::string_view name) {
-  if (name == "missed_pre_vote") return EventKind::pre_vote_denied;
-  if (name == "missed_vote") return EventKind::vote_denied;
-  if (name == "missed_append") return EventKind::append_rejected;
   for (std::size_t kind = 0; kind < kEventKinds; ++kind) {
     if (to_string(static_cast<EventKind>(kind)) == name) return static_cast<EventKind>(kind);
   }
@@ -204,6 +204,7 @@ std::string_view to_string(MessageFault fault) {
     case MessageFault::deletes_committed: return "deletes_committed";
     case MessageFault::outdated: return "outdated";
     case MessageFault::other_state_machine: return "other_state_machine";
+    case MessageFault::too_old: return "too_old";
   }
   return "unknown";
 }
@@ -220,7 +221,7 @@ std::string_view advice_for(Obstacle obstacle) {
       return "still has the data of another cluster. If that cluster works, it must not be "
              "restored: replace this server. Else start the other one with a new, empty directory";
     case Obstacle::is_too_old:
-      return "runs a program that cannot read restored data: start a newer one there";
+      return "is too old for this binary, or for the restored data: start a newer binary there";
     case Obstacle::other_state_machine:
       return "has a state machine with another name or kind: start the same program on all servers";
   }

@@ -50,6 +50,7 @@ std::string what_is_wrong(MessageFault fault) {
     case MessageFault::deletes_committed: return "it would replace committed entries";
     case MessageFault::outdated: return "its program does not know the release of the cluster";
     case MessageFault::other_state_machine: return "its program has another state machine";
+    case MessageFault::too_old: return "its binary is too old for a rolling upgrade";
     case MessageFault::none: break;
   }
   return "the reason is unknown";

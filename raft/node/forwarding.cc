@@ -14,8 +14,8 @@
 namespace coracle::raft {
 namespace {
 
-// A leader serves 1,024 requests of a member at a time, and one of 0.2 serves 64. So many may carry
-// commands; votes and entries need the others.
+// A leader serves 1,024 requests of a member at a time. So many may carry commands; votes and
+// entries need the others.
 constexpr std::size_t kBatchesMax = 512;
 constexpr std::size_t kUsualBatchesMax = 8;
 // The leader's apply() may be slow. The transport notices a dead connection much sooner.
@@ -71,8 +71,7 @@ Task<> Forwarding::forward_commands() {
 // those wait for a slow apply(), because the leader cannot refuse commands that wait here. (R15)
 TimePoint Forwarding::next_batch_at() const {
   if (batches_.size() < kUsualBatchesMax) return TimePoint::min();
-  if (impatient_ == 0 || batches_.size() >= kBatchesMax || state_.release().number < 3)
-    return kNever;
+  if (impatient_ == 0 || batches_.size() >= kBatchesMax) return kNever;
   const bool is_full = commands_.size() >= node_.admission->commands_per_message();
   if (is_full && !commands_.front()->command.waits) return TimePoint::min();
   return *std::prev(batches_.end(), kUsualBatchesMax) + node_.admission->recheck_interval();

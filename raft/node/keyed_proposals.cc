@@ -6,6 +6,7 @@
 #include <coracle/raft/log/keyed_command.h>
 #include <coracle/raft/log/little_endian.h>
 #include <coracle/raft/log/skipped_entry.h>
+#include <coracle/raft/log/version_rules.h>
 #include <coracle/raft/node/clients.h>
 #include <coracle/raft/proposal_errors.h>
 #include <coracle/runtime/log.h>
@@ -17,8 +18,9 @@ Task<SharedBytes> Clients::propose_once(SharedBytes command, IdempotencyKey key,
   check_size(command);
   if (key.text.size() > IdempotencyKey::kBytesMax)
     throw Error(E2BIG, "propose", "(the idempotency key is too long)");
-  if (!has_steady_clock(committed_release())) co_await confirm_read();  // this server may be behind
-  if (!has_steady_clock(committed_release()))
+  if (!has_idempotency_keys(committed_release()))
+    co_await confirm_read();  // this server may be behind
+  if (!has_idempotency_keys(committed_release()))
     throw Error(EAGAIN, "propose", "(idempotency keys need cluster version 3: finish the upgrade)");
   // This server may repeat it, too.
   key.lifetime = std::max<Duration>(key.lifetime, std::chrono::minutes(1));
@@ -65,7 +67,7 @@ SharedBytes Clients::apply_key_limit(SharedBytes keyed_command) {
   const std::size_t bytes_max = state_.options().idempotency_bytes_max;
   if (keys.bytes() <= bytes_max) return keyed_command;
   KeyedCommand keyed = decode_keyed(keyed_command).value_or(KeyedCommand());
-  const bool may_drop = dates_keyed_commands(state_.release());
+  const bool may_drop = drops_stored_results(state_.release());
   if (!may_drop || keys.lasting_bytes() > bytes_max) {
     if (const std::uint64_t count = keys_full_.count())
       log_warn("node={} event=idempotency_keys_full count={}", state_.identity().self, count);

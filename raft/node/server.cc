@@ -35,7 +35,7 @@ Node::Server::Server(Storage& storage, const Addresses& members, Transport& tran
     : core_(storage, members, transport, machine, options, std::move(observer), std::move(timeouts),
             [this] { state_changed(); }),
       members_(core_, members, hand_over_, clients_),
-      apply_loop_(core_, machine, snapshots_, watches_, leader_tasks_, &digests_),
+      apply_loop_(core_, machine, snapshots_, watches_, leader_tasks_, digests_),
       has_database_(machine.as_durable() != nullptr) {
   for (const Member& member : state_.members().members) {
     const auto given = members.find(member.id);

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include <coracle/raft/log/version_rules.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/sleep.h>
 
@@ -90,7 +91,7 @@ Task<> keep_date(NodeCore& node, Epoch leadership) {
     if (!node.wall_clocks.majority_has(date, time) || ++seconds_agreed < kSecondsBeforeStep)
       continue;
     const bool may_append = !state.hands_over() && state.full_disks().empty();
-    if (!may_append || !has_steady_clock(state.release())) continue;
+    if (!may_append || !announces_corrections(state.release())) continue;
     log_warn("node={} event=log_time_steps_forward by={:.1f}s", state.identity().self,
              std::chrono::duration<double>(behind).count());
     state.allow_clock_step();

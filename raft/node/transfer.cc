@@ -121,10 +121,9 @@ Task<> HandOver::give_way(BetterLeader better) {
 
 // A pause of this process does not extend the deadline: the reply would be old evidence.
 Task<bool> HandOver::passes_trial(BetterLeader better) {
-  const std::optional<TransferTrial> trial = state_.succession().trial_for(better);
-  if (!trial) co_return true;
-  const Outgoing<TimeoutNow> request = state_.compose_trial(better.id, *trial);
-  const TimePoint deadline = deadline_after(now(), trial->timeout);
+  const TransferTrial trial = state_.succession().trial_for(better);
+  const Outgoing<TimeoutNow> request = state_.compose_trial(better.id, trial);
+  const TimePoint deadline = deadline_after(now(), trial.timeout);
   const std::optional<TimeoutNowReply> reply =
       co_await node_.transport.call(request.message, deadline);
   if (!reply) co_return false;

@@ -23,8 +23,8 @@ class WallClocks {
 
   // An election begins: forgets all readings.
   void begin();
-  // A peer has read its clock between `sent` and now. A server of 0.2 sends no reading, and so
-  // contradicts nobody.
+  // A peer has read its clock between `sent` and now. A reply without a reading contradicts
+  // nobody.
   void note(ServerId peer, std::optional<std::int64_t> reading, TimePoint sent);
 
   // Returns    the latest date that a majority of the voters is known to have reached, because log

@@ -1,6 +1,7 @@
 // What a server says about the binary that it runs. (U1, U6)
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include <coracle/raft/release.h>
@@ -16,8 +17,8 @@ struct Binary {
   // Returns    what a Hello or a HelloReply says.
   template <class Introduction>
   [[nodiscard]] static Binary of(const Introduction& message) {
-    return {.knows = message.knows.value_or(kUnnamedRelease),
-            .accepts = message.accepts.value_or(kUnnamedRelease),
+    return {.knows = std::optional(message.knows).value_or(kUnnamedRelease),
+            .accepts = std::optional(message.accepts).value_or(kUnnamedRelease),
             .state_machine = message.state_machine.value_or(""),
             .state_machine_kind = message.state_machine_kind.value_or(StateMachineKind::unknown)};
   }

@@ -19,8 +19,6 @@ constexpr Duration kLongestPause = 1min;
 constexpr int kTrialDoublingsMax = 3;
 constexpr int kDiskDoublingsMax = 3;
 constexpr Duration kDiskStallCounts = 5min;
-// A lower Options::newest_release simulates an old binary.
-constexpr std::uint64_t kReleaseOfTrials = 3;
 
 int recent_failures(const Peer& peer, TimePoint now) {
   return now - peer.failed_at < kFailureCounts ? peer.failures : 0;
@@ -86,8 +84,7 @@ Fitness Succession::fitness(LogIndex leaders_commit, TimePoint now) {
   return {.priority = now < priority_suspended_until_ ? 0 : options.priority,
           .can_serve = applying_.at(time) < lag_max && !server_.timer.is_retired(),
           .applied = server_.applied_index,
-          .write_time = server_.timer.patience().write_time(),
-          .runs_trials = options.newest_release >= kReleaseOfTrials};
+          .write_time = server_.timer.patience().write_time()};
 }
 
 bool Succession::answers(ServerId follower, TimePoint now) const {
@@ -236,11 +233,10 @@ std::vector<BetterLeader> Succession::find_better_leaders(TimePoint now) {
   return found;
 }
 
-std::optional<TransferTrial> Succession::trial_for(const BetterLeader& better) const {
-  if (!peers_.member(better.id).fitness.runs_trials.value_or(false)) return std::nullopt;
+TransferTrial Succession::trial_for(const BetterLeader& better) const {
   const bool has_bad_disk =
       better.cause == TransferCause::slow_disk || better.cause == TransferCause::full_disk;
-  return TransferTrial{.counts_leader = !has_bad_disk, .timeout = trial_timeout()};
+  return {.counts_leader = !has_bad_disk, .timeout = trial_timeout()};
 }
 
 // The successor may need the slowest voter, which may be this one. And its round trips may be

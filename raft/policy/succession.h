@@ -73,8 +73,8 @@ class Succession {
   [[nodiscard]] std::optional<TransferCause> advantage_of(ServerId follower, TimePoint now) const;
   // Returns    the followers with an advantage, the best first; and then none for a quorum timeout.
   [[nodiscard]] std::vector<BetterLeader> find_better_leaders(TimePoint now);
-  // Returns    what the follower must show first; nothing if its binary is too old for that.
-  [[nodiscard]] std::optional<TransferTrial> trial_for(const BetterLeader& better) const;
+  // Returns    what the follower must show first.
+  [[nodiscard]] TransferTrial trial_for(const BetterLeader& better) const;
   // Returns    whether trials keep failing, although they have the longest time by now.
   bool count_failed_trial();
   // The transfer begins. It counts as a failure of the follower, unless that is the next leader.

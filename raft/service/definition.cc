@@ -174,7 +174,7 @@ bool is_permitted(const Method& method, const raft::Caller& caller, const void* 
 
 const raft::Caller& caller_in(const raft::Step& step) { return step.caller; }
 
-// The caller comes last, where servers of 0.3 ignore it.
+// The caller comes last. Before cluster version 4, it is not read.
 SharedBytes Definition::command_for(const Method& method, const void* request,
                                     const raft::Caller& caller) const try {
   if (method.encode) return method.encode(request, caller);

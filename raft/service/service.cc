@@ -206,14 +206,6 @@ void Program::set_draw(std::function<ServiceRequest(const StateMachine&, Random&
   definition_->draw = std::move(draw);
 }
 
-void Program::add_invariant(std::string_view rule,
-                            std::function<bool(const StateMachine&, const StateMachine&)> holds) {
-  add_rule(rule, [holds = std::move(holds)](const StateMachine& before, const StateMachine& after,
-                                            const TimersAndEvents& /*effects*/) {
-    return holds(before, after);
-  });
-}
-
 void Program::add_rule(std::string_view rule, decltype(service_detail::Invariant::holds) holds) {
   definition_->invariants.push_back({std::string(rule), std::move(holds)});
 }

@@ -53,9 +53,6 @@ class MethodCall final : public raft::client_detail::Call {
         }
         co_return;
       } catch (const net::RpcError& error) {
-        // A server of 0.4 refuses the third parameter, and a newer one may be on the client's list.
-        if (local_ && error.fault().code == net::kBadParams)
-          throw net::RpcError(raft::kLocalReadRefused, "the server is older than Coracle 0.5");
         if (!omit_unknown_fields(error.fault())) throw;
         asked->note_answer();
       }
@@ -108,10 +105,7 @@ Task<raft::SharedBytes> call_packed(raft::Client& client, const Method& method,
     }
   } catch (const net::RpcError& error) {
     throw_if_refused(error.fault());
-    if (error.fault().code != net::kBadParams || position == nullptr) throw;
-    throw net::RpcError(
-        net::kBadParams,
-        "a server before Coracle 0.5 cannot report the position of a write; nothing was done");
+    throw;
   }
   if (position != nullptr) *position = call.freshness.position;
   co_return std::move(call.reply.bytes);

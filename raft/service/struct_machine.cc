@@ -4,6 +4,7 @@
 #include <new>
 #include <tuple>
 
+#include <coracle/raft/log/version_rules.h>
 #include <coracle/raft/machine/free_aside.h>
 #include <coracle/raft/service/migration_commands.h>
 #include <coracle/raft/service/struct_pieces.h>
@@ -185,7 +186,7 @@ SharedBytes StructMachine::apply_one(const raft::Command& command) {
       migrate(*method, in, step);
       return {};
     }
-    if (has_caller && !command.timer && raft::knows_callers({.number = command.cluster_version}))
+    if (has_caller && !command.timer && raft::reads_callers({.number = command.cluster_version}))
       step.caller = recorded_caller(command.data);
     return run(*method, in, &step);
   } catch (const Refused& refused) {

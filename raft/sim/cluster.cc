@@ -4,6 +4,7 @@
 #include <csignal>
 #include <utility>
 
+#include <coracle/raft/log/version_rules.h>
 #include <coracle/raft/policy/election_timer.h>
 #include <coracle/raft/sim/invariants.h>
 #include <coracle/raft/sim/simulated_server.h>
@@ -42,7 +43,11 @@ RaftCluster::RaftCluster(const ClusterSetup& setup)
   for (const auto& server : servers_) {
     server->options = setup.options;
     server->state_machine = kind_.name;
-    if (setup.release.number > 0 || service_ != nullptr) set_program(server->id, setup.release);
+    if (setup.release.number > 0 || service_ != nullptr) {
+      Release binary = setup.release;
+      binary.number = std::max(binary.number, kOldestPeerRelease);
+      set_program(server->id, binary, setup.release.number);
+    }
     set_members(server->id, founders);
     if (std::ranges::count(founders, server->id) == 0) let_join(server->id);
   }
@@ -80,15 +85,17 @@ SimulatedServer& RaftCluster::simulated(ServerId server) const {
 
 void RaftCluster::set_options(ServerId server, const Options& options) {
   CORACLE_CHECK(validate(options).empty(), "options must be valid");
-  const std::uint64_t newest_release = simulated(server).options.newest_release;
-  simulated(server).options = options;
-  simulated(server).options.newest_release = newest_release;
+  Options& own = simulated(server).options;
+  const Options before = std::exchange(own, options);
+  own.newest_release = before.newest_release;
+  own.keep_release = before.keep_release;
 }
 
 // Services have never run on earlier cluster versions: their upgrades are those of their own rules.
-void RaftCluster::set_program(ServerId server, const Release& newest) {
+void RaftCluster::set_program(ServerId server, const Release& newest, std::uint64_t keeps) {
   SimulatedServer& at = simulated(server);
   at.options.newest_release = service_ == nullptr ? newest.number : kNewestRelease;
+  at.options.keep_release = service_ == nullptr ? keeps : kNewestRelease;
   at.newest_behaviour = behaviour_for(newest.behaviour);
   // The script expects that this binary is too old for the data, also if there is only one version.
   if (service_ != nullptr && is_upgrade_ && is_restored_ && newest.behaviour < 2)

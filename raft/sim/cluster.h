@@ -51,8 +51,8 @@ struct ClusterSetup {
   std::vector<ServerId> members = {};   // at the beginning; the others wait to be added. Empty: all
   std::vector<ServerId> learners = {};  // of the members; the others are voters
   bool is_new = false;                  // the members have not met yet, and their disks are empty
-  // Of the cluster, and of the programs that its servers run at first. With release 0, the servers
-  // have directories of the first release, but run the newest program.
+  // Of the cluster. At first its servers pin that version, and run the oldest binary that knows it
+  // and is not too old. With release 0, they have directories of 0.0, and pin nothing.
   Release release = {};
   std::uint64_t fail_disk_operation = 0;  // the nth on the first server fails with EIO; 0 for none
   bool check_invariants = true;
@@ -110,8 +110,9 @@ class RaftCluster final : private WireObserver {
   //   Requires   that it does not run; that its term is not lower than those in its log.
   void set_options(ServerId server, const Options& options);
   void set_members(ServerId server, const std::vector<ServerId>& members);
-  // From its next start on, it runs a program that knows only this release.
-  void set_program(ServerId server, const Release& newest);
+  // From its next start on, it runs a program that knows only this release, with the cluster
+  // version pinned as by Options::keep_release.
+  void set_program(ServerId server, const Release& newest, std::uint64_t keeps = kNewestRelease);
   // Returns    what a script's behaviour is for the state machine. A service has its newest version
   //            throughout, unless the script is an upgrade: then 1 is its previous version.
   [[nodiscard]] std::uint64_t behaviour_for(std::uint64_t scripted) const;

@@ -14,6 +14,7 @@
 #include <coracle/raft/disk/log_segment.h>
 #include <coracle/raft/disk/snapshot_folder.h>
 #include <coracle/raft/log/little_endian.h>
+#include <coracle/raft/log/version_rules.h>
 
 namespace coracle::raft::sim {
 namespace {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include <coracle/raft/disk/hard_state.h>
+#include <coracle/raft/log/version_rules.h>
 #include <coracle/raft/sim/random_script.h>
 #include <coracle/raft/sim/random_script_text.h>
 #include <coracle/runtime/duration_text.h>
@@ -369,7 +370,8 @@ class RandomScript::Planner {
     // In a downgrade, it would still announce the newer program.
     const bool is_orderly = is_newer && may_take_long && one_in(2);
     at_begin(fmt::format("{} {}", is_orderly ? "try stop" : "crash", server_));
-    const std::string older = fmt::format(" release={}", release_);
+    const std::string older =
+        fmt::format(" release={} keep={}", std::max(release_, kOldestPeerRelease), release_);
     at_begin(fmt::format("program {}{}", server_, is_newer ? kNewestProgram : older));
     start_at(end_);
   }

@@ -7,8 +7,8 @@
 // slowness. Some clusters are founded first, while servers crash and lose their disks. Members are
 // replaced while they run or after a crash, some of them several times. Most snapshots are so small
 // that a transfer takes longer than the time until the next one. Some clusters begin with the data
-// and the programs of an earlier release: then servers get newer programs one by one, and some go
-// back, until at the end all have the newest one, and the cluster must go on to its release.
+// of an earlier cluster version, which their servers pin: then servers get newer programs one by
+// one, and some go back, until all have the newest one, and the upgrade must be finalized.
 //
 // Some new servers replace their former selves without an operator, and some are read replicas
 // until the repair. Local reads come to all servers meanwhile.

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <tuple>
 
+#include <coracle/raft/log/version_rules.h>
 #include <coracle/raft/replicated_map.h>
 #include <coracle/runtime/check.h>
 
@@ -44,7 +45,7 @@ std::optional<Duration> ClockIsSteady::measured(LogPosition from, LogPosition to
 
 void ClockIsSteady::applied(const Command& command) {
   constexpr Duration kRounding = std::chrono::microseconds(1);
-  if (!has_steady_clock({.number = command.cluster_version})) return;
+  if (!announces_corrections({.number = command.cluster_version})) return;
   const LogPosition from = std::exchange(last_, {.term = command.term, .index = command.index});
   const Duration passed = command.steady_time - std::exchange(last_time_, command.steady_time);
   CORACLE_CHECK(passed >= Duration::zero(), "the steady clock must not go back (R7)");

@@ -2,6 +2,7 @@
 // change. (U1 to U4, U6)
 #include <algorithm>
 
+#include <coracle/raft/log/version_rules.h>
 #include <coracle/raft/policy/election_timer.h>
 #include <coracle/raft/state/state.h>
 

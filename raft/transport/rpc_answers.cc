@@ -5,6 +5,7 @@
 #include <variant>
 
 #include <coracle/raft/events.h>
+#include <coracle/raft/log/version_rules.h>
 #include <coracle/raft/transport/rpc_link.h>
 #include <coracle/raft/transport/wire.h>
 #include <coracle/runtime/timeout.h>
@@ -40,7 +41,7 @@ Task<bool> RpcTransport::still_runs(const Hello& successor) {
   if (link == links_.end() || link->second->client == nullptr) co_return false;
   const std::shared_ptr<Link> kept = link->second;  // its client reports to it
   const std::shared_ptr<net::RpcClient> client = kept->client;
-  const std::string_view method = method_for<Hello>(kept->has_bare_names);
+  const std::string_view method = method_for<Hello>();
   Hello hello = handler_->make_hello(successor.header.from);
   hello.has_copy = true;
   const OnWire<const Hello&> sent{hello};
@@ -69,6 +70,9 @@ Task<HelloReply> RpcTransport::answer_hello(net::RpcPeer& connection, const Hell
   } else {
     reply = co_await handler_->answer(request);
   }
+  // That server dials at once after each hello, too: together, the two would never pause.
+  if (!reply && is_too_old(request.knows))
+    throw net::RpcError("too_old", "server " + std::to_string(id) + " " + std::string(kTooOld));
   if (const auto link = links_.find(id); link != links_.end()) link->second->redial.notify_all();
   const bool is_new = request.header.cluster == 0;  // and waits to be added
   const bool seeks_original = id == request.header.to;
@@ -87,13 +91,11 @@ Task<HelloReply> RpcTransport::answer_hello(net::RpcPeer& connection, const Hell
   heard_[id] = {.number = connection.number(), .name = connection.name()};
   is_no_client(connection.name());
   connection.trust();
-  // A server of 0.2 would close the connection after a reply over its own limit.
-  const bool is_current = request.knows && request.knows->number >= 3;
-  connection.raise_limits(is_current ? kPeerMessageBytesMax : 0, kPeerCallsMax);
+  connection.raise_limits(kPeerMessageBytesMax, kPeerCallsMax);
   connection.watch_progress([this, id, &connection] {
     if (speaker_on(connection) == id) handler_->transfer_progresses(id);
   });
-  if (is_current) connection.report_progress();
+  connection.report_progress();
   co_return std::move(*reply);
 }
 
@@ -159,14 +161,8 @@ void RpcTransport::serve_method() {
 
 template <class Request, class Handler>
 void RpcTransport::handle(Handler handler, net::RpcGuard guard) {
-  // Release 0.1 had the messages up to this one. Later ones must not take a name from the service.
-  constexpr bool kHasBareName = Request::kKind <= MessageKind::propose;
-  const auto claims = [](std::span<const std::byte> params) {
-    return carries_message(params, Request::kKind);
-  };
-  server_.handle_reserved(
-      {.name = to_string(Request::kKind), .has_bare_name = kHasBareName, .claims = claims},
-      std::move(handler), std::move(guard));
+  server_.handle_reserved({.name = to_string(Request::kKind), .has_short_label = true},
+                          std::move(handler), std::move(guard));
 }
 
 }  // namespace coracle::raft

@@ -38,11 +38,11 @@ inline bool is_about_certificates(const Error& error) {
          std::string_view(error.what()).find(kNoMembersCertificate) != std::string_view::npos;
 }
 
-// Returns the name of the method for a request. Servers of release 0.1 know it without the prefix.
+// Returns the name of the method for a request.
 template <class Request>
-std::string_view method_for(bool has_bare_names) {
+std::string_view method_for() {
   static const std::string name = net::reserved_name(to_string(Request::kKind));
-  return has_bare_names ? to_string(Request::kKind) : std::string_view(name);
+  return name;
 }
 
 // The connection to one peer.
@@ -63,7 +63,7 @@ struct RpcTransport::Link {
     if (trouble.what() == reported) return;
     reported = trouble.what();
     constexpr std::string_view kLine = "peer={} address={} event=unreachable reason={}";
-    if (is_about_certificates(trouble)) {
+    if (is_about_certificates(trouble) || trouble.code() == std::errc::protocol_not_supported) {
       log_warn(kLine, id, address().to_string(), quote(reported));
     } else {
       log_info(kLine, id, address().to_string(), quote(reported));
@@ -83,7 +83,6 @@ struct RpcTransport::Link {
   std::vector<net::HostPort> addresses;    // these, and perhaps one that worked; at least one
   std::size_t turn = 0;                    // goes on to the next address when one fails
   std::optional<net::HostPort> answered;   // the one where it answered last
-  bool has_bare_names = false;             // of its methods: it is a server of release 0.1
   coracle::Event removed;                  // it is no longer a peer
   std::shared_ptr<net::RpcClient> client;  // set while connected and introduced
   TimePoint connected_at{};

@@ -7,6 +7,7 @@
 #include <variant>
 
 #include <coracle/net/resolve.h>
+#include <coracle/raft/log/version_rules.h>
 #include <coracle/raft/transport/large_packets.h>
 #include <coracle/raft/transport/rpc_link.h>
 #include <coracle/raft/transport/wire.h>
@@ -72,8 +73,7 @@ bool has_entries(const Request& request) {
 }  // namespace
 
 // A copy must end before it meets anybody. Images of all servers may be started with each other's
-// addresses, and would be a second cluster with the same id. And a member of 0.2 that cannot ask
-// the original would take the copy for a restart, and refuse the original from then on. (D12)
+// addresses, and would be a second cluster with the same id. (D12)
 Task<> RpcTransport::dial_peers(TaskGroup& group) {
   const PeerAddresses own = handler_->own_addresses();
   for (const auto& [self, addresses] : own) {
@@ -99,9 +99,8 @@ Task<bool> RpcTransport::finds_original(const Hello& hello, const std::string& a
     net::RpcClientOptions options = dial_options();
     options.connect_timeout = kSeekTimeout;
     net::RpcClient client = co_await net::RpcClient::connect(*place, options);
-    reply = co_await with_timeout(
-        kSeekTimeout,
-        client.call<OnWire<HelloReply>>(method_for<Hello>(/*has_bare_names=*/false), sent));
+    reply = co_await with_timeout(kSeekTimeout,
+                                  client.call<OnWire<HelloReply>>(method_for<Hello>(), sent));
   } catch (const Error&) {
     co_return false;  // nobody is there, or this very process
   }
@@ -208,7 +207,6 @@ Task<> RpcTransport::explain_silence(ServerId peer, net::HostPort address) {
 Task<> RpcTransport::connect_once(Link& link) {
   net::RpcClient dialed = co_await dial_again_if_it_hangs(link);
   const auto client = std::make_shared<net::RpcClient>(std::move(dialed));
-  link.has_bare_names = false;
   for (Meeting meeting = Meeting::waits; meeting != Meeting::accepted;) {
     meeting = co_await introduce_to(link, *client);
     link.waits = meeting == Meeting::waits;
@@ -259,19 +257,17 @@ Task<Meeting> RpcTransport::introduce_to(Link& link, net::RpcClient& client) {
   const Hello hello = handler_->make_hello(link.id);
   const OnWire<const Hello&> sent{hello};
   OnWire<HelloReply> reply;
-  for (;;) {
-    try {
-      auto first = co_await when_any(
-          client.call<OnWire<HelloReply>>(method_for<Hello>(link.has_bare_names), sent),
-          give_up_hello(client));
-      std::optional<OnWire<HelloReply>>& answer = std::get<0>(first.results);
-      if (!answer) throw TimedOut("introduce this server to", link.address().to_string());
-      reply = *std::move(answer);
-      break;
-    } catch (const net::RpcError& refusal) {
-      if (link.has_bare_names || refusal.fault().code != net::kUnknownMethod) throw;
-      link.has_bare_names = true;
-    }
+  try {
+    auto first = co_await when_any(client.call<OnWire<HelloReply>>(method_for<Hello>(), sent),
+                                   give_up_hello(client));
+    std::optional<OnWire<HelloReply>>& answer = std::get<0>(first.results);
+    if (!answer) throw TimedOut("introduce this server to", link.address().to_string());
+    reply = *std::move(answer);
+  } catch (const net::RpcError& refusal) {
+    if (refusal.fault().code != net::kUnknownMethod) throw;
+    throw Error(
+        EPROTONOSUPPORT, "introduce this server to",
+        link.address().to_string() + " (it is no Raft server, or it " + std::string(kTooOld) + ")");
   }
   reply.message.address = link.address().to_string();
   const Meeting meeting = co_await handler_->handle_hello_reply(hello, reply.message);
@@ -338,8 +334,7 @@ Task<std::optional<AnyReply>> RpcTransport::exchange(const Request& request, Tim
   const OnWire<const Request&> sent{request};
   std::optional<OnWire<typename Request::Reply>> reply;
   try {
-    auto asking = client->call<OnWire<typename Request::Reply>>(
-        method_for<Request>(link.has_bare_names), sent);
+    auto asking = client->call<OnWire<typename Request::Reply>>(method_for<Request>(), sent);
     if constexpr (std::is_same_v<Request, Propose> || std::is_same_v<Request, ReadIndex>) {
       auto first = co_await when_any(std::move(asking), link.await_end_of(*client, deadline));
       reply = std::move(std::get<0>(first.results));
@@ -353,9 +348,6 @@ Task<std::optional<AnyReply>> RpcTransport::exchange(const Request& request, Tim
     if (has_entries(request) && refusal.fault().code == net::kBadParams) {
       handler_->entries_unreadable(link.id);
     }
-    const bool is_too_large =
-        refusal.fault().code == net::kBadMessage || refusal.fault().code == net::kTooLarge;
-    if (is_too_large) warn_of_limit(link, refusal);
     co_return std::nullopt;
   } catch (const Error&) {
     co_return std::nullopt;  // keep_connected() notices the end of the connection, and logs why
@@ -363,16 +355,6 @@ Task<std::optional<AnyReply>> RpcTransport::exchange(const Request& request, Tim
   if (!reply) co_return std::nullopt;
   is_answered = true;
   co_return std::move(reply->message);
-}
-
-// Only servers of 0.2 and earlier have a limit that a correct message can exceed.
-void RpcTransport::warn_of_limit(const Link& link, const Error& refusal) {
-  const std::uint64_t count = over_limit_.count();
-  if (count == 0) return;
-  log_warn(
-      "peer={} event=message_over_limit count={} reason={} advice=\"upgrade this peer, or give "
-      "its RpcTransport larger sizes: until then the message is repeated in vain\"",
-      link.id, count, quote(refusal.what()));
 }
 
 }  // namespace coracle::raft

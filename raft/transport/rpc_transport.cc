@@ -27,22 +27,8 @@ net::MessageLimits limits_of(const Replication& sizes) {
 
 RpcTransport::RpcTransport(net::TcpListener listener, const RpcTransportOptions& options)
     : listener_(std::move(listener)), options_(options), server_(options.server) {
-  server_.raise_message_limit(limits_of(options.sizes).message_bytes_max);
+  server_.raise_message_limit(limits_of(Replication()).message_bytes_max);
   serve_peers();
-}
-
-RpcTransport::RpcTransport(net::TcpListener listener, const std::map<ServerId, net::Address>& peers,
-                           const Replication& sizes)
-    : RpcTransport(std::move(listener), RpcTransportOptions{.sizes = sizes}) {
-  for (const auto& [id, address] : peers) first_peers_.emplace(id, address.to_string());
-}
-
-Addresses RpcTransport::addresses_of(const Configuration& voters) const {
-  Addresses addresses = first_peers_;
-  for (const ServerId id : voters.voters()) {
-    addresses.try_emplace(id, listener_.local_address().to_string());
-  }
-  return addresses;
 }
 
 RpcTransport::~RpcTransport() = default;

@@ -64,19 +64,6 @@ bool expect_message(net::Unpacker& in, MessageKind kind) {
   return in.fail("expected " + std::string(to_string(kind)) + ", got " + got);
 }
 
-bool carries_message(std::span<const std::byte> params, MessageKind kind) {
-  constexpr std::size_t kHeaderFields = 5;
-  constexpr std::uint64_t kAny = std::numeric_limits<std::uint64_t>::max();
-  net::Unpacker in(params);
-  std::uint32_t elements = 0;
-  std::uint64_t number = 0;
-  if (!in.array(elements) || elements != 1) return false;
-  if (!in.array(elements) || elements < 3) return false;
-  if (!in.integer(number, kAny)) return false;  // the version
-  if (!in.integer(number, kAny) || number != static_cast<std::uint64_t>(kind)) return false;
-  return in.array(elements) && elements >= kHeaderFields && in.integer(number, kAny);
-}
-
 std::string_view objection_to(const HelloReply& reply) {
   if (reply.welcome > kLastWelcome) return "a welcome that this version does not know";
   return reply.term >= kTermEnd ? "a term that no cluster reaches" : std::string_view();

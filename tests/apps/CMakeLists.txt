@@ -22,7 +22,7 @@ add_dependencies(apps_tests coracle)
 coracle_test(commands_tests PART long:commands
   SOURCES
     demo_test.cc
-    earlier_command_line_test.cc
+    command_line_test.cc
     forked_client_test.cc
     full_disk_test.cc
     interrupted_test.cc

@@ -44,7 +44,7 @@ TEST(Backup, StartsANewClusterWithEveryAcknowledgedWrite) {
   const std::string backup = world.clients.disk().read_file("/backup").value_or("");
   other.disk().write_file("/backup", backup);
   other.start([&]() -> Task<> {
-    raft::NewServer server("/data", 7, 20261221, {{7, address.to_string()}});
+    raft::NewServer server("/data", 7, {{7, address.to_string()}});
     co_await raft::restore_backup("/backup", std::move(server));
     raft::ServerSetup setup{.id = 7, .members = {{7, address}}, .data = "/data", .insecure = true};
     co_await run_map_server(std::move(setup));

@@ -296,27 +296,6 @@ TEST_F(Elections, OneAddressIsEnough) {
   EXPECT_EQ(told.lives.size(), 3U);
 }
 
-TEST_F(Elections, ServersBefore05TellWhatTheyCan) {
-  old->signal(SIGTERM);
-  wait(3s);
-  old->restart();
-  wait(1s);
-  world.leader().crash();
-  wait(1s);
-  ask();
-  for (Testimony& life : std::exchange(told.lives, {})) {
-    life.told.date.reset();
-    for (ObservedEvent& e : life.told.events)
-      e = {e.number, e.at, e.kind, e.about, e.text, e.role, e.term};
-    told.take(life.told, 0);
-  }
-  accounts = accounts_of(told);
-  ASSERT_EQ(accounts.size(), 3U);
-  EXPECT_EQ(accounts[0].after.server, old_id) << "only the sentence of a follower names it";
-  EXPECT_EQ(accounts[2].finding.cause, Cause::ended);
-  EXPECT_NE(caveats_of(told).back().find("before 0.5"), std::string::npos);
-}
-
 TEST_F(Elections, TheReplayHasEachVoteBetweenItsRequestAndItsCount) {
   old->crash();
   wait(1s);

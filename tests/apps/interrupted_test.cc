@@ -146,15 +146,16 @@ TEST(Interrupted, ServersEndInOrder) {
 
 Task<> send_half_a_backup(net::TcpListener& listener, Event& halfway) {
   net::RpcServer server;
-  server.handle("take_backup", [] { return raft::BackupInfo{1, 5, 1000}; });
-  server.handle("read_backup",
-                [&](std::uint64_t, std::uint64_t offset) -> Task<std::vector<std::byte>> {
-                  if (offset == 0) co_return std::vector<std::byte>(500);
-                  halfway.set();
-                  Event never;
-                  co_await never.wait();
-                  co_return std::vector<std::byte>();
-                });
+  server.handle_reserved({.name = "take_backup"},
+                         [](bool) { return raft::BackupInfo{1, 5, 1000}; });
+  server.handle_reserved({.name = "read_backup"},
+                         [&](std::uint64_t, std::uint64_t offset) -> Task<std::vector<std::byte>> {
+                           if (offset == 0) co_return std::vector<std::byte>(500);
+                           halfway.set();
+                           Event never;
+                           co_await never.wait();
+                           co_return std::vector<std::byte>();
+                         });
   co_await net::serve(listener, [&](net::TcpStream peer) { return server.serve(std::move(peer)); });
 }
 

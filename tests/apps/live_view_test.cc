@@ -153,7 +153,7 @@ TEST_F(LiveViewTest, ASlowLinkDelaysEachMessage) {
       co_await call(other, "break_link", leader, false, Duration(30ms));
     }
     const TimePoint begun = now();
-    co_await call(leader, "read_barrier");
+    co_await call(leader, "coracle.read_barrier");
     EXPECT_GE(now() - begun, 60ms);
     EXPECT_EQ(view.gaps().size(), 0U) << "that is no reason for an election";
   });
@@ -259,24 +259,10 @@ TEST_F(LiveViewTest, AnOpenPageDoesNotDelayTheEndOfAServer) {
   world.run_to_the_end();
 }
 
-// During a rolling upgrade, some servers know only `status`.
-TEST_F(LiveViewTest, ShowsServersOfAnEarlierVersion) {
+TEST_F(LiveViewTest, ShowsTheClusterVersion) {
   world.elect();
-  sim::Host& old = world.world.add_host("old");
-  const auto serve = []() -> Task<> {
-    net::RpcServer server;
-    server.handle("status", [] { return ServerStatus{.id = 4, .role = "candidate", .term = 9}; });
-    net::TcpListener listener = net::TcpListener::listen(net::Address::from("0.0.0.0:7000"));
-    co_await server.serve(listener);
-  };
-  old.start(serve);
   watch([&](LiveView& view) -> Task<> {
-    view.follow(4, world.address(old));
     const std::string records = co_await show(view, 1s);
-    EXPECT_NE(records.find("\"state\":\"up\",\"role\":\"candidate\""), std::string::npos)
-        << records;
-    EXPECT_NE(records.find("\"release\":1,\"knows\":1,\"accepts\":1"), std::string::npos)
-        << records;
     EXPECT_NE(records.find("\"release\":4,\"knows\":4,\"accepts\":4"), std::string::npos)
         << records;
   });

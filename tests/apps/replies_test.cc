@@ -1,10 +1,8 @@
-// A client of this release reads the replies of servers of all earlier ones, which lack the fields
-// that were added since. When a release is made, add its number of fields to each reply below, and
-// never change the numbers that are there.
+// A client of this release reads the replies of servers of the previous release, which lack the
+// fields that were added since. When a release is made, set its number of fields in each reply.
 #include <gtest/gtest.h>
 
 #include <cstddef>
-#include <initializer_list>
 #include <string>
 #include <tuple>
 #include <vector>
@@ -46,32 +44,30 @@ std::vector<std::byte> first_fields(const T& reply, std::size_t fields) {
 }
 
 template <class T>
-void expect_readable(const char* name, std::initializer_list<std::size_t> fields_of_releases) {
-  EXPECT_LE(std::size_t{T::kRequiredFields}, *fields_of_releases.begin()) << name;
-  for (const std::size_t fields : fields_of_releases) {
-    ASSERT_LE(fields, kFieldsOf<T>) << name << " has lost a field";
-    const std::vector<std::byte> bytes = first_fields(T(), fields);
-    net::Unpacker in(bytes);
-    T reply;
-    EXPECT_TRUE(net::unpack_value(in, reply)) << name << ": " << in.error();
-  }
+void expect_readable(const char* name, std::size_t fields) {
+  ASSERT_LE(fields, kFieldsOf<T>) << name << " has lost a field";
+  const std::vector<std::byte> bytes = first_fields(T(), fields);
+  net::Unpacker in(bytes);
+  T reply;
+  EXPECT_TRUE(net::unpack_value(in, reply)) << name << ": " << in.error();
 }
 
-// 0.0 and 0.1
-TEST(Replies, OfEarlierReleasesCanBeRead) {
-  expect_readable<ServerStatus>("status", {8, 12});
-  expect_readable<MapAnswer>("command", {2, 2});
-  expect_readable<MapPage>("dump", {3, 3});
-  expect_readable<raft::MemberStatus>("members of status", {3});
-  expect_readable<raft::MemberInfo>("members", {3});
-  expect_readable<raft::BackupInfo>("take_backup", {3});
-  expect_readable<Observation>("observe", {11});
-  expect_readable<ObservedLink>("links of observe", {3});
-  expect_readable<ObservedEvent>("events of observe", {7});
-  expect_readable<ObservedVote>("votes of observe", {6});
+TEST(Replies, OfThePreviousReleaseCanBeRead) {
+  expect_readable<ServerStatus>("status", 25);
+  expect_readable<MapAnswer>("command", 2);
+  expect_readable<MapPage>("dump", 3);
+  expect_readable<raft::MemberStatus>("members of status", 4);
+  expect_readable<raft::MemberInfo>("members", 3);
+  expect_readable<raft::ClusterInfo>("cluster", 3);
+  expect_readable<raft::BackupInfo>("take_backup", 3);
+  expect_readable<Observation>("observe", 21);
+  expect_readable<ObservedLink>("links of observe", 4);
+  expect_readable<ObservedEvent>("events of observe", 16);
+  expect_readable<ObservedVote>("votes of observe", 6);
 }
 
-// What a server does not report must not be shown as something else.
+// So `status` can show which server is too old. What that server does not report must not be shown
+// as something else.
 TEST(Replies, AStatusWithoutLaterFieldsIsThatOfAWholeLog) {
   const ServerStatus sent{.id = 1, .role = "leader", .term = 2, .leader = 1, .last_index = 9};
   const std::vector<std::byte> bytes = first_fields(sent, 8);
@@ -81,21 +77,11 @@ TEST(Replies, AStatusWithoutLaterFieldsIsThatOfAWholeLog) {
   EXPECT_EQ(describe_log(status), "log=1..9 snapshot=none\nrelease=1 knows=1\n");
 }
 
-// 0.1 knows release 1, and says nothing about it.
-TEST(Replies, AnObservationWithoutLaterFieldsIsThatOfRelease1) {
-  const std::vector<std::byte> bytes = first_fields(Observation{.accepts = {.number = 2}}, 11);
-  net::Unpacker in(bytes);
-  Observation seen;
-  ASSERT_TRUE(net::unpack_value(in, seen));
-  EXPECT_EQ(seen.accepts, raft::kUnnamedRelease);
-}
-
-// 0.1 knows the members' logs, but not which release they know.
-TEST(Replies, AnEarlierLeaderDoesNotSayWhatTheMembersKnow) {
-  ServerStatus status{.id = 1, .role = "leader", .leader = 1, .members = {{.id = 2}}};
-  EXPECT_NE(describe_log(status).find("member=2 matched=0 silent_for=0ms\n"), std::string::npos);
-  status.known_release.number = 2;
-  EXPECT_NE(describe_log(status).find("silent_for=0ms knows=1\n"), std::string::npos);
+TEST(Replies, ALeaderSaysWhatTheMembersKnow) {
+  const ServerStatus status{
+      .id = 1, .role = "leader", .members = {{.id = 2, .knows = {.number = 4}}}};
+  EXPECT_NE(describe_log(status).find("member=2 matched=0 silent_for=0ms knows=4\n"),
+            std::string::npos);
 }
 
 TEST(Replies, AStatusNamesTheMembersThatANewClusterWaitsFor) {

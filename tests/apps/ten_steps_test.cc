@@ -207,7 +207,8 @@ TEST_F(MapCommands, TellFailuresFromUnknownOutcomes) {
 // A server that opens sessions, but never answers a command.
 Task<> serve_in_silence(net::TcpListener& listener, Event& asked) {
   net::RpcServer server;
-  server.handle("open_session", [](std::int64_t) { return std::uint64_t{1}; });
+  server.handle_reserved({.name = "cluster"}, [](bool) { return raft::ClusterInfo{1, 4, 1}; });
+  server.handle_reserved({.name = "open_session"}, [](std::int64_t) { return std::uint64_t{1}; });
   server.handle("command",
                 [&](std::string, std::string, std::string, std::optional<std::string>,
                     std::optional<raft::SessionCommand>) -> Task<> {

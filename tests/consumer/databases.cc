@@ -1,20 +1,12 @@
 // A user's program with both clients of databases. It needs no server.
 #include <iostream>
 
-#include <coracle/runtime/run.h>
-#if defined(EARLIER)
-#include "apps/examples/postgres.h"
-#include "apps/examples/redis.h"
-using coracle::PostgresPool;
-using coracle::Redis;
-static_assert(sizeof(std::ostringstream) + sizeof(std::map<int, int>) + sizeof(std::deque<int>) > 0,
-              "the earlier headers included these");
-#else
 #include <coracle/net/postgres.h>
 #include <coracle/net/redis.h>
+#include <coracle/runtime/run.h>
+
 using coracle::net::PostgresPool;
 using coracle::net::Redis;
-#endif
 
 namespace {
 

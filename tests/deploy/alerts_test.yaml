@@ -359,7 +359,7 @@ tests:
           - {labels: '{alertname="CoracleServiceThrows"}', value: 1}
           - {labels: '{alertname="CoracleMigrationFails"}', value: 1}
 
-  - name: a read replica, and a voter of 0.4
+  - name: a read replica
     interval: 1m
     input_series:
       - {series: 'up{job="coracle", instance="db1"}', values: "1x20"}
@@ -368,6 +368,7 @@ tests:
       - {series: 'up{job="coracle", instance="db4"}', values: "1x20"}
       - {series: 'coracle_raft_members{job="coracle", instance="db1"}', values: "4x20"}
       - {series: 'coracle_raft_voters{job="coracle", instance="db1"}', values: "3x20"}
+      - {series: 'coracle_raft_read_replicas{job="coracle", instance="db1"}', values: "1x20"}
       - {series: 'coracle_raft_members{job="coracle", instance="db4"}', values: "4x20"}
       - {series: 'coracle_raft_voters{job="coracle", instance="db4"}', values: "3x20"}
       - {series: 'coracle_raft_read_replicas{job="coracle", instance="db4"}', values: "1x20"}
@@ -395,7 +396,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="CoracleServerDoesNotVote"}', value: 1}
 
-  - name: an empty server does not hide what servers of 0.4 know
+  - name: an empty server does not hide what the members know
     interval: 1m
     input_series:
       - {series: 'up{job="coracle", instance="db1"}', values: "1x20"}
@@ -404,6 +405,7 @@ tests:
       - {series: 'up{job="coracle", instance="db4"}', values: "1x20"}
       - {series: 'coracle_raft_members{job="coracle", instance="db1"}', values: "4x20"}
       - {series: 'coracle_raft_voters{job="coracle", instance="db1"}', values: "3x20"}
+      - {series: 'coracle_raft_read_replicas{job="coracle", instance="db1"}', values: "0x20"}
       - {series: 'coracle_raft_members{job="coracle", instance="db4"}', values: "0x20"}
       - {series: 'coracle_raft_voters{job="coracle", instance="db4"}', values: "0x20"}
       - {series: 'coracle_raft_read_replicas{job="coracle", instance="db4"}', values: "0x20"}
@@ -443,6 +445,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'up{job="coracle", instance="db4"}', values: "1x20"}
+      - {series: 'coracle_raft_read_replicas{job="coracle", instance="db1"}', values: "1x20"}
       - {series: 'coracle_raft_members{job="coracle", instance="db4"}', values: "4x20"}
       - {series: 'coracle_raft_voters{job="coracle", instance="db4"}', values: "3x20"}
       - {series: 'coracle_raft_read_replicas{job="coracle", instance="db4"}', values: "1x20"}
@@ -471,39 +474,3 @@ tests:
         exp_samples:
           - {labels: '{alertname="CoracleServerDown"}', value: 1}
 
-  - name: nor does it among servers of 0.4, whose metrics do not tell it from a new server
-    interval: 1m
-    input_series:
-      - {series: 'up{job="coracle", instance="db1"}', values: "1x20"}
-      - {series: 'up{job="coracle", instance="db2"}', values: "1x20"}
-      - {series: 'up{job="coracle", instance="db3"}', values: "0x20"}
-      - {series: 'up{job="coracle", instance="db4"}', values: "0x20"}
-      - {series: 'coracle_raft_members{job="coracle", instance="db1"}', values: "4x20"}
-      - {series: 'coracle_raft_voters{job="coracle", instance="db1"}', values: "3x20"}
-    promql_expr_test:
-      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
-        eval_time: 20m
-        exp_samples:
-          - {labels: '{alertname="CoracleServerDown"}', value: 1}
-          - {labels: '{alertname="CoracleServerDoesNotVote"}', value: 1}
-
-  - name: a read replica of 0.4 looks like a voter, but the outage is noticed
-    interval: 1m
-    input_series:
-      - {series: 'up{job="coracle", instance="db1"}', values: "1x20"}
-      - {series: 'up{job="coracle", instance="db2"}', values: "0x20"}
-      - {series: 'up{job="coracle", instance="db3"}', values: "0x20"}
-      - {series: 'up{job="coracle", instance="db4"}', values: "1x20"}
-      - {series: 'coracle_raft_members{job="coracle", instance="db1"}', values: "4x20"}
-      - {series: 'coracle_raft_voters{job="coracle", instance="db1"}', values: "3x20"}
-      - {series: 'coracle_raft_read_replicas{job="coracle", instance="db1"}', values: "1x20"}
-      - {series: 'coracle_raft_is_read_replica{job="coracle", instance="db1"}', values: "0x20"}
-      - {series: 'coracle_raft_members{job="coracle", instance="db4"}', values: "4x20"}
-      - {series: 'coracle_raft_voters{job="coracle", instance="db4"}', values: "3x20"}
-      - {series: 'coracle_raft_role{job="coracle", instance="db1", role="leader"}', values: "0x20"}
-    promql_expr_test:
-      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
-        eval_time: 20m
-        exp_samples:
-          - {labels: '{alertname="CoracleServerDown"}', value: 1}
-          - {labels: '{alertname="CoracleNoLeader"}', value: 1}

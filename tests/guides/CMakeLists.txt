@@ -49,7 +49,7 @@ coracle_guide(runtime docs/guide/runtime.md)
 coracle_guide(runtime_internals docs/internals/runtime.md)
 coracle_guide(cancellation docs/guide/cancellation.md)
 coracle_guide(recipes docs/guide/recipes.md USES http)
-target_compile_options(guide_recipes PRIVATE -g2 $<$<CXX_COMPILER_ID:Clang>:-fstandalone-debug>)  # for gdb
+target_compile_options(guide_recipes PRIVATE ${coracle_options_for_gdb})
 coracle_guide(libraries docs/guide/c-libraries.md)
 coracle_guide(net docs/guide/networking.md USES metrics tls)
 coracle_guide(http docs/guide/http.md USES http)

@@ -7,8 +7,7 @@
 Run both in the root of the source tree. Prints a line and a diff for each block that differs.
 
 With --recorded, the page is that of a release, and lies in DIR: its programs must still run, and
-print what the page says, except for the blocks that CHANGED lists as `PAGE:LINE reason`. What it
-refused or aborted may work by now.
+print what the page says. What it refused or aborted may work by now.
 """
 
 import argparse
@@ -26,7 +25,6 @@ import own_network
 import page as pages
 import source
 
-CHANGED = "tests/releases/changed.txt"
 TIMEOUT = 240  # seconds, for one program; the slowest needs over 60, with sanitizers
 
 
@@ -62,8 +60,6 @@ class Check:
         self.counts = dict.fromkeys(["run", "compared", "sessions", "refused", "aborted"], 0)
 
     def fail(self, line, what, expected=None, actual=None):
-        if expected is not None and f"{self.page.name}:{line}" in self.options.changed:
-            return
         text = f"{self.page.name}:{line}: {what}"
         if expected is not None:
             text += "\n" + "\n".join(difflib.unified_diff(
@@ -219,10 +215,6 @@ def main():
     if options.command == "source":
         pathlib.Path(options.out).write_text(source.runnable_source(page), encoding="utf-8")
         return
-    options.changed = set()
-    if page.frozen:
-        lines = pathlib.Path(CHANGED).read_text(encoding="utf-8").splitlines()
-        options.changed = {line.split()[0] for line in lines if line and not line.startswith("#")}
     own_network.enter()
     check = Check(page, options)
     check.all()

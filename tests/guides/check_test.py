@@ -133,7 +133,7 @@ class Running(unittest.TestCase):
             path.chmod(path.stat().st_mode | stat.S_IXUSR)
             checked = check.Check(page, types.SimpleNamespace(
                 program=str(path), compiler=str(path), include=[], build=directory,
-                debug_checks=debug_checks, changed=set()))
+                debug_checks=debug_checks))
             checked.all()
         return "\n".join(checked.failures)
 

@@ -21,6 +21,7 @@ CALL = re.compile(rf"\b(?:log_(trace|debug|info|warn|error)\(|write_log\((?=leve
 # NodeCore::record() raises the level of some Raft events. For each enumerator or function that it
 # tests: the event, its level then, and whether it always has that level.
 RAISED = {"objection_raised": ("objection_raised", "warning", True),
+          "too_old": ("ignored_message", "warning", False),
           "slow_disk": ("began_transfer", "warning", False),
           "slow_apply": ("began_transfer", "warning", False),
           "full_disk": ("began_transfer", "warning", False),

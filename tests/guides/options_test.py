@@ -48,11 +48,10 @@ class Page(unittest.TestCase):
         self.assertRegex(self.tables, r"\n\| `pre_vote` \| `bool` \| `true` \| \w")
         self.assertRegex(self.tables, r"\n\| `heartbeat` \| `Duration` \| \d+ ms \|")
 
-    def test_lists_obsolete_fields_and_fields_for_tests_apart(self):
-        usual, apart = self.tables.split("## Obsolete fields and fields for tests")
-        for field in ("drains_queue", "release", "sizes", "newest_release"):
-            self.assertNotIn(f"\n| `{field}` |", usual)
-            self.assertRegex(apart, rf"::{field}`\S* \| (obsolete|for tests) \|")
+    def test_lists_fields_for_tests_apart(self):
+        usual, apart = self.tables.split("## Fields for tests")
+        self.assertNotIn("\n| `newest_release` |", usual)
+        self.assertIn("::newest_release`]", apart)
         self.assertIn("\n| `keep_release` |", usual)
 
     def test_has_each_options_struct_that_a_public_header_names(self):

@@ -123,6 +123,8 @@ class Tree(unittest.TestCase):
     def test_pages_name_files_that_exist(self):
         for path in our_files(".md"):
             for number, line in enumerate(without_blocks(read(path)).split("\n"), 1):
+                if str(path) == "CHANGELOG.md":  # its tables begin with what was removed
+                    line = re.sub(r"^\|[^|]*", "", line)
                 for name in missing_files(path, " ".join(re.findall(r"`([^`]+)`", line))):
                     with self.subTest(f"{path}:{number}"):
                         self.fail(f"there is no {name}")

@@ -334,8 +334,7 @@ class Protocol(WithCluster):
     def test_results_of_reserved_methods(self):
         members = [[server, self.cluster.address(server), "voter"] for server in SERVERS]
         self.assertEqual(self.result("coracle.members"), members)
-        self.assertEqual(self.result("members"), members)
-        self.assert_fails("unknown_method", "cluster")
+        self.assert_fails("unknown_method", "members")
         self.assertEqual(self.result("coracle.cluster", server=2)[2], 2)
         snapshot, _, size = self.result("coracle.take_backup")
         self.assertEqual(len(self.result("coracle.read_backup", snapshot, 0)), size)

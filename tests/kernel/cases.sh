@@ -80,8 +80,8 @@ case_snapshot() {
   await "the snapshot" grep -q event=took_snapshot /log
 }
 
-# The MessagePack-RPC request [0, 1, "take_backup", []]. The connection stays open for the answer.
+# The MessagePack-RPC request [0, 1, "coracle.take_backup", []]. The connection stays open for the answer.
 take_snapshot() {
-  { printf '\224\000\001\253take_backup\220'; sleep "$patience"; } |
+  { printf '\224\000\001\263coracle.take_backup\220'; sleep "$patience"; } |
     nc "${address%:*}" "${address#*:}" >/dev/null &
 }

@@ -122,17 +122,6 @@ TEST(Stop, AnswersAllCallsThatAClientInTheQueueHasSent) {
   });
 }
 
-TEST(Stop, KeepsTheEarlierNames) {
-  in_loop([]() -> Task<> {
-    TcpListener alone = TcpListener::listen(Address::loopback(0));
-    EXPECT_FALSE(alone.hold_back());
-    EXPECT_FALSE(alone.leave_shared_port());
-    TcpListener shared = TcpListener::listen(Address::loopback(0), {.reuse_port = true});
-    EXPECT_TRUE(shared.leave_shared_port());
-    co_await expect_service(shared);
-  });
-}
-
 TEST(FromDescriptor, MakesStreams) {
   in_loop([]() -> Task<> {
     std::array<int, 2> ends{};

@@ -1,4 +1,4 @@
-"""Clusters of `coracle serve` of any release, on loopback, and a client of their map.
+"""Clusters of `coracle serve` of any release since 0.2, on loopback, and a client of their map.
 
 The client waits until a server leads, and repeats in a session what had no answer, so a call fails
 only when the cluster refuses it, or does not work for a minute.
@@ -16,7 +16,7 @@ import time
 from collections.abc import Sequence
 from typing import Any
 
-from surface import Client, run
+from surface import Client
 
 PATIENCE = 60.0  # seconds
 FIRST_OUTGOING_PORT = 32_768  # Linux's default
@@ -75,8 +75,6 @@ class Cluster:
         self.directory = directory
         self.ports = dict(zip(ids, free_ports(len(ids))))
         self.processes: dict[int, subprocess.Popen[bytes]] = {}
-        # The first release has numbers for clusters.
-        self.needs_number = "--cluster" in run(program, "serve", "--help")
 
     def __enter__(self) -> Cluster:
         return self
@@ -98,11 +96,10 @@ class Cluster:
                 "--data", str(self.directory / str(server))]
 
     def start(self, *servers: int, program: str | None = None, flags: Sequence[str] = ()) -> None:
-        number = ["--cluster", "1"] if self.needs_number and program is None else []
         for server in servers:
             with self.log_of(server).open("ab") as log:
                 self.processes[server] = subprocess.Popen(
-                    [program or self.program, *self.arguments(server), *number, *flags],
+                    [program or self.program, *self.arguments(server), *flags],
                     stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def log_of(self, server: int) -> pathlib.Path:

@@ -60,7 +60,7 @@ def restore(cluster: Cluster, source: pathlib.Path) -> None:
     members = cluster.members_flag()
     for server in cluster.ports:
         subprocess.run([cluster.program, "restore", str(cluster.directory / str(server)), "--from",
-                        str(source), "--cluster", "2", "--id", str(server), "--members", members],
+                        str(source), "--id", str(server), "--members", members],
                        check=True, stdout=subprocess.DEVNULL, timeout=PATIENCE)
 
 

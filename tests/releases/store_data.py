@@ -43,7 +43,7 @@ class Session:
     def __init__(self, store: Store, keeps_results: bool = False) -> None:
         self.store = store
         self.keeps_results = keeps_results
-        self.id = store.client.call("open_session", [FOREVER])
+        self.id = store.client.call("coracle.open_session", [FOREVER])
         self.sequence = 0
         self.last: list[Any] = []
 
@@ -121,7 +121,7 @@ def one(program: str, directory: pathlib.Path) -> dict[str, Any]:
         store = Store(cluster)
         closed, kept = Session(store), Session(store)
         store.write(closed, 1000)
-        store.client.call("close_session", [closed.id])
+        store.client.call("coracle.close_session", [closed.id])
         store.write(kept, 2000)
         summary = store.summary(kept)
         cluster.stop(1)
@@ -182,7 +182,7 @@ def members(program: str, directory: pathlib.Path) -> dict[str, Any]:
         for letter in "abcdefghijklmnopqrstuvwxyz" * 2:  # more than a segment, which then can go
             session.write("put", "long value", letter * 500_000)
         for server in cluster.running():
-            store.client.call_server(server, "take_backup", [])
+            store.client.call_server(server, "coracle.take_backup", [])
         store.write(session, 300)
         cluster.ports = ports
         cluster.start(4, flags=["--join"])

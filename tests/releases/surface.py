@@ -31,12 +31,12 @@ import msgpack
 
 TIMEOUT_SECONDS = 60
 
-# Calls in this order, on a server that is its own leader. The texts in brackets are replaced by the
-# result of an earlier call.
+# Calls in this order, on a server that is its own leader. A text in brackets is replaced by the
+# latest result of that method.
 CALLS: list[tuple[str, list[Any]]] = [
-    ("open_session", [60_000_000_000]),
+    ("coracle.open_session", [60_000_000_000]),
     ("command", ["put", "color", "red", None]),
-    ("command", ["put", "shape", "round", None, ["[open_session]", 1, 1]]),
+    ("command", ["put", "shape", "round", None, ["[coracle.open_session]", 1, 1]]),
     ("command", ["append", "color", "dish", None]),
     ("command", ["compare_and_set", "color", "blue", "reddish"]),
     ("command", ["remove", "shape", "", None]),
@@ -45,13 +45,8 @@ CALLS: list[tuple[str, list[Any]]] = [
     ("read", ["nothing"]),
     ("dump", [None, False]),
     ("dump", ["color", True]),
-    ("read_barrier", []),
-    ("members", []),
     ("status", []),
     ("tasks", []),
-    ("take_backup", []),
-    ("close_session", ["[open_session]"]),
-    ("coracle.open_session", [60_000_000_000]),
     ("coracle.read_barrier", []),
     ("coracle.members", []),
     ("coracle.take_backup", []),
@@ -182,10 +177,7 @@ def server(program: str) -> Iterator[tuple[int, int]]:
     with tempfile.TemporaryDirectory(prefix="coracle-surface-") as directory:
         rpc, http = free_port(), free_port()
         arguments = ["--id", "1", "--members", f"1=127.0.0.1:{rpc}", "--data", directory + "/1"]
-        if "--cluster" in run(program, "serve", "--help"):  # the first release needs it
-            arguments += ["--cluster", "1"]
-        if "--http" in run(program, "serve", "--help"):
-            arguments += ["--http", f"127.0.0.1:{http}"]
+        arguments += ["--http", f"127.0.0.1:{http}"]
         with pathlib.Path(directory, "log").open("wb") as log:
             process = subprocess.Popen([program, "serve", *arguments], stdin=subprocess.DEVNULL,
                                        stdout=log, stderr=log)
@@ -208,8 +200,8 @@ def leads(port: int) -> bool:
         return False
 
 
-def answers(port: int) -> list[dict[str, Any]]:
-    """The shapes of all calls that the server knows."""
+def answers(port: int, calls: list[tuple[str, list[Any]]]) -> list[dict[str, Any]]:
+    """The shapes of the results."""
     client = Client(port)
     results: dict[str, Any] = {}
 
@@ -221,13 +213,11 @@ def answers(port: int) -> list[dict[str, Any]]:
         return value
 
     found = []
-    for method, parameters in CALLS:
+    for method, parameters in calls:
         error, result = client.call(method, filled(parameters))
         if error is not None:
-            if "unknown" in str(error):
-                continue
             raise RuntimeError(f"{method}{parameters}: {error}")
-        results.setdefault(method, result)
+        results[method] = result
         found.append({"method": method, "parameters": parameters, "result": shape_of(result)})
     return found
 
@@ -275,7 +265,7 @@ def refused_statements(program: str, scripts: str) -> list[str]:
 def record(program: str) -> dict[str, Any]:
     with server(program) as (rpc, http):
         return {"flags": flags_of(program), "exit codes": exit_codes(program),
-                "rpc": answers(rpc), "output": fields_of(program, rpc), "pages": pages_of(http)}
+                "rpc": answers(rpc, CALLS), "output": fields_of(program, rpc), "pages": pages_of(http)}
 
 
 def check(program: str, recorded: dict[str, Any]) -> list[str]:
@@ -284,16 +274,15 @@ def check(program: str, recorded: dict[str, Any]) -> list[str]:
     missing += [f"the exit code {code} of {arguments}"
                 for arguments, code in recorded["exit codes"] if [arguments, code] not in codes]
     with server(program) as (rpc, http):
-        current = {json.dumps([call["method"], call["parameters"]]): call["result"]
-                   for call in answers(rpc)}
+        calls = [(call["method"], call["parameters"]) for call in recorded["rpc"]]
+        current = answers(rpc, calls)
         fields = fields_of(program, rpc)
         pages = pages_of(http)
-    for command, names in recorded.get("output", {}).items():  # recorded since 0.2
+    for command, names in recorded["output"].items():
         missing += [f"`{name}=` in the output of `{command}`"
                     for name in names if name not in fields[command]]
-    for call in recorded["rpc"]:
-        result = current.get(json.dumps([call["method"], call["parameters"]]))
-        if result is None or not fits(call["result"], result):
+    for call, result in zip(recorded["rpc"], (each["result"] for each in current)):
+        if not fits(call["result"], result):
             missing.append(f"`{call['method']}{call['parameters']}` returned {call['result']}, "
                            f"and now {result}")
     for path, names in recorded["pages"].items():

@@ -4,8 +4,9 @@
 
 Half of the runs stop each server with SIGTERM, and the others with `kill -9`. LOAD is upgrade_load,
 whose client is raft::Client: a write fails if its outcome is an error, or still unknown after ten
-seconds. A pause is a time without any acknowledgement. Since 0.3, a further run pins the cluster
-version, and downgrades the servers again. The last line is `N passed, N failed`.
+seconds. A pause is a time without any acknowledgement. A further run pins the cluster
+version, and downgrades the servers again; another one changes members.
+The last line is `N passed, N failed`.
 """
 
 from __future__ import annotations
@@ -29,10 +30,6 @@ from dataclasses import dataclass
 from cluster import PATIENCE, Cluster, MapClient, free_ports
 from store_data import Session, Store
 
-# The first release cannot talk to later ones, so writes wait while the majority changes sides.
-TALKS_TO_NO_OTHER = {"0.0.0"}
-DOWNGRADE_NOT_TESTED = {"0.0.0", "0.1.0", "0.2.0"}
-LACKS_READ_REPLICAS = {"0.3.0", "0.4.0"}
 LONGEST_PAUSE_MS = 50  # in the median of all runs
 
 SERVERS = (1, 2, 3)
@@ -77,12 +74,12 @@ def client_of(cluster: Cluster, load: str) -> Iterator[subprocess.Popen[str]]:
         process.wait()
 
 
-def replace_all(cluster: Cluster, program: str, how: str, talks: bool) -> list[tuple[str, int]]:
+def replace_all(cluster: Cluster, program: str, how: str) -> list[tuple[str, int]]:
     """Returns for each server which role it had, and when it was stopped. Before that, nobody is
     stopped for a moment: this shows the pauses that the machine itself causes."""
     stopped = [("nobody", time.monotonic_ns())]
     time.sleep(3 * STEADY_SECONDS)  # as long as a replacement takes
-    for place, server in enumerate(random.sample(SERVERS, len(SERVERS))):
+    for server in random.sample(SERVERS, len(SERVERS)):
         role = "leader" if server == cluster.leader() else "follower"
         stopped.append((role, time.monotonic_ns()))
         if how == "kill -9":
@@ -90,10 +87,7 @@ def replace_all(cluster: Cluster, program: str, how: str, talks: bool) -> list[t
         else:
             cluster.stop(server)
         cluster.start(server, program=program)
-        if place == 0 and not talks:
-            cluster.await_answer(server, "status")  # it has no leader yet
-        else:
-            cluster.await_answer(server, *cluster.read_call)
+        cluster.await_answer(server, *cluster.read_call)
         time.sleep(STEADY_SECONDS)
     return stopped
 
@@ -129,14 +123,13 @@ def differences(writes: list[Write], pairs: dict[str, str]) -> list[str]:
             and (write.outcome == "ok" or count > 1)]
 
 
-def upgrade(version: str, earlier: str, program: str, load: str, how: str) -> Run:
-    talks = version not in TALKS_TO_NO_OTHER
+def upgrade(earlier: str, program: str, load: str, how: str) -> Run:
     with (tempfile.TemporaryDirectory(prefix="coracle-upgrade-") as directory,
           Cluster(earlier, pathlib.Path(directory), SERVERS) as cluster):
         cluster.start(*SERVERS)
         cluster.leader()
         with client_of(cluster, load) as client:
-            stopped = replace_all(cluster, program, how, talks)
+            stopped = replace_all(cluster, program, how)
             said, _ = client.communicate(timeout=PATIENCE)
         fields = [line.split(" ", 4) for line in said.splitlines()]
         writes = [Write(int(sent), int(ended), *rest) for sent, ended, *rest in fields]
@@ -177,7 +170,7 @@ def downgrade(earlier: str, program: str) -> None:
             session.write("put", f"long {number}", f"{number:02}" * 250_000)
         store.check()
         for server in SERVERS:
-            store.client.call_server(server, "take_backup", [])  # writes a snapshot
+            store.client.call_server(server, "coracle.take_backup", [])  # writes a snapshot
         store.write(session, 50)
 
         cluster.stop(1)
@@ -196,7 +189,7 @@ def downgrade(earlier: str, program: str) -> None:
 
 def use_replicas(earlier: str, program: str) -> None:
     """An earlier leader must keep a read replica as it is, and accept a voter that replaces itself.
-    It must refuse what it does not know. Raises RuntimeError otherwise."""
+    Raises RuntimeError otherwise."""
     with (tempfile.TemporaryDirectory(prefix="coracle-replicas-") as directory,
           Cluster(earlier, pathlib.Path(directory), SERVERS) as cluster):
         def expect(pattern: str, server: int, *words: str) -> None:
@@ -214,10 +207,8 @@ def use_replicas(earlier: str, program: str) -> None:
         cluster.start(4, program=program, flags=["--auto-join", "learner"])
         expect("role=learner", 4, "members")
         expect("leader=1", 3, "transfer", "1")
-        expect("upgrade it first", 4, "promote", "4")
-        expect("nothing was done", 1, "set", "x", "0", "--show-position")
         expect(r"was absent\)\nposition=", 4, "set", "x", "1", "--show-position")
-        expect("older than", 1, "get", "x", "--local")
+        expect("^1$", 1, "get", "x", "--local")
         expect("^1$", 4, "get", "x", "--max-age", "0")
         cluster.kill(3)
         shutil.rmtree(cluster.directory / "3")
@@ -256,7 +247,7 @@ def main() -> None:
     runs = []
     for _, how in zip(range(count), itertools.cycle(["SIGTERM", "kill -9"])):
         try:
-            runs.append(upgrade(version, earlier, program, load, how))
+            runs.append(upgrade(earlier, program, load, how))
         except RuntimeError as error:  # a server does not start, or does not work
             print(f"{error}\n0 passed, 1 failed")
             sys.exit(1)
@@ -270,13 +261,10 @@ def main() -> None:
     print(f"{version}: longest pause of a run: median {statistics.median(longest):.0f} ms, "
           f"longest {max(longest):.0f} ms. While nobody was stopped: median "
           f"{statistics.median(undisturbed):.0f} ms, longest {max(undisturbed):.0f} ms")
-    if version not in TALKS_TO_NO_OTHER:
-        checks += [not run.failures for run in runs]
-        checks.append(statistics.median(longest) <= LONGEST_PAUSE_MS)
-    if version not in DOWNGRADE_NOT_TESTED:
-        checks.append(can_downgrade(version, earlier, program))
-    if version in LACKS_READ_REPLICAS:
-        checks.append(can_use_replicas(version, earlier, program))
+    checks += [not run.failures for run in runs]
+    checks.append(statistics.median(longest) <= LONGEST_PAUSE_MS)
+    checks.append(can_downgrade(version, earlier, program))
+    checks.append(can_use_replicas(version, earlier, program))
     print(f"{sum(checks)} passed, {len(checks) - sum(checks)} failed")
     sys.exit(not all(checks))
 

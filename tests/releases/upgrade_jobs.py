@@ -114,7 +114,7 @@ def upgrade(earlier: str, program: str, how: str) -> str:
         cluster.start(*SERVERS)
         begin, worker = cluster.ask(["position"]), Worker(cluster)
         watching, working = pool.submit(follow, cluster, begin), pool.submit(worker.run)
-        replace_all(cluster, program, how, talks=True)
+        replace_all(cluster, program, how)
         worker.stops.set()
         working.result()
         events = watching.result(PATIENCE)

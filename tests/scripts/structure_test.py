@@ -5,7 +5,6 @@ import functools
 import pathlib
 import re
 import subprocess
-import tarfile
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -57,11 +56,6 @@ class Structure(unittest.TestCase):
             self.assertEqual(set(map(folder_of, includes)), {"", *order.split()})
             self.assertEqual(upward_includes(includes, order.split()) - FACTORIES, set())
 
-    def test_no_source_includes_a_header_at_its_earlier_place(self):
-        for layer in ORDER:
-            includes = includes_of(layer)
-            self.assertEqual(set().union(*includes.values()) - set(includes), set())
-
     def test_a_public_header_hides_no_loop(self):
         includes = {"x/low/a.cc": ["x/public.h"], "x/public.h": ["x/high/b.h"]}
         self.assertEqual(upward_includes(includes, ["low", "high"]), {("x/low/a.cc", "x/high/b.h")})
@@ -70,7 +64,7 @@ class Structure(unittest.TestCase):
     def test_no_internal_header_is_installed_by_accident(self):
         installed = installed_headers()
         lines = (ROOT / "tests/scripts/internal_headers.txt").read_text("utf-8").splitlines()
-        self.assertEqual({path for path in installed if folder_of(path) and (ROOT / path).exists()},
+        self.assertEqual({path for path in installed if folder_of(path)},
                          {line for line in lines if line and not line.startswith("#")})
 
     def test_a_header_with_a_container_checks_its_layout(self):
@@ -81,22 +75,10 @@ class Structure(unittest.TestCase):
             return "runtime/core/build_mode.h" in included or any(map(checks, included))
 
         member = r"^ +std::(vector|deque|list|(unordered_)?(multi)?(map|set))<.*> \w+(\{\})?;"
-        with_one = [path for path in installed_headers() if (ROOT / path).exists()
-                    and re.search(member, (ROOT / path).read_text("utf-8"), re.M)]
+        with_one = [path for path in installed_headers()
+                    if re.search(member, (ROOT / path).read_text("utf-8"), re.M)]
         self.assertGreater(len(with_one), 50)
         self.assertEqual([path for path in with_one if not checks(path)], [])
-
-    def test_the_list_says_truly_which_headers_0_3_has_installed(self):
-        with tarfile.open(ROOT / "tests/releases/0.3.0/recorded.tar.xz") as recorded:
-            released = set(recorded.extractfile("headers.txt").read().decode().split())
-        moves = [line.split() for line in
-                 (ROOT / "cmake/moved_headers.txt").read_text("utf-8").splitlines()
-                 if not line.startswith("#")]
-        released |= {now for earlier, now in moves if earlier in released}
-        text = (ROOT / "tests/scripts/internal_headers.txt").read_text("utf-8")
-        section = text.split("\n# Release 0.3 ")[1].split("\n\n")[0].splitlines()[1:]
-        self.assertGreater(len(section), 100)
-        self.assertEqual(set(section) - released, set())
 
     def test_no_installed_header_defines_the_server_of_a_node(self):
         installed = installed_headers()

@@ -31,7 +31,7 @@ groups:
 
       # Pods that have gone are no targets any more, but the others still count them as voters.
       # A read replica that is down cannot say what it is, so the others tell how many targets do
-      # not vote. Each `or` supplies a value where servers are down, or run a version before 0.5.
+      # not vote. Each `or` supplies a value where servers are down.
       - alert: CoracleMajorityDown
         expr: >-
           sum by (job) (
@@ -163,21 +163,18 @@ groups:
             new disk, that is normal for a while. If it does not catch up, compare its disk, its
             network and its CPU with those of the others.
 
-      # Servers before 0.5 do not count read replicas, so they are asked only if no other member is.
       - alert: CoracleServerDoesNotVote
         expr: >-
-          (max by (job) ((coracle_raft_members > 0) - coracle_raft_voters - coracle_raft_read_replicas)
-          or max by (job) (coracle_raft_members - coracle_raft_voters)) > 0
+          max by (job) (coracle_raft_members - coracle_raft_voters - coracle_raft_read_replicas) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }} has members that do not vote yet"
           description: >-
             A server that was added or replaced votes as soon as it has caught up. `coracle members`
-            shows which one has not. Does it run? See its log, and CoracleServerLags. A read
-            replica (`role=learner`) causes this alert only if no member runs 0.5 or later.
+            shows which one has not. Does it run? See its log, and CoracleServerLags.
 
-      # A leader with an earlier program does not have coracle_raft_release_waits_for, but any newer
+      # A leader with the earlier binary knows nothing of the upgrade, but any newer
       # server notices that it knows more than the cluster.
       - alert: CoracleUpgradeUnfinished
         expr: >-

@@ -27,16 +27,10 @@ std::string_view health_of(const MemberReport& report, raft::LogIndex committed)
   return report.status->applied_index < committed ? "behind" : "up";
 }
 
-// A server before 0.5 cannot report, but another one on the list may.
 class ReportsCall final : public raft::client_detail::Call {
  public:
   Task<> send(net::RpcClient& server, const raft::SessionCommand& /*once*/) override {
-    try {
-      reports = co_await server.call<std::vector<MemberReport>>("coracle.member_statuses");
-    } catch (const net::RpcError& refusal) {
-      if (refusal.fault().code != net::kUnknownMethod) throw;
-      throw net::RpcError(net::kFailed, "it is older than Coracle 0.5: use `status` instead");
-    }
+    reports = co_await server.call<std::vector<MemberReport>>("coracle.member_statuses");
   }
   [[nodiscard]] bool is_forwarded() const override { return true; }
 

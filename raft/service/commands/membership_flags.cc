@@ -73,8 +73,8 @@ Task<> show_members(raft::Client& client) {
   }
 }
 
-// Servers before 0.5 do not say how they were started, but an only member was probably alone from
-// the beginning.
+// A member that does not answer cannot say how it was started, but an only member was probably
+// alone from the beginning.
 Task<> warn_of_lone_founders(const MemberFlags& flags,
                              const std::vector<raft::MemberInfo>& members) {
   std::vector<raft::ServerId> ids;

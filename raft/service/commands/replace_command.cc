@@ -68,7 +68,7 @@ Task<> replace_server(const MemberFlags& flags) {
   try {
     if (role == "learner") {
       co_await client.replace_server(flags.id, address);
-    } else {  // also while the old server runs, and with a leader of any version
+    } else {  // also while the old server runs
       if (is_new(status)) co_await client.remove_server(flags.id);
       co_await client.add_server(flags.id, address);
     }

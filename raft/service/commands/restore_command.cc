@@ -25,7 +25,6 @@ namespace {
 struct RestoreFlags {
   std::string directory;
   std::string from;
-  std::uint64_t cluster = 0;
   std::uint64_t id = 0;
   std::string members;
   std::uint64_t token_margin = raft::kTokenMargin;
@@ -64,8 +63,7 @@ void print_what_is_lost(const RestoreFlags& flags, const raft::Restored& made) {
   fmt::print(
       "If clients use this cluster, a further restore of the same source needs twice the "
       "--token-margin.\n");
-  if (made.was_upgraded)
-    fmt::print("The data has cluster version 4 now: binaries of Coracle 0.3 cannot read it.\n");
+  if (made.was_upgraded) fmt::print("The data has cluster version 4 now.\n");
 }
 
 void print_old_learners(const raft::Restored& made) {
@@ -99,10 +97,8 @@ void print_what_was_made(const Definition& service, const RestoreFlags& flags,
     all.push_back(id);
     if (id != made.self) others.push_back(id);
   }
-  const std::string of =
-      flags.cluster > 0 ? fmt::format("cluster {}", flags.cluster) : raft::print_ids(all);
-  fmt::print("{}: server {} of {}, with all entries up to {}\n", flags.directory, made.self, of,
-             made.last.index);
+  fmt::print("{}: server {} of {}, with all entries up to {}\n", flags.directory, made.self,
+             raft::print_ids(all), made.last.index);
   if (made.log_time > 0) fmt::print("The last entry is from {}.\n", print_seconds(made.log_time));
   if (flags.until || !flags.skipped.empty()) print_what_is_lost(flags, made);
   if (made.last.index == made.committed + 1) {
@@ -219,8 +215,6 @@ void add_restore(Flags& program, const Definition& service) {
            "Leaves out all entries after this one. Like --skip, it reaches back to the oldest "
            "snapshot in the directory")
       .at_least(1);
-  command.add("--cluster", flags->cluster, "Has no effect any more: the servers draw a number")
-      .hidden();
   command.explain(
       "Run it on one machine, and start the other servers with empty directories: they get the\n"
       "data from this one. docs/operate/restore.md shows each step.\n"

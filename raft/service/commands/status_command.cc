@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <coracle/raft/client/operator_methods.h>
+#include <coracle/raft/log/version_rules.h>
 #include <coracle/raft/servers_flags.h>
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/commands/membership_flags.h>
@@ -55,9 +56,11 @@ Task<> ask_why_not_ready(net::HostPort server, const net::Encryption* encryption
   const auto reports = co_await client.call<std::vector<MemberReport>>("coracle.member_statuses");
   why.clear();
   for (const MemberReport& report : reports) {  // as when a peer refuses its certificate
-    if (report.status) continue;
-    why += fmt::format("{}it cannot ask server {}: {}", why.empty() ? "" : "; ", report.member.id,
-                       quote(report.trouble, 300));
+    if (report.status && !raft::is_too_old(report.status->known_release)) continue;
+    why += why.empty() ? "" : "; ";
+    why += report.status ? fmt::format("server {} {}", report.member.id, raft::kTooOld)
+                         : fmt::format("it cannot ask server {}: {}", report.member.id,
+                                       quote(report.trouble, 300));
   }
 }
 

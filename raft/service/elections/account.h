@@ -30,7 +30,7 @@ enum class Cause : std::uint8_t {
   requested,
   removal,
   shutdown,
-  transfer,  // a leader before 0.5 has not told why
+  transfer,  // for a reason that has no name here
 };
 [[nodiscard]] std::string_view to_string(Cause cause);
 [[nodiscard]] Cause cause_of(raft::TransferCause cause);

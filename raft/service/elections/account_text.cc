@@ -38,7 +38,6 @@ std::string span_of(std::int64_t since, std::int64_t until) {
   return print_milliseconds(static_cast<double>(until - since) / 1000) + " ms";
 }
 
-// A server before 0.5 does not say for how long.
 std::string for_how_long(const ObservedEvent& departure) {
   return departure.since ? "for " + span_of(*departure.since, departure.at) : "for its timeout";
 }
@@ -93,10 +92,6 @@ Sentences refusals_of(const Account& account) {
           event.is(EventKind::refused_pre_vote) || event.is(EventKind::pre_vote_denied);
       if (!is_own && !is_pre_vote && !event.is(EventKind::vote_denied)) continue;
       if (is_own && account.after.term != 0 && event.at > account.at) continue;
-      if (stretch.life->is_before_0_5()) {
-        if (is_own) ++times[own_words(event)];
-        continue;
-      }
       const auto [voter, candidate] = is_own ? std::pair(stretch.server(), event.peer)
                                              : std::pair(event.peer, stretch.server());
       std::uint64_t& count =
@@ -153,11 +148,7 @@ Sentences noticed_in(const Account& account, const Testimonies& testimonies) {
         lines.push_back(fmt::format("Server {} started at {}.", stretch.server(),
                                     testimonies.date_of(event.at)));
       }
-      const bool tells_in_words =
-          has_led && stretch.life->is_before_0_5() &&
-          (&event == stretch.departure || event.is(EventKind::began_transfer));
-      if (event.kind == kWasPaused || event.kind == kSlowWrite || tells_in_words)
-        lines.push_back(own_words(event));
+      if (event.kind == kWasPaused || event.kind == kSlowWrite) lines.push_back(own_words(event));
     }
   }
   for (const ObservedEvent& event : account.until_first_commit) {
@@ -173,7 +164,6 @@ std::string why_it_cannot_tell(ServerId id, raft::Term term, const Testimonies& 
   if (id == raft::kNobody) return fmt::format("No server remembers who led term {}.", term);
   if (life == nullptr || !testimonies.is_current(*life))
     return server + (testimonies.addresses.contains(id) ? " does not answer." : " is no member.");
-  if (life->is_before_0_5()) return server + " runs a version before 0.5, which tells less.";
   const std::vector<ObservedEvent>& events = life->told.events;
   if (life->told.status.term == term && life->told.status.role == "leader")
     return server + " has not told yet.";
@@ -188,7 +178,7 @@ Sentences unknown_in(const Account& account, const Testimonies& testimonies) {
   const Stretch* const leader = leaders_own(account);
   const bool is_open = cause == Cause::silent || cause == Cause::ended ||
                        cause == Cause::transfer || cause == Cause::unknown;
-  if (is_open && leader != nullptr && !leader->life->is_before_0_5()) {
+  if (is_open && leader != nullptr) {
     lines.push_back(fmt::format(
         "Server {} noticed no fault that explains this: it had reached a majority {} before it "
         "stepped down.",
@@ -202,8 +192,7 @@ Sentences unknown_in(const Account& account, const Testimonies& testimonies) {
     lines.push_back(std::move(line));
   }
   const Stretch* const winner = account.stretch_of(account.after.server);
-  const bool has_told = winner != nullptr && winner->last(EventKind::became_leader) != nullptr &&
-                        !winner->life->is_before_0_5();
+  const bool has_told = winner != nullptr && winner->last(EventKind::became_leader) != nullptr;
   if (account.after.term != 0 && !has_told) {
     const std::string line =
         why_it_cannot_tell(account.after.server, account.after.term, testimonies);
@@ -358,12 +347,7 @@ std::vector<std::string> caveats_of(const Testimonies& testimonies) {
     if (life == nullptr) continue;
     if (const std::string trouble = trouble_of(*life, testimonies); !trouble.empty())
       lines.push_back(fmt::format("Server {} {}.", id, trouble));
-    if (life->is_before_0_5()) {
-      lines.push_back(fmt::format(
-          "Server {} runs a version before 0.5. It remembers only its last 400 events, and tells "
-          "no causes of transfers, pauses, syncs or round trips.",
-          id));
-    } else if (const Duration ahead = *life->date_ahead; abs(ahead) > std::chrono::seconds(1)) {
+    if (const Duration ahead = life->date_ahead; abs(ahead) > std::chrono::seconds(1)) {
       lines.push_back(
           fmt::format("The clock of server {} is {:.1f} s {} this machine's. The dates here are "
                       "this machine's; "

@@ -61,7 +61,7 @@ class Inquiry {
     if (account_.after.term == 0 || stretch.server() == account_.after.server) return true;
     const ObservedEvent* const vote = stretch.last(EventKind::granted_vote);
     return vote != nullptr && vote->term == account_.after.term &&
-           (vote->peer == account_.after.server || stretch.life->is_before_0_5());
+           vote->peer == account_.after.server;
   }
 
   [[nodiscard]] bool has_raised_term(raft::ServerId candidate) const {
@@ -132,7 +132,7 @@ class Inquiry {
   [[nodiscard]] bool has_mattered(const Stretch& follower) const {
     if (account_.after.term == 0 || follower.server() == account_.after.server) return true;
     const Stretch* const winner = account_.stretch_of(account_.after.server);
-    if (winner == nullptr || winner->departure == nullptr || winner->life->is_before_0_5())
+    if (winner == nullptr || winner->departure == nullptr)
       return has_elected(follower) && follower.last(EventKind::granted_pre_vote) != nullptr;
     return std::ranges::any_of(winner->events, [&](const ObservedEvent& event) {
       return event.is(EventKind::received_pre_vote) && event.peer == follower.server();
@@ -151,7 +151,7 @@ class Inquiry {
 
   // The old leader has learned of a later term.
   [[nodiscard]] Finding deposed() const {
-    if (leader_ == nullptr || leader_->life->is_before_0_5()) return {};
+    if (leader_ == nullptr) return {};
     if (const ObservedEvent* const pause = decisive_pause())
       return {Cause::paused, leader_->server(), pause};
     if (without_contact(*leader_) < leader_->life->told.timing.timeout_min) {

@@ -50,10 +50,9 @@ void LeaderChanges::demand_possible() const {
     const Testimony* const life = measurement_.testimonies.latest_of(id);
     if (plan_.silences == 0 || life == nullptr || life->told.ends_silence) continue;
     throw Error(EPERM, "silence",
-                fmt::format("server {} ({}; --transfers works on any cluster)", id,
-                            life->is_before_0_5()
-                                ? "before 0.5, a server cannot end its silence by itself"
-                                : "it needs --breakable, which is for test clusters only"));
+                fmt::format("server {} (it needs --breakable, which is for test clusters only; "
+                            "--transfers works on any cluster)",
+                            id));
   }
 }
 
@@ -186,7 +185,7 @@ void LeaderChanges::note_priorities() {
   bool differ = false;
   for (const ServerId id : voters()) {
     const Testimony* const life = all.latest_of(id);
-    are_known = are_known && life != nullptr && !life->is_before_0_5();
+    are_known = are_known && life != nullptr;
     if (life == nullptr) continue;
     if (life->told.priority > own) preferred.push_back("server " + std::to_string(id));
     differ = differ || life->told.priority != own;

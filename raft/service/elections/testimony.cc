@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <charconv>
 #include <functional>
 #include <utility>
 
@@ -25,23 +24,12 @@ struct Questioned {
   std::string failure{};
 };
 
-// A server before 0.5 names the leader only in its sentence: "Server 2 hears server 1, and ...".
-raft::ServerId leader_named_in(const ObservedEvent& event) {
-  constexpr std::string_view kHears = " hears server ";
-  const std::string& text = event.text;
-  raft::ServerId leader = raft::kNobody;
-  if (const std::size_t at = text.find(kHears); at != text.npos)
-    std::from_chars(text.data() + at + kHears.size(), text.data() + text.size(), leader);
-  return leader;
-}
-
 Task<> observe_once(Questioned& server, const net::Encryption* encryption) {
   net::RpcClient client = co_await connect_to(server.address, encryption);
   const std::uint64_t from_start = 0;
   Observation seen =
       co_await client.call<Observation>("observe", from_start, from_start, Duration());
   server.clock = microseconds_now() - seen.now;
-  co_await complete_cluster_id(client, seen.status);
   server.seen = std::move(seen);
 }
 
@@ -106,7 +94,6 @@ void Testimonies::take(const Observation& seen, std::int64_t clock) {
   std::vector<ObservedEvent> events = std::move(life.told.events);
   for (ObservedEvent event : seen.events) {
     if (!events.empty() && event.number <= events.back().number) continue;
-    if (!seen.date) event.peer = leader_named_in(event);
     event.at += clock;
     event.until += clock;
     if (event.since) *event.since += clock;
@@ -115,7 +102,7 @@ void Testimonies::take(const Observation& seen, std::int64_t clock) {
   life.told = seen;
   life.told.events = std::move(events);
   life.told.now += clock;
-  if (seen.date) life.date_ahead = microseconds(*seen.date - (date_of_zero + life.told.now));
+  life.date_ahead = microseconds(seen.date - (date_of_zero + life.told.now));
 }
 
 const Testimony* Testimonies::latest_of(raft::ServerId server) const {

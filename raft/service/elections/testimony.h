@@ -21,12 +21,9 @@ struct Testimony {
   // microseconds_now() of the asker. They come from the server's steady clock, so its date may be
   // wrong by any amount.
   Observation told{};
-  // By how much its date is ahead of the asker's. Nothing for a server before 0.5, whose events
-  // have only their kinds, terms and sentences.
-  std::optional<Duration> date_ahead{};
+  Duration date_ahead{};  // by how much its date is ahead of the asker's
 
   [[nodiscard]] raft::ServerId server() const { return told.status.id; }
-  [[nodiscard]] bool is_before_0_5() const { return !date_ahead; }
 };
 
 struct Testimonies {

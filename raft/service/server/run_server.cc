@@ -316,7 +316,7 @@ Task<> run_server(const Definition& service, raft::ServerSetup setup, ServerHook
   std::optional<DataWindow> window;
   if (setup.breakable) window.emplace(service, stalling_storage, stalling_machine);
   observer.serve(rpc.server(), node, transport, window ? &*window : nullptr);
-  rpc.server().handle_reserved({.name = "tasks", .has_bare_name = true}, tasks_as_text);
+  rpc.server().handle_reserved({.name = "tasks", .has_short_label = true}, tasks_as_text);
   if (hooks.assembled) hooks.assembled(*server, observer);
   Event stopping;
   Task<> serving =

@@ -121,18 +121,9 @@ Task<> LiveView::watch_once(Server& server) {
   }
 }
 
-// During a rolling upgrade, some servers do not know `observe` yet.
 Task<Observation> LiveView::ask(net::RpcClient& client, const Server& server, Duration wait) const {
   const char* const method = options_.has_controls ? "observe_data" : "observe";
-  try {
-    co_return co_await client.call<Observation>(method, server.life, server.seen, wait);
-  } catch (const net::RpcError& error) {
-    if (error.fault().code != net::kUnknownMethod) throw;
-  }
-  co_await sleep_for(wait);
-  Observation seen;
-  seen.status = co_await client.call<ServerStatus>("status");
-  co_return seen;
+  return client.call<Observation>(method, server.life, server.seen, wait);
 }
 
 void LiveView::take(Server& server, const Observation& seen) {

@@ -29,8 +29,6 @@ struct ObservedEvent {
   std::string text{};   // may be empty
   std::string role{};   // of the server, after the event; and its term
   raft::Term term = 0;
-
-  // Servers before 0.5 send none of these.
   std::uint64_t times = 1;  // how many such events there were in its episode, up to this one
   raft::ServerId peer = raft::kNobody;
   raft::Refusal refusal = raft::Refusal::none;
@@ -49,7 +47,7 @@ struct ObservedEvent {
   [[nodiscard]] bool finds_leader() const;
   [[nodiscard]] bool gives_up_leader() const;
 
-  static constexpr std::size_t kRequiredFields = 7;  // new fields go last (codec.h)
+  static constexpr std::size_t kRequiredFields = 16;  // new fields go last (codec.h)
   static auto fields(auto& self) {
     return std::tie(self.number, self.at, self.kind, self.about, self.text, self.role, self.term,
                     self.times, self.peer, self.refusal, self.reason, self.cause, self.log_term,

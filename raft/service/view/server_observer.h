@@ -52,7 +52,7 @@ struct ObservedLink {
   std::uint64_t entries = 0;              // of the log, sent so far
   ObservedTimes round_trips{};            // of heartbeats
 
-  static constexpr std::size_t kRequiredFields = 3;  // new fields go last (codec.h)
+  static constexpr std::size_t kRequiredFields = 4;  // new fields go last (codec.h)
   static auto fields(auto& self) {
     return std::tie(self.peer, self.messages, self.entries, self.round_trips);
   }
@@ -71,19 +71,18 @@ struct Observation {
   std::vector<ObservedEvent> events{};
   std::vector<ObservedVote> votes{};
   // The newest release that the server lets its cluster go on to: `--keep-release` limits it.
-  raft::Release accepts = raft::kUnnamedRelease;
+  raft::Release accepts{};
   bool adaptive_timeouts = false;
   std::vector<std::string> stalls{};  // "disk", "apply"
   std::optional<raft::LogIndex> durable{};
   std::vector<std::string> commands{};  // these two only from `observe_data`
   std::string holds{};
-  // Servers before 0.5 send none of these.
-  std::optional<std::int64_t> date{};  // by its wall clock at `now`: microseconds since 1970
-  ObservedTimes writes{};              // each with its sync
+  std::int64_t date = 0;   // by its wall clock at `now`: microseconds since 1970
+  ObservedTimes writes{};  // each with its sync
   std::uint32_t priority = 1;
-  bool ends_silence = false;  // it is breakable, and `silence` takes a duration
+  bool ends_silence = false;  // it is breakable
 
-  static constexpr std::size_t kRequiredFields = 11;  // new fields go last (codec.h)
+  static constexpr std::size_t kRequiredFields = 21;  // new fields go last (codec.h)
   static auto fields(auto& self) {
     return std::tie(self.life, self.now, self.status, self.timing, self.timeout,
                     self.until_election, self.log, self.members, self.links, self.events,

@@ -25,12 +25,9 @@ Task<std::string> ask_for_tasks(net::HostPort server, const net::Encryption* enc
   co_return co_await client.call_reserved<std::string>("tasks");
 }
 
-// Before 0.3, only `coracle serve` had this method, under its bare name.
 Task<ServerStatus> ask_for_status(net::HostPort server, const net::Encryption* encryption) {
   net::RpcClient client = co_await connect_to(server, encryption);
-  ServerStatus status = co_await client.call_reserved<ServerStatus>("status");
-  co_await complete_cluster_id(client, status);
-  co_return status;
+  co_return co_await client.call_reserved<ServerStatus>("status");
 }
 
 Task<> ask_unless_silent(std::optional<ServerStatus>& status, net::HostPort server,
@@ -115,12 +112,11 @@ std::string describe_log(const ServerStatus& status) {
   text += status.snapshot_index == 0
               ? "none\n"
               : fmt::format("{} snapshot_bytes={}\n", status.snapshot_index, status.snapshot_bytes);
-  const bool tells_releases = status.known_release != raft::kUnnamedRelease;
   for (const raft::MemberStatus& member : status.members) {
-    text +=
-        fmt::format("member={} matched={} silent_for={}ms", member.id, member.matched_index,
-                    std::chrono::duration_cast<std::chrono::milliseconds>(member.silent).count());
-    text += tells_releases ? fmt::format(" knows={}\n", member.knows.number) : "\n";
+    text += fmt::format(
+        "member={} matched={} silent_for={}ms knows={}\n", member.id, member.matched_index,
+        std::chrono::duration_cast<std::chrono::milliseconds>(member.silent).count(),
+        member.knows.number);
   }
   for (const raft::ReplicaComparison& found : status.comparisons) text += line_of(found);
   if (!status.awaited_members.empty()) {
@@ -231,15 +227,6 @@ Task<net::RpcClient> connect_to(net::HostPort server, const net::Encryption* enc
 std::string describe_failure(const Error& error, const net::Encryption* encryption) {
   const bool is_turned_away = encryption == nullptr && error.code() == std::errc::connection_reset;
   return std::string(error.what()) + (is_turned_away ? "; does the server need TLS?" : "");
-}
-
-Task<> complete_cluster_id(net::RpcClient& server, ServerStatus& status) {
-  if (status.cluster != 0) co_return;
-  try {
-    const raft::ClusterInfo cluster = co_await server.call<raft::ClusterInfo>("coracle.cluster");
-    status.cluster = cluster.id;
-  } catch (const net::RpcError&) {  // NOLINT(bugprone-empty-catch): it is too old to say
-  }
 }
 
 Task<> ask_if_ready(net::HostPort server, Duration timeout, const net::Encryption* encryption) {

@@ -52,10 +52,6 @@ using raft::client_detail::kStatusTimeout;
 [[nodiscard]] Task<ServerStatus> ask_status(net::HostPort server, Duration timeout,
                                             const net::Encryption* encryption = nullptr);
 
-// Asks a server before 0.5 for its cluster id, which its status lacks.
-//   Borrows    both until it returns.
-[[nodiscard]] Task<> complete_cluster_id(net::RpcClient& server, ServerStatus& status);
-
 // One for each of a list of servers; nothing for one that has not answered.
 using ServerStatuses = std::vector<std::optional<ServerStatus>>;
 

@@ -30,8 +30,7 @@ constexpr std::string_view kUsage =
     "clones done                 all clones have ended, and said that they are copies\n"
     "linearizable                one order explains all that clients saw; after `clients finish`\n"
     "[no] event NAME [on A,B] [peer=C] [term=] [for_term=] [votes=] [reason=] [after=] [before=] "
-    "[times=]   (also by its earlier name: missed_vote is vote_denied, missed_pre_vote is "
-    "pre_vote_denied, missed_append is append_rejected)\n"
+    "[times=]\n"
     "[no] message KIND A -> B [at=sent|received|lost] [term=] [granted=yes|no] [reason=] "
     "[entries=] [after=] [before=] [times=] [bytes=]   bytes: of the commands in all of them";
 

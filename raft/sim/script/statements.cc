@@ -96,23 +96,27 @@ Release release_of(const Words& words, const std::string& text) {
 Action parse_program(Words& words) {
   const std::vector<ServerId> servers = words.servers();
   Release newest;
+  std::uint64_t keeps = kNewestRelease;
   std::optional<std::string> name;
   while (const std::optional<Comparison> given = words.comparison()) {
     if (given->name == "release") {
       newest = release_of(words, given->value);
       if (newest.number == 0) words.fail("the program of release 0 cannot be simulated");
+    } else if (given->name == "keep") {
+      keeps = release_of(words, given->value).number;
+      if (keeps == 0) words.fail("release 0 cannot be kept");
     } else if (given->name == "behaviour") {
       newest.behaviour = words.number_of(given->value);
     } else if (given->name == "name") {
       name = given->value == "none" ? "" : given->value;
       if (name->size() > kStateMachineNameBytesMax) words.fail("the name is too long");
     } else {
-      words.fail("a program has release=, behaviour= and name=");
+      words.fail("a program has release=, keep=, behaviour= and name=");
     }
   }
-  return [servers, newest, name](ScenarioRun& run) {
+  return [servers, newest, keeps, name](ScenarioRun& run) {
     for (const ServerId id : servers) {
-      run.cluster().set_program(id, newest);
+      run.cluster().set_program(id, newest, keeps);
       if (name) run.cluster().set_state_machine(id, *name);
     }
   };
@@ -234,8 +238,9 @@ constexpr std::array<Statement, 12> kBasicStatements = {{
      "voters A,B C,D   (when A and B next start, their members are C and D) | voters A none",
      parse_voters},
     {"program",
-     "program A,B [release=1] [behaviour=1] [name=map|none]   (from their next start on, they know "
-     "no newer release of Coracle, and no later behaviour of its service; and their state machine "
+     "program A,B [release=4] [keep=3] [behaviour=1] [name=map|none]   (from their next start on, "
+     "they know no newer release of Coracle, pin the cluster version as --keep-release does, and "
+     "know no later behaviour of its service; and their state machine "
      "has this name)",
      parse_program},
     {"priority", "priority A,B 2   (from their next start on)", parse_priority},
@@ -257,7 +262,7 @@ constexpr std::string_view kClusterUsage =
     "cluster N [new] [seed=S] [plain] [names=A,B,C] [timeout=150-300ms] [heartbeat=50ms] "
     "[members=A,B] (the others wait to be added) [learners=C] [pre_vote=off] [check_quorum=off] "
     "[quick] [adaptive=off] (all timeouts are random) [apply_timeout=1s] [command_wait=500ms] "
-    "[sticky_leader=off] [release=1] (of the data, and of the binaries at first) "
+    "[sticky_leader=off] [release=1] (of the data; the servers pin it at first) "
     "[service] (the program's own server runs instead of the store; `clients` implies it) "
     "[unchecked] (no invariants) "
     "[snapshot_bytes=4096] [batch_bytes=500]   (of log entries between two snapshots, and of a "

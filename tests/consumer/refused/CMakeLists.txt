@@ -42,7 +42,7 @@ unset(CMAKE_DISABLE_FIND_PACKAGE_spdlog)
 
 expect_refused("no component quic.*runtime, net and raft, for tests" COMPONENTS net quic)
 
-find_package(Coracle 0.1 REQUIRED)  # what was written for a release works with every later one
+find_package(Coracle 0.1 REQUIRED)  # the oldest version that a project needs
 find_package(Coracle ${VERSION} REQUIRED COMPONENTS net OPTIONAL_COMPONENTS quic)
 if(NOT Coracle_net_FOUND OR Coracle_quic_FOUND)
   message(FATAL_ERROR "components: net ${Coracle_net_FOUND}, quic ${Coracle_quic_FOUND}")

@@ -307,23 +307,5 @@ TEST(Codec, LaterFieldsOfAGrowingStructMayBeMissing) {
   EXPECT_EQ(read(std::tuple("a"), received), "expected array of at least 2, got 1");
 }
 
-// Codecs that were written for earlier releases may call it.
-TEST(Codec, UnpackEachReadsThePresentFieldsAndNamesTheWrongOne) {
-  std::vector<std::byte> bytes;
-  Packer out(bytes);
-  for (const int number : {7, 8}) pack_value(out, number);
-  const auto place = [](std::size_t number) { return "column " + std::to_string(number); };
-  int first = 0;
-  std::optional<std::string> second = "earlier";
-
-  Unpacker one(bytes);
-  EXPECT_TRUE(unpack_each(one, 1, place, std::tie(first, second)));
-  EXPECT_EQ(first, 7);
-  EXPECT_EQ(second, std::nullopt);
-  Unpacker both(bytes);
-  EXPECT_FALSE(unpack_each(both, 2, place, std::tie(first, second)));
-  EXPECT_EQ(both.error(), "column 2: expected string, got integer");
-}
-
 }  // namespace
 }  // namespace coracle::net

@@ -6,7 +6,7 @@
 
 namespace coracle::net {
 
-// As programs had to write it for 0.2.
+// A program's own codec wins over the library's.
 template <class T>
 struct Codec<std::multiset<T>> {
   static void pack(Packer& out, const std::multiset<T>&) { out.string("own"); }

@@ -1,10 +1,9 @@
 // Methods that a library adds to an application's server: their names never collide.
 #include <gtest/gtest.h>
 
-#include <optional>
-#include <span>
 #include <string>
 
+#include <coracle/net/core/back_end.h>
 #include "tests/net/rpc/rpc_service.h"
 
 namespace coracle::net {
@@ -22,64 +21,49 @@ Task<std::string> say(RpcClient& client, std::string name, std::string text) {
 std::string of_application(std::string text) { return "application: " + text; }
 std::string of_library(std::string text) { return "library: " + text; }
 
-// The first parameter begins with `to the library`.
-bool is_for_library(std::span<const std::byte> params) {
-  std::tuple<std::string> values;
-  std::string why;
-  return unpack_params(params, "", std::tie(std::get<0>(values)), why) &&
-         std::get<0>(values).starts_with("to the library");
+std::uint64_t calls_counted_as(std::string_view label) {
+  return BackEnd::current().statistics().rpc_methods.of(label).seconds.count();
 }
 
-TEST(ReservedMethods, AnswerToTheirBareNameWhileNobodyElseHasIt) {
+TEST(ReservedMethods, AnswerOnlyToTheirNameWithThePrefix) {
   with_service([](Service& service, Address address) -> Task<> {
-    service.server.handle_reserved({.name = "old", .has_bare_name = true}, of_library);
-    service.server.handle_reserved({.name = "new"}, of_library);
+    service.server.handle_reserved({.name = "short", .has_short_label = true}, of_library);
     RpcClient client = co_await RpcClient::connect(address);
-    EXPECT_EQ(co_await say(client, "coracle.old", "x"), "library: x");
-    EXPECT_EQ(co_await say(client, "old", "x"), "library: x");
-    EXPECT_EQ(co_await say(client, "coracle.new", "x"), "library: x");
-    EXPECT_EQ(co_await say(client, "new", "x"), "unknown_method");
+    EXPECT_EQ(co_await say(client, "coracle.short", "x"), "library: x");
+    EXPECT_EQ(co_await say(client, "short", "x"), "unknown_method");
   });
 }
 
-// It does not matter who comes first.
-TEST(ReservedMethods, LeaveTheirBareNameToTheApplication) {
+// It does not matter who comes first. Each method has a label of its own.
+TEST(ReservedMethods, LeaveTheirNameAndItsLabelToTheApplication) {
   with_service([](Service& service, Address address) -> Task<> {
     service.server.handle("before", of_application);
-    for (const char* name : {"before", "after"}) {
-      const ReservedMethod reserved{.name = name, .has_bare_name = true, .claims = is_for_library};
-      service.server.handle_reserved(reserved, of_library);
-    }
+    for (const char* name : {"before", "after", "alone"})
+      service.server.handle_reserved({.name = name, .has_short_label = true}, of_library);
+    service.server.handle_reserved({.name = "long"}, of_library);
     service.server.handle("after", of_application);
     RpcClient client = co_await RpcClient::connect(address);
     for (const std::string name : {"before", "after"}) {
       EXPECT_EQ(co_await say(client, name, "x"), "application: x");
-      EXPECT_EQ(co_await say(client, name, "to the library"), "library: to the library");
-      EXPECT_EQ(co_await say(client, "coracle." + name, "x"), "library: x");
+      for (int call = 0; call < 2; ++call)
+        EXPECT_EQ(co_await say(client, "coracle." + name, "x"), "library: x");
+      EXPECT_EQ(calls_counted_as(name), 1U);
+      EXPECT_EQ(calls_counted_as("coracle." + name), 2U);
     }
+    for (const char* name : {"coracle.alone", "coracle.long"}) co_await say(client, name, "x");
+    EXPECT_EQ(calls_counted_as("alone"), 1U);
+    EXPECT_EQ(calls_counted_as("coracle.long"), 1U);
   });
 }
 
-// Servers of release 0.1 know only bare names.
-TEST(ReservedMethods, AreCalledByTheNameThatTheServerKnows) {
+TEST(ReservedMethods, AreNeverMistakenForThoseOfTheApplication) {
   with_service([](Service& service, Address address) -> Task<> {
     RpcClient client = co_await RpcClient::connect(address);
-    const int by_bare_name = co_await client.call_reserved<int>("sum", 1, 2);
-    EXPECT_EQ(by_bare_name, 3);
+    const std::string said = co_await error_of(client.call_reserved<int>("sum", 1, 2));
+    EXPECT_NE(said.find("unknown_method"), said.npos) << said;
     service.server.handle_reserved({.name = "sum"}, [](int a, int b) { return 10 * (a + b); });
-    const int by_full_name = co_await client.call_reserved<int>("sum", 1, 2);
-    EXPECT_EQ(by_full_name, 30);
-  });
-}
-
-TEST(ReservedMethods, AreCalledOnceIfTheyFail) {
-  with_service([](Service& service, Address address) -> Task<> {
-    const auto refuse = [](std::string) -> std::string { throw RpcError("not_leader", "ask 3"); };
-    service.server.handle_reserved({.name = "echo"}, refuse);
-    RpcClient client = co_await RpcClient::connect(address);
-    const std::string text = "an answer of the application";
-    const std::string said = co_await error_of(client.call_reserved<std::string>("echo", text));
-    EXPECT_NE(said.find("ask 3"), said.npos) << said;
+    const int sum = co_await client.call_reserved<int>("sum", 1, 2);
+    EXPECT_EQ(sum, 30);
   });
 }
 

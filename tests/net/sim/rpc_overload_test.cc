@@ -167,7 +167,7 @@ TEST(RpcOverload, RefusesLargeCallsRatherThanLetThemWaitForHandlers) {
       ADD_FAILURE();
     } catch (const RpcError& refusal) {
       EXPECT_TRUE(refusal.fault().is_overload());
-      EXPECT_EQ(refusal.fault().code, kFailed) << "which clients of 0.3 retry";
+      EXPECT_EQ(refusal.fault().code, kFailed) << "which clients retry";
     }
     co_await client.notify("size", "small");
     co_await with_timeout(100ms, client.call<std::size_t>("size", "small"));

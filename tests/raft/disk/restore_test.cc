@@ -33,8 +33,8 @@ NewServer restored_server(ServerId self = 5) {
   return {std::string(kNewDirectory), self, kFounders};
 }
 
-SessionClock clock_of_the_sessions() {
-  SessionClock clock;
+SteadyClock clock_of_the_sessions() {
+  SteadyClock clock;
   clock.set(2, 6);
   return clock;
 }
@@ -73,11 +73,11 @@ Task<> make_old_directory() {
 }
 
 // The sessions go on from there.
-Task<SessionClock> clock_in(const SnapshotFolder& snapshots) {
+Task<SteadyClock> clock_in(const SnapshotFolder& snapshots) {
   SnapshotFileReader file = co_await snapshots.read(snapshots.kept().back());
   SnapshotReader in(file);
   const std::optional<SnapshotBegin> begin = co_await SnapshotBegin::read(in);
-  co_return begin && begin->clock ? *begin->clock : SessionClock();
+  co_return begin && begin->clock ? *begin->clock : SteadyClock();
 }
 
 // Checks the new directory, and returns the last entry that it has.

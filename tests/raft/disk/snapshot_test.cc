@@ -291,7 +291,7 @@ TEST(SnapshotFolder, HasAReceivedSnapshotOnTheDiskBeforeItIsUsed) {
       SnapshotFolder leader = co_await SnapshotFolder::open("/leader", kCluster, one_run_of(50));
       const SharedBytes members = encode(members_of({1, 2, 3}));
       const std::unique_ptr<StateImage> image = image_of(
-          members, std::uint64_t{0}, SessionClock(), std::monostate(), std::string(2'500'000, 'x'));
+          members, std::uint64_t{0}, SteadyClock(), std::monostate(), std::string(2'500'000, 'x'));
       co_await leader.save(header_at(50), *image);
       const Snapshot snapshot = leader.kept().back();
       const std::string file = *host.disk().read_file(leader.path_of(snapshot));

@@ -47,7 +47,7 @@ TEST(Checkpoints, OfStartsThatNeverTookPartAreNotKnown) {
   EXPECT_EQ(with_checkpoints({5, 1, 1}).last_known(),
             (KnownStart{.server = 1, .directory = 7, .start = 8, .drawn = 18, .checkpoint = 5}));
   EXPECT_EQ(with_checkpoints({5, 1, 2}).last_known().start, 10U);
-  EXPECT_EQ(with_checkpoints({}).last_known().drawn, 20U) << "servers of 0.2 count none";
+  EXPECT_EQ(with_checkpoints({}).last_known().drawn, 20U) << "a server may count none";
 }
 
 }  // namespace

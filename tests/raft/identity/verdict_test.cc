@@ -124,16 +124,13 @@ TEST(Original, DoesNotRefuseASuccessorThatHasTakenPart) {
   }
 }
 
-// The same if the successor has run 0.2, which counts no checkpoints, or the earlier process does.
-TEST(Original, IsNoProcessThatLacksAStartOf0_2) {
+// The same if the starts in between have counted no checkpoints, as with 0.2.
+TEST(Original, IsNoProcessThatLacksAStartWithoutCheckpoints) {
   Server earlier({.start = 1, .starts = {.draws = {11}}});
   Server later({.start = 3, .starts = {.draws = {11, 12, 13}}});
   later.state.handshake().count_checkpoints();
   const Hello hello = later.state.compose_hello(1);
   EXPECT_FALSE(earlier.state.handle(hello, at(1ms)));
-  const HelloReply of_0_2{.header = answer(hello.header), .welcome = Welcome::copy};
-  EXPECT_EQ(later.state.handle(hello, of_0_2, at(1ms)), Meeting::waits);
-  EXPECT_EQ(later.state.dismissal(), "");
 }
 
 // M13: there, a server may wait to join the cluster that the data is from.

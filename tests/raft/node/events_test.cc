@@ -27,7 +27,7 @@ TEST(Events, EachHasANameOfItsOwn) {
   EXPECT_EQ(names_of<EventKind>().size(), 42U);
   EXPECT_EQ(names_of<Refusal>().size(), 11U);
   EXPECT_EQ(names_of<StepDown>().size(), 9U);
-  EXPECT_EQ(names_of<MessageFault>().size(), 15U);
+  EXPECT_EQ(names_of<MessageFault>().size(), 16U);
 }
 
 TEST(Events, EachIsFormattedUnderItsName) {

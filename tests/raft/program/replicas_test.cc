@@ -375,6 +375,7 @@ TEST_F(Replicas, DoNotHoldAClientWhileTheyAreNoMembers) {
   empty.handle_reserved({.name = "cluster"}, [](bool) { return ClusterInfo(); });
   empty.handle("ask", [] { throw net::RpcError(kNotLeader, ""); });
   net::RpcServer member;
+  member.handle_reserved({.name = "cluster"}, [](bool) { return ClusterInfo{.id = 1}; });
   member.handle("ask", [] {});
   hosts_[5]->start([&]() -> Task<> {
     auto listener = net::TcpListener::listen(net::sim::Network::address_of(*hosts_[5], 7000));

@@ -250,13 +250,13 @@ TEST(Watch, OfAClientExpiresOnlyIfNoMemberHasTheEvents) {
   }
 }
 
-TEST(Watch, OfAClientSkipsServersThatAreOldOrDown) {
+TEST(Watch, OfAClientSkipsServersThatAreDownOrOfNoCluster) {
   ServiceWorld service({.watch_history_bytes = 1});
   const WatchPosition gone = service.watch(1).position;
   service.propose("publish a 1");
   const WatchPosition kept = service.watch(1).position;
   service.propose("publish b 1");
-  coracle::sim::Host& host = service.world.add_host("old");
+  coracle::sim::Host& host = service.world.add_host("other");
   const net::Address address = net::sim::Network::address_of(host, 7000);
   host.start([&]() -> Task<> {
     net::RpcServer server;
@@ -276,21 +276,20 @@ TEST(Watch, OfAClientSkipsServersThatAreOldOrDown) {
     });
     return said + error;
   };
-  const net::HostPort old(address);
-  EXPECT_EQ(ask({old, service.addresses[0]}, kept), "b ");
-  EXPECT_EQ(ask({old, service.addresses[0]}, gone), "expired");
-  EXPECT_EQ(ask({service.addresses[0], old}, gone), "expired");
-  EXPECT_TRUE(mentions(ask({old}, kept), net::kUnknownMethod));
+  const net::HostPort other(address);
+  EXPECT_EQ(ask({other, service.addresses[0]}, kept), "b ");
+  EXPECT_EQ(ask({other, service.addresses[0]}, gone), "expired");
+  EXPECT_EQ(ask({service.addresses[0], other}, gone), "expired");
+  EXPECT_TRUE(mentions(ask({other}, kept), net::kUnknownMethod));
 
   const net::HostPort down(net::sim::Network::address_of(host, 7001));
-  const std::string timeout = ask({old, down}, kept);
-  EXPECT_TRUE(mentions(timeout, "not done in time"));
-  EXPECT_TRUE(mentions(timeout, net::kUnknownMethod));
+  const std::string timeout = ask({other, down}, kept);
+  EXPECT_TRUE(mentions(timeout, "timed out"));
   service.host(3).pause();
   EXPECT_EQ(ask({service.addresses[0], service.addresses[2], down}, gone), "expired");
 
   // Only the first batch waits for the server that hangs.
-  const std::vector<net::HostPort> servers{old, service.addresses[2], service.addresses[0]};
+  const std::vector<net::HostPort> servers{other, service.addresses[2], service.addresses[0]};
   const auto twice = [&](Node&) -> Task<> {
     Client client(servers);
     co_await client.watch(kept);
@@ -315,6 +314,8 @@ TEST(Watch, OfAClientSkipsServersThatAreOldOrDown) {
   service.world.add_host("flaky").start([&]() -> Task<> {
     net::RpcServer server;
     int calls = 0;
+    server.handle_reserved({.name = "cluster"},
+                           [&](bool) { return ClusterInfo{.id = gone.cluster}; });
     server.handle_reserved({.name = "watch"}, [&](WatchPosition, const std::string&, Duration) {
       if (++calls == 1) throw net::RpcError(net::kBusy, "");
       return WatchBatch{.events = {{.key = "late"}}};

@@ -1,5 +1,4 @@
-// A service may call its RPC methods as it likes, and servers of release 0.1, which call the
-// methods of this library by names that the service uses, too, still understand those of today.
+// A service may call its RPC methods as it likes.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -7,7 +6,6 @@
 #include <chrono>
 #include <map>
 #include <memory>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -22,7 +20,7 @@
 #include <coracle/raft/rpc_transport.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/sim/simulation.h>
-#include "tests/raft/sim/earlier_transport.h"
+#include <coracle/runtime/sleep.h>
 
 namespace coracle::raft {
 namespace {
@@ -41,11 +39,10 @@ void add_own_methods(net::RpcServer& server) {
   }
 }
 
-// Three servers on this machine. Those in `earlier` speak as release 0.1 did. The others have a
-// service with a method for each name.
+// Three servers on this machine. Each has a service with a method for each name.
 class ServiceCluster {
  public:
-  Task<> start(std::set<ServerId> earlier) {
+  Task<> start() {
     std::map<ServerId, net::TcpListener> listeners;
     Addresses members;
     for (ServerId id = 1; id <= 3; ++id) {
@@ -57,15 +54,15 @@ class ServiceCluster {
       const std::string data = "/data" + std::to_string(id);
       DiskStorage storage = co_await DiskStorage::open(data, id);
       storages_[id] = std::make_unique<DiskStorage>(std::move(storage));
-      net::RpcServer* const service = listen(id, std::move(listeners[id]), earlier.contains(id));
+      transports_[id] = std::make_unique<RpcTransport>(std::move(listeners[id]));
+      net::RpcServer& service = transports_[id]->server();
       nodes[id] =
           std::make_unique<Node>(*storages_[id], members, *transports_[id], maps_[id], Options(),
                                  [this](const Event&) { happened_.notify_all(); });
-      if (service == nullptr) continue;
       services_[id] = std::make_unique<ClientService>(*nodes[id]);
-      if (id == 2) add_own_methods(*service);  // before those of the library, or after them
-      services_[id]->add_to(*service);
-      if (id != 2) add_own_methods(*service);
+      if (id == 2) add_own_methods(service);  // before those of the library, or after them
+      services_[id]->add_to(service);
+      if (id != 2) add_own_methods(service);
     }
   }
 
@@ -88,18 +85,6 @@ class ServiceCluster {
   std::map<ServerId, std::unique_ptr<Node>> nodes;
 
  private:
-  // Returns    the RPC server of the application; nullptr for an earlier one.
-  net::RpcServer* listen(ServerId id, net::TcpListener listener, bool is_earlier) {
-    if (is_earlier) {
-      transports_[id] = std::make_unique<EarlierTransport>(std::move(listener));
-      return nullptr;
-    }
-    auto transport = std::make_unique<RpcTransport>(std::move(listener));
-    net::RpcServer& server = transport->server();
-    transports_[id] = std::move(transport);
-    return &server;
-  }
-
   // Another election may come between, so this tries again.
   Task<> make_leader(ServerId next) {
     while (nodes[next]->status().role != "leader") {
@@ -118,7 +103,7 @@ class ServiceCluster {
   }
 
   std::map<ServerId, std::unique_ptr<DiskStorage>> storages_;
-  std::map<ServerId, std::unique_ptr<Transport>> transports_;
+  std::map<ServerId, std::unique_ptr<RpcTransport>> transports_;
   std::map<ServerId, ReplicatedMap> maps_;
   std::map<ServerId, std::unique_ptr<ClientService>> services_;
   Condition happened_;
@@ -126,13 +111,13 @@ class ServiceCluster {
 
 // Awaits `test(cluster)` while the cluster runs, all of it on one simulated machine.
 template <class Test>
-void with_services(const std::set<ServerId>& earlier, Test test) {
+void with_services(Test test) {
   coracle::sim::Simulation world(/*seed=*/1);
   const net::sim::Network network(world);
   coracle::sim::Host& host = world.add_host("all");
   host.start([&]() -> Task<> {
     ServiceCluster cluster;
-    co_await cluster.start(earlier);
+    co_await cluster.start();
     co_await task_group([&](TaskGroup& group) -> Task<> {
       for (const auto& [id, node] : cluster.nodes) group.spawn("node", &Node::run, node.get());
       co_await test(cluster);
@@ -144,7 +129,7 @@ void with_services(const std::set<ServerId>& earlier, Test test) {
 }
 
 TEST(MethodNames, OfAServiceMayBeThoseOfThisLibrary) {
-  with_services({}, [](ServiceCluster& cluster) -> Task<> {
+  with_services([](ServiceCluster& cluster) -> Task<> {
     co_await cluster.use_each_as_leader();
     for (const auto& [id, address] : cluster.addresses) {
       net::RpcClient client = co_await net::RpcClient::connect(address);
@@ -158,13 +143,6 @@ TEST(MethodNames, OfAServiceMayBeThoseOfThisLibrary) {
     const std::vector<MemberInfo> members = co_await client.members();
     EXPECT_EQ(members.size(), 3U) << "clients must reach the library's methods";
   });
-}
-
-// While servers are replaced one by one, in either direction.
-TEST(MethodNames, AreUnderstoodByServersOfRelease01) {
-  const auto test = [](ServiceCluster& cluster) { return cluster.use_each_as_leader(); };
-  with_services({1}, test);
-  with_services({2, 3}, test);
 }
 
 }  // namespace

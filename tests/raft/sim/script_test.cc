@@ -244,7 +244,7 @@ TEST(Narrator, TellsWhatBecomesOfCommands) {
   EXPECT_LT(done, learned) << story;
 }
 
-TEST(Script, KnowsEarlierNames) {
+TEST(Script, WaitsForADeniedVote) {
   EXPECT_EQ(
       failure_of("cluster 3 plain names=A,B,C\n"
                  "voters A none\n"
@@ -253,11 +253,8 @@ TEST(Script, KnowsEarlierNames) {
                  "drop next request_vote A -> B\n"
                  "drop next request_vote B -> A\n"
                  "start A,B\n"
-                 "run until event missed_vote on A voter=B reason=voted_for_another within 1s\n"
-                 "expect event vote_denied on A voter=B\n"),
+                 "run until event vote_denied on A voter=B reason=voted_for_another within 1s\n"),
       "");
-  EXPECT_EQ(event_named("missed_pre_vote"), EventKind::pre_vote_denied);
-  EXPECT_EQ(event_named("missed_append"), EventKind::append_rejected);
 }
 
 }  // namespace

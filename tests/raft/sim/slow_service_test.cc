@@ -14,6 +14,7 @@
 #include <coracle/raft/client_codec.h>
 #include <coracle/raft/client_service.h>
 #include <coracle/raft/disk_storage.h>
+#include <coracle/raft/policy/succession.h>
 #include <coracle/raft/proposal_errors.h>
 #include <coracle/raft/rpc_transport.h>
 #include <coracle/raft/transport/wire.h>
@@ -578,8 +579,8 @@ TEST(SlowService, APreferredServerThatKeepsHangingWaitsLongerEachTime) {  // L10
   EXPECT_GE(at.count("event=preferred_server_is_unsteady follower=1 waits=10s"), 1) << at.warnings;
   at.world.run_for(4s);
   EXPECT_EQ(at.at(2).node->state().leader(), 1U);
-  EXPECT_EQ(at.at(2).node->state().probation_of(1, at.world.now()), 10s);
-  EXPECT_EQ(at.at(2).node->state().probation_of(1, at.world.now() + 30min), 5s);
+  EXPECT_EQ(at.at(2).node->state().succession().probation_of(1, at.world.now()), 10s);
+  EXPECT_EQ(at.at(2).node->state().succession().probation_of(1, at.world.now() + 30min), 5s);
 }
 
 TEST(SlowService, WarnsWhileASnapshotIsNotWritten) {

@@ -87,7 +87,7 @@ class AnyPeers {
   }
 
   void stand() {
-    now_ = std::max(now_, state_.election_deadline());
+    now_ = std::max(now_, state_.timer().deadline());
     state_.timeout(now_);
     for (const ServerId voter : state_.voting_peers()) {
       if (!state_.asks_for_pre_votes()) break;

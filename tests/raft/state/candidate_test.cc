@@ -20,7 +20,7 @@ TEST(Candidate, YieldsToTheLeaderOfItsTermEvenIfTheLogsDisagree) {
   EXPECT_EQ(reply->message.refusal, Refusal::log_mismatch);
   EXPECT_EQ(server.state.role(), Role::follower);
   EXPECT_EQ(server.state.leader(), 2U);
-  EXPECT_GE(server.state.election_deadline(), now + 151ms) << "V4: a valid AppendEntries";
+  EXPECT_GE(server.state.timer().deadline(), now + 151ms) << "V4: a valid AppendEntries";
   EXPECT_EQ(server.take_events(),
             (std::vector<std::string>{
                 "event=stepped_down reason=leader_exists", "event=heard_leader leader=2",
@@ -32,12 +32,12 @@ TEST(Candidate, YieldsToTheLeaderOfItsTermEvenIfTheLogsDisagree) {
 TEST(Candidate, BeginsNoTermBeforeItsOwnVoteIsDurable) {
   Server server({.voters = {1}, .options = kPlain});
   server.time_out();
-  const TimePoint first = server.state.election_deadline();
+  const TimePoint first = server.state.timer().deadline();
   server.time_out();
   server.time_out();
   EXPECT_EQ(server.state.term(), 1U);
   EXPECT_EQ(server.state.role(), Role::candidate);
-  EXPECT_GT(server.state.election_deadline(), first);
+  EXPECT_GT(server.state.timer().deadline(), first);
   EXPECT_FALSE(server.state.election_won());
   server.sync();
   EXPECT_TRUE(server.state.election_won());
@@ -47,13 +47,13 @@ TEST(Candidate, BeginsNoTermBeforeItsOwnVoteIsDurable) {
 TEST(Candidate, RejectsALeaderOfALowerTermAndStays) {
   Server server({.options = kPlain, .hard_state = {.term = 3}});
   const TimePoint now = become_candidate(server);
-  const TimePoint deadline = server.state.election_deadline();
+  const TimePoint deadline = server.state.timer().deadline();
   const auto reply = server.state.handle(heartbeat(2, 3), now + 1ms);
   EXPECT_FALSE(reply->message.success);
   EXPECT_EQ(reply->message.term, 4U);
   EXPECT_EQ(server.state.role(), Role::candidate);
   EXPECT_EQ(server.state.leader(), kNobody);
-  EXPECT_EQ(server.state.election_deadline(), deadline);
+  EXPECT_EQ(server.state.timer().deadline(), deadline);
 }
 
 // K3
@@ -73,7 +73,7 @@ TEST(Candidate, ASplitVoteIsFollowedByANewDrawAndANewTerm) {
   TimePoint now = become_candidate(server);
   for (Term term = 1; term < 20; ++term) {
     EXPECT_EQ(server.state.hard_state(), (HardState{.term = term, .vote = 1}));
-    waits.push_back(server.state.election_deadline() - now);
+    waits.push_back(server.state.timer().deadline() - now);
     now = become_candidate(server);
   }
   EXPECT_NE(std::ranges::min(waits), std::ranges::max(waits));
@@ -90,7 +90,7 @@ TEST(Candidate, StandsInNoNewTermBeforeItsDeadline) {
     server.state.handle(asked, refuse(asked, 1, Refusal::voted_for_another), now + 1ms);
   }
   EXPECT_EQ(server.state.term(), 1U);
-  EXPECT_DEATH(server.state.timeout(server.state.election_deadline() - 1ns),
+  EXPECT_DEATH(server.state.timeout(server.state.timer().deadline() - 1ns),
                "deadline must have passed");
 }
 

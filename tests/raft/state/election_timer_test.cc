@@ -47,9 +47,9 @@ struct Input {
 void expect_timer(const Place& place, const Input& input, bool starts_over) {
   Server server(in_the_cluster());
   const TimePoint now = place.reach(server) + 75ms;
-  const TimePoint before = server.state.election_deadline();
+  const TimePoint before = server.state.timer().deadline();
   input.happen(server, now);
-  const TimePoint after = server.state.election_deadline();
+  const TimePoint after = server.state.timer().deadline();
   if (starts_over) {
     EXPECT_GE(after, now + 150ms) << input.name << ", " << place.name;
     EXPECT_LE(after, now + 300ms) << input.name << ", " << place.name;
@@ -96,30 +96,29 @@ TEST(ElectionTimer, StartsOverWithEachRoundOfItsOwn) {
     Server server(with);
     for (int round = 0; round < 3; ++round) {
       const TimePoint now = server.time_out();
-      EXPECT_GE(server.state.election_deadline(), now + 150ms);
+      EXPECT_GE(server.state.timer().deadline(), now + 150ms);
       server.sync(now);
     }
   }
   Server elected(in_the_cluster());
   const TimePoint won = elected.time_out();
-  const TimePoint of_pre_votes = elected.state.election_deadline();
+  const TimePoint of_pre_votes = elected.state.timer().deadline();
   for (const ServerId peer : {2U, 3U}) {
     const auto asked = elected.state.compose_pre_vote(peer);
     elected.state.handle(asked, grant(asked), won + 9ms);
   }
-  EXPECT_EQ(elected.state.election_deadline(), of_pre_votes)
-      << "replies must not restart the timer";
+  EXPECT_EQ(elected.state.timer().deadline(), of_pre_votes) << "replies must not restart the timer";
   elected.state.begin_election(won + 10ms);
-  EXPECT_GE(elected.state.election_deadline(), won + 160ms);
+  EXPECT_GE(elected.state.timer().deadline(), won + 160ms);
 }
 
 TEST(ElectionTimer, BeginsWhenALeaderStepsDown) {
   Server server(in_the_cluster());
   const TimePoint elected = become_leader(server);
-  EXPECT_EQ(server.state.election_deadline(), kNever);
+  EXPECT_EQ(server.state.timer().deadline(), kNever);
   server.state.check_leadership(elected + 10s);  // it has heard from no server
   EXPECT_EQ(server.state.role(), Role::follower);
-  EXPECT_GE(server.state.election_deadline(), elected + 10s + 150ms);
+  EXPECT_GE(server.state.timer().deadline(), elected + 10s + 150ms);
 }
 
 // A server that cannot win must not keep the others from standing. (B17)

@@ -14,10 +14,10 @@ TEST(Heartbeat, ResetsTheTimerAndNamesTheLeader) {
   const auto reply = server.state.handle(heartbeat(2, 1), at(100ms));
   EXPECT_TRUE(reply->message.success);
   EXPECT_EQ(server.state.leader(), 2U);
-  EXPECT_GE(server.state.election_deadline(), at(250ms));
-  EXPECT_LE(server.state.election_deadline(), at(400ms));
+  EXPECT_GE(server.state.timer().deadline(), at(250ms));
+  EXPECT_LE(server.state.timer().deadline(), at(400ms));
   (void)server.state.handle(heartbeat(2, 1), at(200ms));
-  EXPECT_GE(server.state.election_deadline(), at(350ms));
+  EXPECT_GE(server.state.timer().deadline(), at(350ms));
 }
 
 // A follower reports its leader once per term, and again if it had given it up.

@@ -34,7 +34,7 @@ TEST(ConnectionHint, NeedsBothTheEndAndARefusal) {
   EXPECT_EQ(server.state.leader(), 2U);
   server.state.connection_refused(2, now);
   EXPECT_EQ(server.state.leader(), kNobody);
-  EXPECT_EQ(server.state.election_deadline(), now + 500us);
+  EXPECT_EQ(server.state.timer().deadline(), now + 500us);
   EXPECT_TRUE(would_vote(server, now));
 }
 
@@ -43,22 +43,22 @@ TEST(ConnectionHint, TheNextInLineComesFirst) {
   const TimePoint now = follow_2(server, 2);
   server.state.connection_ended(2);
   server.state.connection_refused(2, now);
-  EXPECT_EQ(server.state.election_deadline(), now + 6ms);
+  EXPECT_EQ(server.state.timer().deadline(), now + 6ms);
 }
 
 // P12, P1
 TEST(ConnectionHint, TheTurnWaitsForACandidateThatHasGotThePreVote) {
   Server server;
   const TimePoint now = follow_2(server, 2);
-  const TimePoint ordinary = server.state.election_deadline();
+  const TimePoint ordinary = server.state.timer().deadline();
   server.state.connection_ended(2);
   server.state.connection_refused(2, now);
   EXPECT_FALSE(server.state.handle(pre_vote_request(3, 0), now)->message.granted);
-  EXPECT_EQ(server.state.election_deadline(), now + 6ms);
+  EXPECT_EQ(server.state.timer().deadline(), now + 6ms);
   EXPECT_TRUE(would_vote(server, now));
-  EXPECT_EQ(server.state.election_deadline(), now + 50ms + 4ms) << "the ranks keep their order";
+  EXPECT_EQ(server.state.timer().deadline(), now + 50ms + 4ms) << "the ranks keep their order";
   EXPECT_TRUE(would_vote(server, ordinary - 1ms));
-  EXPECT_EQ(server.state.election_deadline(), ordinary) << "never beyond the ordinary timeout";
+  EXPECT_EQ(server.state.timer().deadline(), ordinary) << "never beyond the ordinary timeout";
 }
 
 TEST(ConnectionHint, IsForgottenWhenTheLeaderIsHeard) {
@@ -108,12 +108,12 @@ TEST(ConnectionHint, TheSameProcessIsTheLeaderAgain) {
   Server server;
   (void)server.state.handle(hello_of(2, 1), at({}));
   const TimePoint now = follow_2(server);
-  const TimePoint deadline = server.state.election_deadline();
+  const TimePoint deadline = server.state.timer().deadline();
   server.state.connection_ended(2);
   server.state.connection_refused(2, now);
   (void)server.state.handle(hello_of(2, 1), now);
   EXPECT_EQ(server.state.leader(), 2U);
-  EXPECT_EQ(server.state.election_deadline(), deadline);
+  EXPECT_EQ(server.state.timer().deadline(), deadline);
   EXPECT_FALSE(would_vote(server, now));
 }
 

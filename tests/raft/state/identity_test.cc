@@ -35,7 +35,7 @@ TEST(Identity, WhatIsNotMeantForThisServerChangesNothing) {
     Server server;
     (void)server.state.handle(pre_vote_request(2, 1), at(1ms));  // so server 2 is known
     server.take_events();
-    const TimePoint deadline = server.state.election_deadline();
+    const TimePoint deadline = server.state.timer().deadline();
     EXPECT_EQ(server.state.fault_of(c.header), c.fault);
     EXPECT_FALSE(server.state.handle(RequestVote{.header = c.header, .term = 9}, at(1ms)));
     EXPECT_FALSE(server.state.handle(PreVote{.header = c.header, .term = 9}, at(1ms)));
@@ -48,7 +48,7 @@ TEST(Identity, WhatIsNotMeantForThisServerChangesNothing) {
     append.term = 9;
     EXPECT_FALSE(server.state.handle(append, at(1ms)));
     EXPECT_EQ(server.state.term(), 0U);
-    EXPECT_EQ(server.state.election_deadline(), deadline);
+    EXPECT_EQ(server.state.timer().deadline(), deadline);
     EXPECT_EQ(server.take_events(), std::vector<std::string>{c.event}) << "reported once";
   }
 }

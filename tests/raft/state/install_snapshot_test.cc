@@ -59,9 +59,9 @@ TEST(InstallSnapshot, EntriesFromBeforeItAreKnown) {
 // V4, S2: a follower that gets only pieces of a snapshot hears its leader.
 TEST(InstallSnapshot, StartsTheElectionTimerOver) {
   Server server;
-  const TimePoint late = server.state.election_deadline() - 1ms;
+  const TimePoint late = server.state.timer().deadline() - 1ms;
   (void)server.state.handle(snapshot_of(2, 1, {1, 5}), late);
-  EXPECT_GE(server.state.election_deadline(), late + server.state.options().timing.timeout_min);
+  EXPECT_GE(server.state.timer().deadline(), late + server.state.options().timing.timeout_min);
   EXPECT_EQ(server.state.leader(), 2U);
 }
 

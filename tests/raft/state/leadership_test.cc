@@ -4,6 +4,7 @@
 #include <functional>
 #include <limits>
 
+#include <coracle/raft/policy/succession.h>
 #include <coracle/runtime/run.h>
 #include "tests/raft/state/server.h"
 
@@ -202,7 +203,7 @@ TEST(Leadership, GoesOnWhileNoDiskStoresAnything) {
   hear_all(server, elected + 1min);
   server.state.check_leadership(elected + 1min);
   EXPECT_EQ(server.state.role(), Role::leader);
-  EXPECT_FALSE(server.state.find_better_leader(elected + 1min).has_value());
+  EXPECT_TRUE(server.state.succession().find_better_leaders(elected + 1min).empty());
 }
 
 // L6: a disk that is slow but makes progress is not stalled, however many changes are waiting.

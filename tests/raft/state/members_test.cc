@@ -1,6 +1,7 @@
 // Changes of the membership, one server at a time: M1 to M11.
 #include <gtest/gtest.h>
 
+#include <coracle/raft/peers/liveness.h>
 #include "tests/raft/state/server.h"
 
 namespace coracle::raft {
@@ -123,8 +124,13 @@ TEST(MemberChanges, NeedAMajorityAfterwards) {
   const TimePoint now = elected + server.state.options().timing.timeout_max;
   const auto beat = server.state.compose_heartbeat(2);
   server.state.handle(beat, acknowledge(beat), now);
-  EXPECT_TRUE(server.state.majority_answers(server.state.members().without(3), now));
-  EXPECT_FALSE(server.state.majority_answers(server.state.members().without(2), now));
+  const auto has_majority_without = [&](ServerId removed) {
+    return server.state.liveness().majority_seems_alive(
+        server.state.members().without(removed).configuration(),
+        server.state.options().timing.timeout_max - 1ms, now);
+  };
+  EXPECT_TRUE(has_majority_without(3));
+  EXPECT_FALSE(has_majority_without(2));
 }
 
 // M12, B29

@@ -94,7 +94,7 @@ TEST(FoundingTest, BeginsOnceAllHaveMet) {
   EXPECT_EQ(introduce(two, one), Meeting::waits);
   EXPECT_EQ(two.take_events().back(), awaits("1")) << "server 1 founds the cluster";
   EXPECT_FALSE(one.state.has_configuration());
-  EXPECT_EQ(one.state.election_deadline(), kNever);
+  EXPECT_EQ(one.state.timer().deadline(), kNever);
 
   EXPECT_EQ(introduce(one, three), Meeting::waits);
   EXPECT_EQ(one.take_events(), (std::vector<std::string>{"event=founded_cluster"}));
@@ -103,7 +103,7 @@ TEST(FoundingTest, BeginsOnceAllHaveMet) {
   EXPECT_NE(one.state.identity().cluster, 0U);
   EXPECT_EQ(one.state.members().members[2],
             (Member{.id = 3, .directory = life(3).directory, .address = "c:3"}));
-  EXPECT_LE(one.state.election_deadline(), at(1ms) + 300ms);
+  EXPECT_LE(one.state.timer().deadline(), at(1ms) + 300ms);
 
   const Hello hello = two.state.compose_hello(1);
   const auto reply = one.state.handle(hello, at(2ms));
@@ -118,7 +118,7 @@ TEST(FoundingTest, BeginsOnceAllHaveMet) {
 TEST(FoundingTest, OfOneServerNeedsNobody) {
   Server alone = new_server(4, {{4, "d:4"}});
   EXPECT_EQ(alone.take_events().back(), "event=founded_cluster");
-  EXPECT_EQ(alone.state.election_deadline(), at({}));
+  EXPECT_EQ(alone.state.timer().deadline(), at({}));
 }
 
 TEST(FoundingTest, WaitsWhileServersWereStartedWithOtherMembers) {
@@ -137,7 +137,7 @@ TEST(FoundingTest, NobodyVotesBefore) {
   Server server({.voters = {}, .options = kPlain});
   EXPECT_FALSE(server.state.handle(vote_request(2, 1), at(1ms)));
   EXPECT_FALSE(server.state.handle(pre_vote_request(2, 1), at(1ms)));
-  EXPECT_EQ(server.state.election_deadline(), kNever) << "nor does it stand for election";
+  EXPECT_EQ(server.state.timer().deadline(), kNever) << "nor does it stand for election";
   EXPECT_EQ(server.state.term(), 0U);
 }
 
@@ -182,7 +182,7 @@ TEST(RestoredCluster, IsFoundedByTheServerWithTheData) {
   }
   introduce(two, one);
   EXPECT_EQ(two.state.awaited_members(), std::vector<ServerId>{3}) << "all must be there";
-  EXPECT_EQ(two.state.election_deadline(), kNever);
+  EXPECT_EQ(two.state.timer().deadline(), kNever);
   introduce(two, three);
   EXPECT_EQ(two.take_events().back(), "event=founded_cluster");
   EXPECT_EQ(two.state.configuration(), Configuration({2}, {1, 3})) << "the others have no data yet";
@@ -304,16 +304,19 @@ TEST(RestoredCluster, IsNeverMixedWithAnExistingOne) {
 }
 
 // Its program could not read the restored data.
-TEST(RestoredCluster, NeedsServersThatKnowHowToBeginOne) {
-  Options earlier;
-  earlier.newest_release = 1;
-  Server one = server_with_copy(1, 7);
-  Server two({.id = 2, .voters = {}, .options = earlier, .started_with = kThree});
-  Server three = new_server(3);
-  introduce(one, three);
+TEST(RestoredCluster, NeedsServersThatKnowTheVersionOfItsData) {
+  Server one({.voters = {},
+              .hard_state = {.term = 4},
+              .beginning = {4, 9},
+              .started_with = kThree,
+              .release = {.behaviour = 2},
+              .source = 7,
+              .restored_for = kThree,
+              .newest_behaviour = 2});
+  Server two = new_server(2);
   one.take_events();
   introduce(one, two);
-  EXPECT_NE(one.take_events().front().find("start a newer one there"), std::string::npos);
+  EXPECT_NE(one.take_events().front().find("start a newer binary there"), std::string::npos);
   EXPECT_FALSE(one.state.has_configuration());
 }
 

@@ -42,7 +42,7 @@ TEST(OptionsOfACluster, TimeoutsAreDrawnFromTheSeedWithinTheRange) {
     for (int i = 0; i < 50; ++i) {
       const TimePoint now = at(i * 1ms);
       (void)server.state.handle(heartbeat(2, 1), now);
-      drawn.push_back(server.state.election_deadline());
+      drawn.push_back(server.state.timer().deadline());
       EXPECT_GE(drawn.back(), now + 12ms);
       EXPECT_LE(drawn.back(), now + 24ms);
     }
@@ -55,7 +55,7 @@ TEST(OptionsOfACluster, TimeoutsAreDrawnFromTheSeedWithinTheRange) {
 // C6: with equal minimum and maximum, timeouts are not random.
 TEST(OptionsOfACluster, AnEmptyRangeIsExact) {
   Server server({.options = paced(50ms, 202ms, 202ms)});
-  EXPECT_EQ(server.state.election_deadline(), at(202ms));
+  EXPECT_EQ(server.state.timer().deadline(), at(202ms));
 }
 
 TEST(ConfigurationOfACluster, KnowsItsMembers) {
@@ -96,8 +96,8 @@ TEST(StateAtItsStart, IsAFollowerThatHasHeardNobody) {
   Server server({.hard_state = {.term = 4, .vote = 3}, .log = {1, 4}});
   EXPECT_EQ(server.state.role(), Role::follower);
   EXPECT_EQ(server.state.leader(), kNobody);
-  EXPECT_GE(server.state.election_deadline(), at(150ms));
-  EXPECT_LE(server.state.election_deadline(), at(300ms));
+  EXPECT_GE(server.state.timer().deadline(), at(150ms));
+  EXPECT_LE(server.state.timer().deadline(), at(300ms));
   EXPECT_EQ(server.take_events(),
             (std::vector<std::string>{"event=started last_index=2 last_term=4"}));
 }

@@ -13,14 +13,14 @@ using namespace std::chrono_literals;
 // P1, B17
 TEST(PreVote, ChangesNothingAtTheVoter) {
   Server server({.hard_state = {.term = 3, .vote = 2}, .log = {1}});
-  const TimePoint deadline = server.state.election_deadline();
+  const TimePoint deadline = server.state.timer().deadline();
   const Epoch epoch = server.state.epoch();
   const ChangeNumber change = server.state.last_change();
   const auto granted = server.state.handle(pre_vote_request(3, 4, {1, 1}), at(100ms));
   EXPECT_TRUE(granted->message.granted);
   const auto refused = server.state.handle(pre_vote_request(3, 4, {0, 0}), at(101ms));
   EXPECT_FALSE(refused->message.granted);
-  EXPECT_EQ(server.state.election_deadline(), deadline);
+  EXPECT_EQ(server.state.timer().deadline(), deadline);
   EXPECT_EQ(server.state.hard_state(), (HardState{.term = 3, .vote = 2}));
   EXPECT_EQ(server.state.last_change(), change);
   EXPECT_TRUE(server.state.still(epoch));
@@ -177,7 +177,7 @@ TEST(PreVote, DrawsANewTimeoutForEachRound) {
   std::vector<Duration> waits;
   TimePoint now = server.time_out();
   for (int round = 0; round < 20; ++round) {
-    waits.push_back(server.state.election_deadline() - now);
+    waits.push_back(server.state.timer().deadline() - now);
     EXPECT_GE(waits.back(), 150ms);
     EXPECT_LE(waits.back(), 300ms);
     now = server.time_out();
@@ -219,17 +219,17 @@ TEST(PreVote, ALeaderThatIsHeardEndsTheRound) {
   EXPECT_FALSE(server.state.asks_for_pre_votes());
   server.state.handle(asked, grant(asked), now + 2ms);
   EXPECT_FALSE(server.state.pre_vote_won());
-  EXPECT_GE(server.state.election_deadline(), now + 151ms);
+  EXPECT_GE(server.state.timer().deadline(), now + 151ms);
 }
 
 // P10: its deadline stays the same while it replies to others.
 TEST(PreVote, TheDeadlineRunsOnDuringARound) {
   Server server({.hard_state = {.term = 2}});
   server.time_out();
-  const TimePoint deadline = server.state.election_deadline();
+  const TimePoint deadline = server.state.timer().deadline();
   (void)server.state.handle(pre_vote_request(3, 3), deadline - 1ms);
   (void)server.state.handle(vote_request(3, 1), deadline - 1ms);
-  EXPECT_EQ(server.state.election_deadline(), deadline);
+  EXPECT_EQ(server.state.timer().deadline(), deadline);
 }
 
 // After a refused round the server waits; only a successful one allows an election.

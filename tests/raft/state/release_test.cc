@@ -1,4 +1,4 @@
-// How a cluster goes on to the next release: U1 to U4.
+// How a cluster goes on to the next release: U1 to U4, U7.
 #include <gtest/gtest.h>
 
 #include "tests/raft/state/server.h"
@@ -18,9 +18,11 @@ struct Leader : Server {
                 .newest_behaviour = kNext.behaviour}),
         now(become_leader(*this)) {}
 
-  void meet(ServerId peer, std::optional<Release> knows) {
-    Hello hello{.header = from(peer), .timing = state.options().timing};
-    hello.knows = hello.accepts = knows;
+  void meet(ServerId peer, Release knows, std::optional<Release> accepts = {}) {
+    const Hello hello{.header = from(peer),
+                      .timing = state.options().timing,
+                      .knows = knows,
+                      .accepts = accepts.value_or(knows)};
     answered = state.handle(hello, now);
     sync(now);
   }
@@ -46,7 +48,7 @@ struct Leader : Server {
 TEST(ClusterRelease, ChangesOnceAllMembersKnowTheNextOne) {
   Leader leader;
   leader.meet(2, kNext);
-  leader.meet(3, Release{.number = 2, .behaviour = 2});
+  leader.meet(3, kNext, Release{.number = 2, .behaviour = 2});
   leader.catch_up(2);
   EXPECT_EQ(leader.state.release(), kUnnamedRelease) << "server 3 has not answered this leader";
   EXPECT_EQ(leader.state.release_waits_for(leader.now), std::vector<ServerId>{3});
@@ -70,10 +72,10 @@ TEST(ClusterRelease, StaysWhileAMemberHasFallenSilent) {
   EXPECT_EQ(leader.state.release_waits_for(leader.now), std::vector<ServerId>{2});
 }
 
-TEST(ClusterRelease, StaysWhileAMemberKnowsOnlyAnEarlierOne) {
+TEST(ClusterRelease, StaysWhileAMemberAcceptsOnlyAnEarlierOne) {
   Leader leader;
   leader.meet(2, kNext);
-  leader.meet(3, std::nullopt);  // a program from before releases were announced
+  leader.meet(3, kNext, kUnnamedRelease);
   leader.catch_up(2);
   leader.catch_up(3);
   EXPECT_EQ(leader.state.release(), kUnnamedRelease);
@@ -102,16 +104,41 @@ TEST(ClusterRelease, RefusesAProgramThatDoesNotKnowIt) {
   leader.catch_up(2);
   leader.catch_up(3);
   ASSERT_EQ(leader.state.release(), kNext);
-  leader.meet(3, Release{.number = 2, .behaviour = 2});
+  leader.meet(3, Release{.behaviour = 2});
   EXPECT_EQ(leader.answered->message.welcome, Welcome::member) << "it is not committed yet";
   leader.catch_up(2);
   leader.sync(leader.now);
-  leader.meet(3, Release{.number = 2, .behaviour = 2});
+  leader.meet(3, Release{.behaviour = 2});
   EXPECT_EQ(leader.answered->message.welcome, Welcome::outdated);
   EXPECT_EQ(leader.answered->message.needs, kNext);
-  leader.meet(3, std::nullopt);
-  EXPECT_FALSE(leader.answered) << "its program would not understand the answer";
   EXPECT_TRUE(leader.state.is_outdated(3));
+}
+
+// Although it knows the version of the cluster. It gets no answer that could make it exit.
+TEST(TooOld, APeerIsNotAnsweredAndIsNamedOnce) {
+  Leader leader;
+  leader.take_events();
+  for (int attempt = 0; attempt < 2; ++attempt) leader.meet(3, Release{.number = 3});
+  EXPECT_FALSE(leader.answered);
+  const std::vector<std::string> events = leader.take_events();
+  ASSERT_EQ(events.size(), 1U);
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "sender=3 reason=too_old advice=", events[0]);
+  leader.meet(3, Release{.number = 4});
+  EXPECT_EQ(leader.answered->message.welcome, Welcome::member)
+      << "0.4 and 0.5 introduce themselves so";
+}
+
+TEST(TooOld, ItsAnswersCountForNothing) {
+  for (const Welcome welcome : {Welcome::member, Welcome::lost_directory}) {
+    Server server({.release = kUnnamedRelease});
+    const Hello hello = server.state.compose_hello(2);
+    HelloReply reply{
+        .header = answer(hello.header), .welcome = welcome, .knows = Release{.number = 3}};
+    reply.is_final = true;
+    EXPECT_EQ(server.state.handle(hello, reply, at({})), Meeting::refused);
+    EXPECT_PRED_FORMAT2(testing::IsSubstring, "reason=too_old", server.take_events().back());
+    EXPECT_EQ(server.state.dismissal(), "");
+  }
 }
 
 // A majority that went back to an earlier program at the last moment goes on without this leader.
@@ -125,7 +152,7 @@ TEST(ClusterRelease, ALeaderStepsDownIfMostServersCannotReadItsEntries) {
   EXPECT_EQ(leader.state.role(), Role::leader);
   leader.refuse_entries(4);
   EXPECT_EQ(leader.state.role(), Role::follower);
-  const Duration wait = leader.state.election_deadline() - leader.now;
+  const Duration wait = leader.state.timer().deadline() - leader.now;
   EXPECT_GT(wait, 3 * leader.state.options().timing.timeout_max) << "others get a chance to lead";
 }
 

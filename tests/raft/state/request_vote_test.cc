@@ -112,7 +112,7 @@ TEST(RequestVote, ARefusalOfTheOwnTermChangesNothing) {
   Server server({.options = kPlain});
   const TimePoint now = become_candidate(server);
   const Epoch epoch = server.state.epoch();
-  const TimePoint deadline = server.state.election_deadline();
+  const TimePoint deadline = server.state.timer().deadline();
   for (const ServerId voter : {2U, 3U}) {
     const auto asked = server.state.compose_request_vote(voter);
     server.state.handle(asked, refuse(asked, 1, Refusal::voted_for_another), now);
@@ -120,7 +120,7 @@ TEST(RequestVote, ARefusalOfTheOwnTermChangesNothing) {
   EXPECT_TRUE(server.state.still(epoch));  // K6: it waits for its deadline, and starts no new term
   EXPECT_EQ(server.state.role(), Role::candidate);
   EXPECT_EQ(server.state.term(), 1U);
-  EXPECT_EQ(server.state.election_deadline(), deadline);
+  EXPECT_EQ(server.state.timer().deadline(), deadline);
 }
 
 // V7, B21: a leader that hears from a majority refuses a server that does not hear it.
@@ -211,8 +211,8 @@ TEST(RequestVote, ALearnerDoesNotStand) {
   EXPECT_EQ(learner.state.role(), Role::follower);
   EXPECT_FALSE(learner.state.asks_for_pre_votes());
   EXPECT_EQ(learner.state.term(), 0U);
-  EXPECT_GE(learner.state.election_deadline(), now + 150ms);
-  EXPECT_LE(learner.state.election_deadline(), now + 300ms);
+  EXPECT_GE(learner.state.timer().deadline(), now + 150ms);
+  EXPECT_LE(learner.state.timer().deadline(), now + 300ms);
 }
 
 // V11
@@ -308,7 +308,7 @@ TEST(RequestVote, RepliesAfterWinningOrLosingAreIgnored) {
 TEST(RequestVote, OneServerLeadsAtOnceButNotBeforeItsVoteIsDurable) {
   for (const Options& options : {Options(), kPlain}) {
     Server server({.voters = {1}, .options = options});
-    EXPECT_EQ(server.state.election_deadline(), at({}));
+    EXPECT_EQ(server.state.timer().deadline(), at({}));
     const TimePoint now = server.time_out();
     if (options.pre_vote) {
       ASSERT_TRUE(server.state.pre_vote_won());

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include <coracle/raft/policy/election_timer.h>
 #include <coracle/raft/state/state.h>
 
 namespace coracle::raft {
@@ -109,7 +110,7 @@ class Server {
 
   // Lets the election deadline pass, and returns that time.
   TimePoint time_out() {
-    const TimePoint now = state.election_deadline();
+    const TimePoint now = state.timer().deadline();
     state.timeout(now);
     return now;
   }

@@ -115,8 +115,8 @@ TEST(SessionsOfClients, HaveRandomNumbersThatJavaScriptCanHold) {
 }
 
 // R3: the clocks of two leaders may differ by any time.
-TEST(TheSessionClock, DoesNotCountTheStepBetweenTwoLeaders) {
-  SessionClock clock;
+TEST(TheSteadyClock, DoesNotCountTheStepBetweenTwoLeaders) {
+  SteadyClock clock;
   EXPECT_EQ(clock.set(1, 1000), 1000) << "by release 1, it is the log time";
   EXPECT_EQ(clock.at(1, 1010), 1010);
   EXPECT_EQ(clock.at(2, 999'999), 1010);

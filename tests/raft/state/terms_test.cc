@@ -91,7 +91,7 @@ TEST(Terms, PreVotesAndStrangersRaiseNoTerm) {
 // T2, §1.1
 TEST(Terms, RequestsOfALowerTermAreToldTheOwnTermAndChangeNothing) {
   Server server({.hard_state = {.term = 3, .vote = 2}});
-  const TimePoint deadline = server.state.election_deadline();
+  const TimePoint deadline = server.state.timer().deadline();
   const Epoch epoch = server.state.epoch();
   const auto vote = server.state.handle(vote_request(2, 2), at(1ms));
   EXPECT_FALSE(vote->message.granted) << "although the server voted for it";
@@ -105,7 +105,7 @@ TEST(Terms, RequestsOfALowerTermAreToldTheOwnTermAndChangeNothing) {
   EXPECT_EQ(pre_vote->message.term, 3U);
 
   EXPECT_EQ(server.state.hard_state(), (HardState{.term = 3, .vote = 2}));
-  EXPECT_EQ(server.state.election_deadline(), deadline);
+  EXPECT_EQ(server.state.timer().deadline(), deadline);
   EXPECT_EQ(server.state.leader(), kNobody);
   EXPECT_TRUE(server.state.still(epoch));
 }
@@ -160,12 +160,12 @@ TEST(Terms, ACandidateThatYieldsToTheLeaderOfItsTermKeepsItsVote) {
 TEST(Terms, ALeaderThatStepsDownWithinItsTermKeepsItsVoteAndDrawsADeadline) {
   Server server;
   const TimePoint elected = become_leader(server);
-  EXPECT_EQ(server.state.election_deadline(), kNever);
+  EXPECT_EQ(server.state.timer().deadline(), kNever);
   server.state.check_leadership(elected + 300ms);
   EXPECT_EQ(server.state.role(), Role::follower);
   EXPECT_EQ(server.state.hard_state(), (HardState{.term = 1, .vote = 1}));
-  EXPECT_GE(server.state.election_deadline(), elected + 450ms);
-  EXPECT_LE(server.state.election_deadline(), elected + 600ms);
+  EXPECT_GE(server.state.timer().deadline(), elected + 450ms);
+  EXPECT_LE(server.state.timer().deadline(), elected + 600ms);
 }
 
 // T5, §1.5

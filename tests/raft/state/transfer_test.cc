@@ -1,6 +1,7 @@
 // How a leader hands over, and how a server that will stop behaves. (Dissertation §3.10; P7)
 #include <gtest/gtest.h>
 
+#include <coracle/raft/policy/succession.h>
 #include "tests/raft/state/server.h"
 
 namespace coracle::raft {
@@ -23,7 +24,7 @@ TEST(Transfer, GoesToTheVoterWithTheMostUpToDateLogThatAnswers) {
   const auto beat = server.state.compose_heartbeat(2);
   server.state.handle(beat, acknowledge(beat), now);
   acknowledge_all(server, 5, now);
-  EXPECT_EQ(server.state.successors(now), (std::vector<ServerId>{3, 2}))
+  EXPECT_EQ(server.state.succession().successors(now), (std::vector<ServerId>{3, 2}))
       << "4 has not answered for a shortest timeout, and 5 is a learner";
 }
 
@@ -120,10 +121,11 @@ TEST(TrialOfATransfer, WaitsForTheVotersDiskAndChangesNoVote) {
   EXPECT_FALSE(voter.state.handle(request, at({})).value().message.granted);
 }
 
-TEST(TrialOfATransfer, CountsAVoterThatKnowsNoTrials) {
+TEST(TrialOfATransfer, CountsOnlyAVoterThatGrants) {
   Server successor;
   const Outgoing<PreVote> asked = successor.state.compose_trial_vote(3);
-  EXPECT_TRUE(successor.state.counts_in_trial(asked, refuse(asked, 0, Refusal::leader_alive)));
+  EXPECT_TRUE(successor.state.counts_in_trial(asked, grant(asked)));
+  EXPECT_FALSE(successor.state.counts_in_trial(asked, refuse(asked, 0, Refusal::leader_alive)));
   EXPECT_FALSE(successor.state.counts_in_trial(asked, refuse(asked, 0, Refusal::disk_full)));
   EXPECT_FALSE(successor.state.counts_in_trial(asked, refuse(asked, 5, Refusal::stale_term)));
 }

@@ -16,6 +16,7 @@
 #include <coracle/raft/disk_storage.h>
 #include <coracle/raft/node.h>
 #include <coracle/raft/replicated_map.h>
+#include <coracle/runtime/combinators.h>
 #include <coracle/runtime/sleep.h>
 #include "tests/net/unused_address.h"
 #include "tests/raft/disk/with_directory.h"
@@ -84,7 +85,7 @@ class Echo final : public MessageHandler {
 template <class Result, class Request>
 Task<std::string> failure_of(net::RpcClient& client, std::string method, Request request) {
   try {
-    co_await client.call<Result>(method, request);
+    co_await client.call_reserved<Result>(method, request);
   } catch (const Error& error) {
     co_return error.what();
   }
@@ -166,6 +167,44 @@ TEST(RpcTransportTest, StrangersAreRefusedAndLogged) {
   EXPECT_NE(lines.back().find("peer=99 event=refused_stranger count=4"), std::string::npos);
 }
 
+// U7, D12: the image of a server from before its upgrade must learn that it is a copy.
+TEST(RpcTransportTest, TellsAPeerThatItIsTooOldUnlessThereIsAnAnswer) {
+  Echo handler;
+  handler.welcome = Welcome::copy;
+  run_beside_server(handler, {}, [&](net::Address address, RpcTransport&) -> Task<> {
+    net::RpcClient client = co_await net::RpcClient::connect(address);
+    const RequestHeader from_copy{.cluster = kCluster, .from = 1, .to = 1};
+    const net::Packed hello = packed(Hello{.header = from_copy, .knows = {.number = 3}});
+    const net::Packed answer = co_await client.call_reserved<net::Packed>("hello", hello);
+    EXPECT_EQ(decoded<HelloReply>(answer.bytes).message->welcome, Welcome::copy);
+    handler.knows_all = false;
+    const std::string why = co_await failure_of<net::Packed>(client, "hello", hello);
+    EXPECT_PRED_FORMAT2(testing::IsSubstring, "too_old: server 1 is too old", why);
+  });
+}
+
+// U7: a server of 0.1 or older knows no method with the prefix.
+TEST(RpcTransportTest, SaysThatAPeerWithoutItsMethodsIsTooOld) {
+  Echo handler;
+  std::string said;
+  RunOptions options;
+  options.log_level = LogLevel::warn;
+  options.log_sink = [&](std::string_view line) { said += line; };
+  const auto dial_old_server = [&]() -> Task<> {
+    net::RpcServer old;
+    net::TcpListener listener = net::TcpListener::listen(net::Address::loopback(0));
+    std::map<ServerId, net::HostPort> peers;
+    peers.emplace(2, listener.local_address());
+    const auto await_warning = [&](net::Address, RpcTransport&) -> Task<> {
+      while (said.empty()) co_await sleep_for(1ms);
+    };
+    co_await when_any(old.serve(listener), beside_server(handler, peers, await_warning));
+  };
+  run(dial_old_server(), options);
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "event=unreachable", said);
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "is too old: it runs Coracle 0.3 or older", said);
+}
+
 // A stranger may only send small messages; larger ones are not read to the end.
 TEST(RpcTransportTest, AHelloIsSmall) {
   Echo handler;
@@ -190,17 +229,17 @@ TEST(RpcTransportTest, HearsOnlyIntroducedPeersOnTheirNewestConnection) {
 
     std::string why = co_await failure_of<net::Packed>(first, "request_vote", vote);
     EXPECT_NE(why.find("not_introduced"), std::string::npos) << why;
-    co_await first.call<net::Packed>("hello", hello);
-    const net::Packed answer = co_await first.call<net::Packed>("request_vote", vote);
+    co_await first.call_reserved<net::Packed>("hello", hello);
+    const net::Packed answer = co_await first.call_reserved<net::Packed>("request_vote", vote);
     EXPECT_EQ(decoded<RequestVoteReply>(answer.bytes).message->term, 4U);
 
-    co_await second.call<net::Packed>("hello", hello);
+    co_await second.call_reserved<net::Packed>("hello", hello);
     why = co_await failure_of<net::Packed>(first, "request_vote", vote);
     EXPECT_NE(why.find("not_introduced"), std::string::npos) << "the older life: " << why;
     why = co_await failure_of<net::Packed>(first, "hello", hello);
     EXPECT_NE(why.find("not_introduced"), std::string::npos)
         << "the older life must not come back: " << why;
-    co_await second.call<net::Packed>("request_vote", vote);
+    co_await second.call_reserved<net::Packed>("request_vote", vote);
     EXPECT_EQ(handler.votes.size(), 2U);
   });
 }
@@ -216,7 +255,7 @@ TEST(RpcTransportTest, RefusesACopyAsLongAsTheOriginalAnswers) {
     const net::Packed hello = packed(Hello{
         .header = {
             .cluster = kCluster, .from = 2, .to = 1, .incarnation = {.directory = 7, .start = 9}}});
-    const net::Packed answer = co_await copy.call<net::Packed>("hello", hello);
+    const net::Packed answer = co_await copy.call_reserved<net::Packed>("hello", hello);
     welcomes.push_back(decoded<HelloReply>(answer.bytes).message->welcome);
   };
   run_beside_server(original, down({1}), [&](net::Address two, RpcTransport&) -> Task<> {
@@ -261,12 +300,12 @@ TEST(RpcTransportTest, AConnectionIsOneServers) {
     const net::Packed hello = packed(Hello{.header = from_2});
     const net::Packed other = packed(Hello{.header = from_3});
     const net::Packed vote = packed(RequestVote{.header = from_3, .term = 4});
-    co_await client.call<net::Packed>("hello", hello);
+    co_await client.call_reserved<net::Packed>("hello", hello);
     std::string why = co_await failure_of<net::Packed>(client, "hello", other);
     EXPECT_NE(why.find("this connection belongs to server 2"), std::string::npos) << why;
     why = co_await failure_of<net::Packed>(client, "request_vote", vote);
     EXPECT_NE(why.find("not_introduced"), std::string::npos) << why;
-    co_await client.call<net::Packed>("hello", hello);
+    co_await client.call_reserved<net::Packed>("hello", hello);
     EXPECT_TRUE(handler.votes.empty());
   });
 }
@@ -285,9 +324,9 @@ TEST(RpcTransportTest, SaysWhyItDoesNotAnswer) {
     EXPECT_NE(why.find("ignored: wrong_cluster"), std::string::npos) << why;
     const RequestHeader from_2{.cluster = kCluster, .from = 2, .to = 1};
     const net::Packed hello = packed(Hello{.header = from_2});
-    co_await client.call<net::Packed>("hello", hello);
+    co_await client.call_reserved<net::Packed>("hello", hello);
     why = co_await failure_of<net::Packed>(client, "request_vote", std::string("hello"));
-    EXPECT_NE(why.find("parameter 1 of `request_vote`: expected array, got string"),
+    EXPECT_NE(why.find("parameter 1 of `coracle.request_vote`: expected array, got string"),
               std::string::npos)
         << why;
     const net::Packed unwanted = packed(PreVote{.header = from_2, .term = 4});

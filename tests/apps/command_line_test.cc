@@ -1,4 +1,4 @@
-// The command line as the guides of earlier releases show it.
+// The command line of `coracle`, with real processes.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -25,28 +25,25 @@ Task<> find_address(std::string& address) {
   co_return;
 }
 
-// `serve --cluster` and `dump --held`.
-TEST(CommandLine, KnowsEarlierFlags) {
+TEST(CommandLine, DumpsTheLocalCopy) {
   const TemporaryDirectory directory;
   std::string address;
   run(find_address(address));
   Program server({Program::path("coracle"), "serve", "--id", "1", "--members", "1=" + address,
-                  "--cluster", "7", "--data", directory.path() + "/1"});
-  const std::string& log = server.read_until("event=became_leader");
-  const std::string warning = "--cluster is ignored";
-  const std::size_t warned = log.find(warning);
-  EXPECT_NE(warned, log.npos);
-  EXPECT_EQ(log.find(warning, warned + 1), log.npos) << "only once";
-
+                  "--data", directory.path() + "/1"});
+  server.read_until("event=became_leader");
   const Ended written = coracle({"set", "x", "1", "--servers", address});
   EXPECT_EQ(written.printed, "x=1 (was absent)\n");
-  for (const char* flag : {"--held", "--local"}) {
-    const Ended dumped = coracle({"dump", flag, "--servers", address});
-    EXPECT_EQ(dumped.status, 0);
-    EXPECT_EQ(dumped.printed, "x=1\n");
-  }
-  const std::string help = coracle({"dump", "--help"}).printed;
-  EXPECT_EQ(help.find("--held"), help.npos) << "earlier names are not advertised";
+  const Ended dumped = coracle({"dump", "--local", "--servers", address});
+  EXPECT_EQ(dumped.status, 0);
+  EXPECT_EQ(dumped.printed, "x=1\n");
+}
+
+// A script or a unit file that still has a removed flag must fail with its name.
+TEST(CommandLine, NamesAFlagThatItDoesNotKnow) {
+  const Ended refused = coracle({"dump", "--held", "--servers", "127.0.0.1:1"});
+  EXPECT_GE(refused.status, 100);
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "--held", refused.printed);
 }
 
 }  // namespace
