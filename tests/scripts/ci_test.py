@@ -151,9 +151,9 @@ class Release(InTree):
         page = (ROOT / "CONTRIBUTING.md").read_text(encoding="utf-8")
         self.assertEqual(dict(re.findall(r"^\| `(\w+)` \| `(\.ci/\w+)` \|", page, re.M)), runs)
 
-    def test_upgrades_each_release_and_shortens_nothing(self):
+    def test_shortens_nothing(self):
         with_words = [call for call in self.calls_of(".ci/release") if " " in call]
-        self.assertEqual(with_words, ["upgrade 0.1.0", "upgrade 0.2.0"] + [
+        self.assertEqual(with_words, ["upgrade 0.3"] + [
             f"compilers {name}" for name in ("clang", "bookworm", "trixie", "forky")
         ] + self.AFTER_FUZZ)
 
