@@ -221,7 +221,8 @@ Meeting Handshake::handle(const HelloReply& reply, const Server& server) {
   // Its objections do not count, unless it is the original of this server's directory. (U7)
   if (reply.knows && is_too_old(*reply.knows) && peer != server.identity.self) {
     server.report(peer, MessageFault::too_old);
-    if (reply.welcome != Welcome::new_server) return Meeting::refused;
+    if (reply.welcome == Welcome::new_server) meet_new_server(reply, server);  // for the status
+    return Meeting::refused;
   }
   if (reply.welcome == Welcome::new_server) {
     meet_new_server(reply, server);

@@ -70,18 +70,19 @@ Task<HelloReply> RpcTransport::answer_hello(net::RpcPeer& connection, const Hell
   } else {
     reply = co_await handler_->answer(request);
   }
-  // That server dials at once after each hello, too: together, the two would never pause.
-  if (!reply && is_too_old(request.knows))
-    throw net::RpcError("too_old", "server " + std::to_string(id) + " " + std::string(kTooOld));
-  if (const auto link = links_.find(id); link != links_.end()) link->second->redial.notify_all();
   const bool is_new = request.header.cluster == 0;  // and waits to be added
-  const bool seeks_original = id == request.header.to;
   if (!reply) {
+    if (is_too_old(request.knows))
+      throw net::RpcError("too_old", "server " + std::to_string(id) + " " + std::string(kTooOld));
     const bool is_misdirected =
         handler_->why_ignored(request.header).starts_with(to_string(MessageFault::wrong_addressee));
+    if (is_new && !is_misdirected) redial(id);  // a leader may be looking for it
+    const bool seeks_original = id == request.header.to;
     const bool is_stranger = !seeks_original && (is_new || !links_.contains(id));
     throw is_stranger && !is_misdirected ? not_a_member(id, is_new) : ignored(request.header);
   }
+  // Not after a refusal: two servers that refuse each other would dial without a pause.
+  if (reply->welcome == Welcome::member || reply->welcome == Welcome::new_server) redial(id);
   if (reply->welcome != Welcome::member) co_return std::move(*reply);
   const ServerId speaker = speaker_on(connection);
   if (speaker != kNobody && speaker != id) {

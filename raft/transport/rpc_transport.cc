@@ -104,12 +104,16 @@ void RpcTransport::ended(const std::string& connection) {
     if (heard.name != connection) continue;
     heard.name.clear();
     handler_->connection_ended(id);
-    if (const auto link = links_.find(id); link != links_.end()) link->second->redial.notify_all();
+    redial(id);
   }
   // Servers that this one does not know yet must not make the table grow.
   std::erase_if(heard_, [&](const auto& each) {
     return each.second.name.empty() && !links_.contains(each.first);
   });
+}
+
+void RpcTransport::redial(ServerId peer) {
+  if (const auto link = links_.find(peer); link != links_.end()) link->second->redial.notify_all();
 }
 
 void RpcTransport::is_no_client(const std::string& connection) {

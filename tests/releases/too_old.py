@@ -22,7 +22,7 @@ from surface import run
 
 SERVERS = (1, 2, 3)
 TOO_OLD = "is too old: it runs Coracle 0.3 or older"
-CPU_SHARE_MAX = 0.1  # of a server whose peers are all refused
+CPU_SHARE_MAX = 0.05  # of a server that refuses its peers, or is refused
 
 
 def await_in_log(cluster: Cluster, server: int, text: str) -> str:
@@ -34,6 +34,12 @@ def cpu_seconds(cluster: Cluster, server: int) -> float:
     return sum(map(int, fields.split()[11:13])) / os.sysconf("SC_CLK_TCK")
 
 
+def check_pauses(cluster: Cluster, server: int) -> None:
+    before = cpu_seconds(cluster, server)
+    time.sleep(2)
+    assert cpu_seconds(cluster, server) - before < 2 * CPU_SHARE_MAX, "they dial without a pause"
+
+
 def check_refusal(cluster: Cluster, program: str) -> None:
     """Server 1 has today's binary."""
     for peer in (2, 3):
@@ -41,9 +47,12 @@ def check_refusal(cluster: Cluster, program: str) -> None:
         assert re.search(rf"warn.* sender={peer} reason=too_old advice=.*{TOO_OLD}", said), said
         await_in_log(cluster, peer, TOO_OLD)
     await_text(lambda: run(program, "status", "--check", cluster.address(1)), TOO_OLD)
-    before = cpu_seconds(cluster, 1)
-    time.sleep(2)
-    assert cpu_seconds(cluster, 1) - before < 2 * CPU_SHARE_MAX, "the servers dial without a pause"
+    said = run(program, "members", "--health", "--servers", cluster.address(1))
+    assert said.count("health=too_old") == 2, said
+    for words in (["verify"], ["backup", str(cluster.directory / "backup")]):
+        said = run(program, *words, "--servers", cluster.address(2))
+        assert "too old" in said, said
+    check_pauses(cluster, 1)
 
 
 def rolling_upgrade(earlier: str, program: str, directory: pathlib.Path) -> None:
@@ -64,6 +73,7 @@ def rolling_upgrade(earlier: str, program: str, directory: pathlib.Path) -> None
         store.client.server = 2
         store.write(session, 200)
         await_in_log(cluster, 2, "sender=3 reason=too_old")
+        await_text(lambda: run(program, "status", "--check", cluster.address(3)), TOO_OLD)
         assert cluster.running() == list(SERVERS), cluster.logs()
         cluster.stop(3)
         cluster.start(3, program=program)
@@ -98,6 +108,7 @@ def new_servers(earlier: str, program: str, directory: pathlib.Path) -> None:
         cluster.start(1, program=earlier)
         cluster.start(2, 3)
         await_text(lambda: run(program, "status", cluster.address(2)), "server 1 is too old")
+        check_pauses(cluster, 1)
         cluster.stop(1)
         cluster.start(1)
         leader = cluster.address(cluster.leader())

@@ -4,6 +4,8 @@
 #include <iostream>
 #include <string>
 
+#include <coracle/net/reserved_method.h>
+#include <coracle/net/rpc_fault.h>
 #include <coracle/raft/must_not_run.h>
 #include <coracle/raft/release.h>
 #include <coracle/raft/service/commands/commands.h>
@@ -17,6 +19,17 @@ namespace {
 
 void report_last_error(const std::string& what) {
   std::cerr << in_log_format("error", "exits_with_error", program_name() + ": " + what);
+}
+
+// Returns    what to add if a server does not understand one of the methods of Coracle.
+std::string hint_for(const std::exception& error) {
+  const auto* const refusal = dynamic_cast<const net::RpcError*>(&error);
+  if (refusal == nullptr) return {};
+  const std::string& code = refusal->fault().code;
+  const bool is_unknown = code == net::kUnknownMethod || code == net::kBadParams;
+  if (!is_unknown || refusal->fault().text.find(net::kReservedPrefix) == std::string::npos)
+    return {};
+  return ". If that server is too old for this binary, use the binary of its own release";
 }
 
 int parse_and_run(const raft::Program& whole, int argc, char** argv,
@@ -62,7 +75,7 @@ int parse_and_run(const raft::Program& whole, int argc, char** argv,
   return EX_CONFIG;  // tells a supervisor not to restart it
 } catch (const std::exception& error) {
   const bool is_reported_later = prints_to_nobody();  // by finish_output()
-  if (!is_reported_later) report_last_error(error.what());
+  if (!is_reported_later) report_last_error(error.what() + hint_for(error));
   return 1;
 }
 

@@ -5,6 +5,7 @@
 #include <memory>
 
 #include <coracle/raft/client/operator_methods.h>
+#include <coracle/raft/log/version_rules.h>
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/commands/membership_flags.h>
 #include <coracle/runtime/quote.h>
@@ -23,6 +24,7 @@ struct MembersFlags : MemberFlags {
 std::string_view health_of(const MemberReport& report, raft::LogIndex committed) {
   if (!report.status) return "silent";
   if (is_new(*report.status) && report.status->cluster == 0) return "empty";
+  if (raft::is_too_old(report.status->known_release)) return "too_old";
   if (!report.status->objection.empty()) return "refused";
   return report.status->applied_index < committed ? "behind" : "up";
 }

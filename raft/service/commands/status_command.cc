@@ -32,6 +32,7 @@ constexpr Duration kCheckTimeout = std::chrono::seconds(1);
 
 // Returns    what its status says about why a server cannot read; empty if nothing.
 std::string obstacle_in(const ServerStatus& status) {
+  if (raft::is_too_old(status.known_release)) return "it " + std::string(raft::kTooOld);
   if (!status.objection.empty()) return "a member objects: " + status.objection;
   if (!status.founding_problem.empty()) return status.founding_problem;
   if (!status.awaited_members.empty()) {

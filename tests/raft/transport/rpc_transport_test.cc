@@ -205,6 +205,35 @@ TEST(RpcTransportTest, SaysThatAPeerWithoutItsMethodsIsTooOld) {
   EXPECT_PRED_FORMAT2(testing::IsSubstring, "is too old: it runs Coracle 0.3 or older", said);
 }
 
+// As with two clusters that list each other. The pauses are 1 ms at first, and double.
+TEST(RpcTransportTest, PausesBetweenAttemptsThatBothSidesRefuse) {
+  const auto refuse_each_other = []() -> Task<> {
+    std::map<ServerId, Echo> handlers;
+    std::map<ServerId, RpcTransport> transports;
+    PeerAddresses addresses;
+    for (const ServerId id : {1U, 2U}) {
+      handlers[id].self = id;
+      handlers[id].knows_all = false;
+      net::TcpListener listener = net::TcpListener::listen(net::Address::loopback(0));
+      addresses[id] = {listener.local_address().to_string()};
+      transports.try_emplace(id, std::move(listener));
+    }
+    const TimePoint began = now();
+    co_await task_group([&](TaskGroup& group) -> Task<> {
+      for (auto& [id, transport] : transports) {
+        PeerAddresses peers = addresses;
+        peers.erase(id);
+        transport.set_peers(peers);
+        group.spawn("transport", &RpcTransport::run, &transport, std::ref(handlers[id]));
+      }
+      while (handlers[1].met_by.size() < 10) co_await sleep_for(1ms);
+      group.cancel();
+    });
+    EXPECT_GE(now() - began, 250ms);
+  };
+  run(refuse_each_other());
+}
+
 // A stranger may only send small messages; larger ones are not read to the end.
 TEST(RpcTransportTest, AHelloIsSmall) {
   Echo handler;
