@@ -338,6 +338,7 @@ coracle_library(program
     service/view/server_history.cc
     service/view/server_observer.cc
   COLD_SOURCES
+    service/program_name.cc
     service/commands/add_command.cc
     service/commands/backup_command.cc
     service/commands/call_command.cc

@@ -265,7 +265,8 @@ def refused_statements(program: str, scripts: str) -> list[str]:
 def record(program: str) -> dict[str, Any]:
     with server(program) as (rpc, http):
         return {"flags": flags_of(program), "exit codes": exit_codes(program),
-                "rpc": answers(rpc, CALLS), "output": fields_of(program, rpc), "pages": pages_of(http)}
+                "rpc": answers(rpc, CALLS), "output": fields_of(program, rpc),
+                "pages": pages_of(http)}
 
 
 def check(program: str, recorded: dict[str, Any]) -> list[str]:
