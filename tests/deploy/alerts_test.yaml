@@ -163,6 +163,7 @@ tests:
       - {series: 'up{job="coracle", instance="db4"}', values: "1x80"}
       - {series: 'coracle_raft_members{job="coracle", instance="db1"}', values: "3x5 4x75"}
       - {series: 'coracle_raft_voters{job="coracle", instance="db1"}', values: "3x80"}
+      - {series: 'coracle_raft_read_replicas{job="coracle", instance="db1"}', values: "0x80"}
     promql_expr_test:
       - expr: 'count by (alertname, job, instance, reason) (ALERTS{alertstate="firing"})'
         eval_time: 20m
