@@ -63,6 +63,7 @@ export class Player {
     const { records, time } = this.live.past();
     this.open(records);
     this.seek(time);
+    this.slider.value = this.time;  // a key may come before the next frame
     this.play(false);
   }
 

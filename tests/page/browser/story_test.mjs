@@ -64,7 +64,13 @@ demoTest('a load shows what a hung leader costs; the page is rewound and saved',
   await demo.command('set x </script>');
   await see(page, '.holds', '</script>');
 
-  await page.click('text="Pause view"');
+  // Home does nothing while the slider is at its start, so it must not wait for the next frame.
+  const isAtStart = await page.$eval('text="Pause view"', (button) => {
+    button.click();
+    const slider = document.querySelector('#player input');
+    return slider.valueAsNumber === Number(slider.min);
+  });
+  assert(!isAtStart);
   await page.press('#player input', 'Home');
   await seeNo(page, '.server[data-state=paused]');
   await page.click('#player [data-action=next]');
