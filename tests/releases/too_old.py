@@ -55,19 +55,24 @@ def check_refusal(cluster: Cluster, program: str) -> None:
     check_pauses(cluster, 1)
 
 
+def upgrade_first(cluster, program, end):
+    """Ends server 1 with `end` and starts it with today's binary, with writes before and after."""
+    cluster.start(*SERVERS)
+    store = Store(cluster)
+    session = Session(store)
+    store.write(session, 200)
+    end(1)
+    cluster.start(1, program=program)
+    check_refusal(cluster, program)
+    store.client.server = cluster.leader()
+    store.write(session, 200)
+    return store, session
+
+
 def rolling_upgrade(earlier: str, program: str, directory: pathlib.Path) -> None:
     """The majority goes on, first with the earlier binary and then with today's."""
     with Cluster(earlier, directory, SERVERS) as cluster:
-        cluster.start(*SERVERS)
-        store = Store(cluster)
-        session = Session(store)
-        store.write(session, 200)
-        cluster.stop(1)
-        cluster.start(1, program=program)
-        check_refusal(cluster, program)
-        store.client.server = cluster.leader()
-        store.write(session, 200)
-
+        store, session = upgrade_first(cluster, program, cluster.stop)
         cluster.stop(2)
         cluster.start(2, program=program)
         store.client.server = 2
@@ -83,16 +88,7 @@ def rolling_upgrade(earlier: str, program: str, directory: pathlib.Path) -> None
 def stop_all(earlier: str, program: str, directory: pathlib.Path) -> None:
     """What the manual advises, after the refusal."""
     with Cluster(earlier, directory, SERVERS) as cluster:
-        cluster.start(*SERVERS)
-        store = Store(cluster)
-        session = Session(store)
-        store.write(session, 200)
-        cluster.kill(1)
-        cluster.start(1, program=program)
-        check_refusal(cluster, program)
-        store.client.server = cluster.leader()
-        store.write(session, 200)
-
+        store, session = upgrade_first(cluster, program, cluster.kill)
         cluster.stop(*SERVERS)
         cluster.start(*SERVERS, program=program)
         store.client.command(session.last)  # a retry, which must not be applied again
