@@ -51,7 +51,7 @@ Task<> ask_leader(AskedServer self, const std::function<Task<>(net::RpcClient&)>
   bool is_done = false;
   const auto ask = [&]() -> Task<> {
     net::RpcClient leader = co_await dial_member(address, self.encryption);
-    const ClusterInfo cluster = co_await leader.call<ClusterInfo>("coracle.cluster");
+    const ClusterInfo cluster = co_await leader.call_reserved<ClusterInfo>("cluster");
     if (cluster.id != state.identity().cluster) co_return;  // the address is outdated
     is_sent = true;
     co_await call(leader);
@@ -108,7 +108,7 @@ Task<> admit_at(Node& node, ServerId id, std::string address) {
 Task<ServerStatus> status_at(std::string address, const net::Encryption* encryption) {
   co_return co_await with_timeout(kStatusTimeout, [&]() -> Task<ServerStatus> {
     net::RpcClient other = co_await dial_member(address, encryption);
-    co_return co_await other.call<ServerStatus>("coracle.status");
+    co_return co_await other.call_reserved<ServerStatus>("status");
   });
 }
 

@@ -56,12 +56,12 @@ void NodeCore::record(const Event& event) {
   const bool is_unfit = event.cause == TransferCause::full_disk ||
                         event.cause == TransferCause::slow_disk ||
                         event.cause == TransferCause::slow_apply;
-  const bool is_too_old = event.fault == MessageFault::too_old;
-  if (event.kind == EventKind::objection_raised || is_unfit || is_too_old) level = LogLevel::warn;
+  const bool refuses_peer = event.fault == MessageFault::too_old;
+  if (event.kind == EventKind::objection_raised || is_unfit || refuses_peer) level = LogLevel::warn;
   if (needs_help) level = LogLevel::error;
   // A misconfigured peer would cause a line for each of its messages.
   const bool is_rare =
-      event.kind != EventKind::ignored_message || is_too_old || ignored_.count() > 0;
+      event.kind != EventKind::ignored_message || refuses_peer || ignored_.count() > 0;
   if (is_rare && logs(level)) {
     write_log(level, fmt::format("node={} term={} role={} {}", state.identity().self,
                                  event.own_term, to_string(event.role), format(event)));

@@ -14,7 +14,7 @@ struct Binary {
   std::string state_machine{};        // its name; empty if it has none
   StateMachineKind state_machine_kind{};
 
-  // Returns    what a Hello or a HelloReply says.
+  // Returns    what a Hello or a HelloReply says. `knows` and `accepts` are optional in only one.
   template <class Introduction>
   [[nodiscard]] static Binary of(const Introduction& message) {
     return {.knows = std::optional(message.knows).value_or(kUnnamedRelease),

@@ -49,7 +49,7 @@ def check_refusal(cluster: Cluster, program: str) -> None:
     await_text(lambda: run(program, "status", "--check", cluster.address(1)), TOO_OLD)
     said = run(program, "members", "--health", "--servers", cluster.address(1))
     assert said.count("health=too_old") == 2, said
-    for words in (["verify"], ["backup", str(cluster.directory / "backup")]):
+    for words in (["verify"], ["elections"], ["backup", str(cluster.directory / "backup")]):
         said = run(program, *words, "--servers", cluster.address(2))
         assert "too old" in said, said
     check_pauses(cluster, 1)

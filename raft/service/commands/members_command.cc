@@ -32,7 +32,7 @@ std::string_view health_of(const MemberReport& report, raft::LogIndex committed)
 class ReportsCall final : public raft::client_detail::Call {
  public:
   Task<> send(net::RpcClient& server, const raft::SessionCommand& /*once*/) override {
-    reports = co_await server.call<std::vector<MemberReport>>("coracle.member_statuses");
+    reports = co_await server.call_reserved<std::vector<MemberReport>>("member_statuses");
   }
   [[nodiscard]] bool is_forwarded() const override { return true; }
 

@@ -31,7 +31,7 @@ Task<std::optional<ServerStatus>> find_through_cluster(const MemberFlags& flags,
   const auto ask = [&](net::HostPort server, TaskGroup* group) -> Task<> {
     try {
       net::RpcClient member = co_await net::RpcClient::connect(server, options);
-      ServerStatus status = co_await member.call<ServerStatus>("coracle.find_server", address);
+      ServerStatus status = co_await member.call_reserved<ServerStatus>("find_server", address);
       if (status.id != flags.id) co_return;
       found = std::move(status);
       group->cancel();

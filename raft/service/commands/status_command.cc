@@ -54,7 +54,7 @@ Task<> ask_why_not_ready(net::HostPort server, const net::Encryption* encryption
   if (!why.empty()) co_return;
   why = "`members --health` and its log say which members it does not reach, and why";
   using raft::client_detail::MemberReport;
-  const auto reports = co_await client.call<std::vector<MemberReport>>("coracle.member_statuses");
+  const auto reports = co_await client.call_reserved<std::vector<MemberReport>>("member_statuses");
   why.clear();
   for (const MemberReport& report : reports) {  // as when a peer refuses its certificate
     if (report.status && !raft::is_too_old(report.status->known_release)) continue;

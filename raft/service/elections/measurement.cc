@@ -37,7 +37,7 @@ class EmptyCommit final : public raft::client_detail::Call {
     const raft::SessionId none = 0;
     for (bool is_retry = false;; is_retry = true) {
       try {
-        co_await server.call<void>("coracle.close_session", none);
+        co_await server.call_reserved<void>("close_session", none);
         co_return;
       } catch (const net::RpcError& refusal) {
         if (refusal.fault().code == raft::kSessionExpired) co_return;
@@ -54,7 +54,7 @@ class EmptyCommit final : public raft::client_detail::Call {
 class ReadBarrier final : public raft::client_detail::Call {
  public:
   Task<> send(net::RpcClient& server, const raft::SessionCommand& /*once*/) override {
-    co_await server.call<void>("coracle.read_barrier");
+    co_await server.call_reserved<void>("read_barrier");
   }
   [[nodiscard]] bool is_read() const override { return true; }
 };

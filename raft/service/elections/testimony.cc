@@ -1,11 +1,14 @@
 #include <coracle/raft/service/elections/testimony.h>
 
+#include <spdlog/fmt/fmt.h>
+
 #include <algorithm>
 #include <cerrno>
 #include <functional>
 #include <utility>
 
 #include <coracle/net/rpc_client.h>
+#include <coracle/raft/log/version_rules.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/task_group.h>
 #include <coracle/runtime/timeout.h>
@@ -26,6 +29,9 @@ struct Questioned {
 
 Task<> observe_once(Questioned& server, const net::Encryption* encryption) {
   net::RpcClient client = co_await connect_to(server.address, encryption);
+  const ServerStatus status = co_await client.call_reserved<ServerStatus>("status");
+  if (raft::is_too_old(status.known_release))
+    throw Error(EPROTO, "ask", fmt::format("server {} (it {})", status.id, raft::kTooOld));
   const std::uint64_t from_start = 0;
   Observation seen =
       co_await client.call<Observation>("observe", from_start, from_start, Duration());
