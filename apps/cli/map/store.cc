@@ -1,8 +1,10 @@
 #include "apps/cli/map/store.h"
 
+#include <sstream>
+
 #include <coracle/raft/server_status.h>
-#include <coracle/raft/service/view/server_status.h>
 #include <coracle/raft/service_server.h>
+#include <coracle/runtime/dump_tasks.h>
 #include <coracle/runtime/flags.h>
 #include "apps/cli/map/map_listing.h"
 #include "apps/cli/map/map_quota.h"
@@ -79,7 +81,11 @@ void extend_server(raft::ServiceServer& server, std::uint64_t quota) {
   const auto& map = raft::Service<raft::ReplicatedMap>::state_in(server.machine());
   add_map_methods(server.rpc(), server.node(), server.clients(), map);
   server.rpc().handle("status", [&server] { return status_of(server.node()); });
-  server.rpc().handle("tasks", service_detail::tasks_as_text);
+  server.rpc().handle("tasks", [] {
+    std::ostringstream text;
+    dump_tasks(text);
+    return text.str();
+  });
   if (quota > 0) set_quota(server.node(), map, quota);
   server.metrics().add([&map, quota](net::MetricWriter& out) {
     out.gauge("coracle_map_keys", "Keys in this server's copy of the map", map.all().size());

@@ -23,8 +23,8 @@ struct MembersFlags : MemberFlags {
 // `committed`: the highest commit index that any member has reported.
 std::string_view health_of(const MemberReport& report, raft::LogIndex committed) {
   if (!report.status) return "silent";
-  if (is_new(*report.status) && report.status->cluster == 0) return "empty";
   if (raft::is_too_old(report.status->known_release)) return "too_old";
+  if (is_new(*report.status) && report.status->cluster == 0) return "empty";
   if (!report.status->objection.empty()) return "refused";
   return report.status->applied_index < committed ? "behind" : "up";
 }
@@ -82,7 +82,7 @@ void add_members(Flags& program) {
   const auto flags = std::make_shared<MembersFlags>();
   command.add("--health", flags->shows_health,
               "Has one server ask all members that it knows, and shows who is up, behind, silent, "
-              "empty or refused. Works without a leader");
+              "empty, refused or too old. Works without a leader");
   flags->add_to(command);
   run_when_chosen(command, flags, list_members);
 }
