@@ -169,6 +169,7 @@ coracle_library(raft
     log/bytes_codec.h
     log/configuration.h
     log/configurations.h
+    log/data_layout.h
     log/durable_changes.h
     log/keyed_command.h
     log/little_endian.h
@@ -398,6 +399,7 @@ coracle_library(program
     service/server/run_server.cc
     service/server/status_pages.cc
     service/server/web_pages.cc
+    service/layout.cc
     service/trailing_defaults.cc
     service/view/browser_feed.cc
     service/view/data_texts.cc
@@ -437,7 +439,6 @@ coracle_library(service
     service/sim/crash_report.cc
     service/sim/event_follower.cc
     service/sim/http_clients.cc
-    service/sim/layout.cc
     service/sim/model.cc
     service/sim/recorded_machine.cc
     service/sim/replica.cc

@@ -22,7 +22,7 @@ namespace coracle::raft {
 // Its servers have the ids 1 to size(), and each function requires one of these.
 class LocalCluster {
  public:
-  // Runs `use` with a new cluster in a temporary directory. No server has been started yet.
+  // Runs `use` with a new cluster in a temporary directory. No server runs yet.
   //   Returns    when `use` has, the processes are killed, and the directory is removed.
   //   Throws     what `use` throws; Error when there are no free ports, or the disk fails.
   //   Canceled   cleans up, and throws.

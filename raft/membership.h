@@ -11,6 +11,7 @@
 #include <vector>
 
 #include <coracle/raft/log/configuration.h>
+#include <coracle/raft/log/data_layout.h>
 #include <coracle/raft/release.h>
 #include <coracle/raft/shared_bytes.h>
 #include <coracle/raft/types.h>
@@ -50,6 +51,7 @@ struct Membership {
   // Its name, which may be empty; nothing if none is recorded yet, as before release 3. (U6)
   std::optional<std::string> state_machine{};
   StateMachineKind state_machine_kind{};  // unknown without a name, and before release 4
+  DataLayout layout{};                    // of the state machine's data; none before release 5
 
   [[nodiscard]] bool empty() const { return members.empty(); }
   [[nodiscard]] Configuration configuration() const;
@@ -80,7 +82,8 @@ struct Membership {
 // also in restored data: binaries that know no other release refuse such a configuration, because
 // for them no cluster has id 0. Since release 3, the behaviour is followed by 0 (u32), or by 1
 // and the name of the state machine, in the form of an address. Since release 4, the
-// StateMachineKind is added to that 1.
+// StateMachineKind is added to that 1. Since release 5, the hash of the layout (u64) follows, and
+// its description, in the form of an address.
 //   Requires   1 to kMembersMax members; addresses of at most kAddressBytesMax bytes.
 [[nodiscard]] SharedBytes encode(const Membership& membership);
 // Returns    what encode() was given; nothing for any other bytes, and for those of a cluster

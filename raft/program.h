@@ -87,8 +87,8 @@ struct SimulationOptions {
 class Program {
  public:
   // `directory` is the server's data directory, which exists. In the simulator, in
-  // `replay`, and for the demo's load, it is empty: then each call must return a new, empty state
-  // machine that shares nothing with any other.
+  // `replay`, `backup` and `restore`, and for the demo's load, it is empty: then each call must
+  // return a new, empty state machine that shares nothing with any other.
   using MakeMachine = std::function<std::unique_ptr<StateMachine>(const std::string& directory)>;
 
   Program(Program&& other) noexcept;
@@ -174,6 +174,9 @@ class Program {
   void describe(std::string_view text);
   void describe_version(std::string_view line);
 
+  // Lets `backup` and `restore` accept the data of any state machine, as those of `coracle` do.
+  void handle_any_data();
+
   // Let `add` add flags to `serve`, and commands to the program. They keep their names: a flag of
   // Coracle with the same name is then `--coracle-NAME`, and such a command `coracle-NAME`.
   void add_flags(std::function<void(Flags& serve)> add);
@@ -212,6 +215,9 @@ class Program {
   void add_migration(std::uint64_t version, std::uint32_t calls_per_part,
                      const service_detail::Type& cursor,
                      decltype(service_detail::Method::migrate) migrate);
+  void add_versions_without_migration(std::uint64_t first, std::uint64_t last);
+  void set_retired(std::uint64_t version);
+  void add_renamed_field(std::string_view old_name, std::string_view new_name);
   void set_runs_on_thread();
   void set_records_callers();
   void set_state_text(std::function<std::string(const StateMachine&)> describe);

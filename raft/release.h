@@ -17,7 +17,7 @@ namespace coracle::raft {
 // Counts the releases of Coracle that changed what is stored, sent or decided together; the table
 // in docs/operate/upgrade.md has their versions. The same binary supports each cluster version,
 // because old data must open.
-inline constexpr std::uint64_t kNewestRelease = 4;
+inline constexpr std::uint64_t kNewestRelease = 5;
 
 // The cluster version (`number`), and the state machine version of the service (`behaviour`).
 struct Release {

@@ -24,8 +24,9 @@
 
 namespace coracle::raft {
 
-// By how much a restore raises the fencing tokens (Command::fencing_token), unless it is told
-// otherwise: as many entries as a cluster appends in 115 days at 100,000 a second.
+// A restore raises the fencing tokens (Command::fencing_token) to the microseconds since 1970,
+// which no earlier cluster has reached. If the clock is behind the tokens, it raises them by this
+// much: as many entries as a cluster appends in 115 days at 100,000 a second.
 inline constexpr std::uint64_t kTokenMargin = 1'000'000'000'000;
 
 // A server that gets the data, and the members of the new cluster.
@@ -40,8 +41,8 @@ class NewServer {
         self_(self),
         members_(std::move(members)) {}
 
-  // The margin must exceed what the tokens have risen since the data was copied: by one for each
-  // log entry, and by the margin of any other restore. All restored servers need the same margin.
+  // Raises the tokens by at least this much, as for a cluster whose clock was ahead at a restore.
+  // All restored servers need the same margin.
   void set_token_margin(std::uint64_t margin) { token_margin_ = margin; }
   [[nodiscard]] std::uint64_t token_margin() const { return token_margin_; }
 
@@ -51,9 +52,14 @@ class NewServer {
   void skip(LogIndex entry) { skipped_.push_back(entry); }
   [[nodiscard]] const std::vector<LogIndex>& skipped() const { return skipped_; }
   // Leaves out all entries after this one. Both reach back to the oldest snapshot of a directory,
-  // and all restored servers need the same entries.
+  // and all restored servers need the same entries. It also accepts a log whose end is damaged.
   void stop_at(LogIndex entry) { until_ = entry; }
   [[nodiscard]] std::optional<LogIndex> until() const { return until_; }
+
+  // Refuses data for whose configuration `objection` returns a text.
+  using Objection = std::function<std::string(const Membership& configuration)>;
+  void refuse_if(Objection objection) { objection_ = std::move(objection); }
+  [[nodiscard]] const Objection& objection() const { return objection_; }
 
   [[nodiscard]] const std::string& directory() const { return directory_; }
   [[nodiscard]] ServerId self() const { return self_; }
@@ -66,7 +72,8 @@ class NewServer {
   std::string directory_;
   ServerId self_;
   Addresses members_;
-  std::uint64_t token_margin_ = kTokenMargin;
+  std::uint64_t token_margin_ = 0;
+  Objection objection_;
   std::vector<LogIndex> skipped_;
   std::optional<LogIndex> until_;
 };
@@ -80,12 +87,11 @@ struct Restored {
   std::int64_t log_time = 0;  // of the last entry: nanoseconds since 1970, by the leader's clock
   ServerId self = kNobody;
   Addresses members{};
-  // All new fencing tokens are higher. Data from before cluster version 3 cannot record a margin.
-  std::uint64_t fencing_token = 0;
+  std::uint64_t fencing_token = 0;  // all new tokens are higher
   // The earliest and the last entry at which the source could have been stopped.
   LogIndex source_first = 0;
   LogIndex source_last = 0;
-  bool was_upgraded = false;  // to cluster version 4, for a skipped entry
+  bool was_upgraded = false;  // to cluster version 3 for the tokens, or to 4 for a skipped entry
   std::vector<LogIndex>
       skipped{};  // those that were named, and the other attempts of their commands
   // The old cluster's learners that were not to become voters. Those among `members` will vote.
@@ -106,9 +112,7 @@ struct Restored {
 //   Returns    how many; 0 only at the end.
 using ReadBackup = std::function<Task<std::size_t>(std::span<std::byte>)>;
 
-// The same for a backup that can be read only once, as from a pipe. Errors call it `name`. If the
-// length of a block is damaged, that much of the stream is in memory before the error, at most 4
-// GiB.
+// The same for a backup that can be read only once, as from a pipe. Errors call it `name`.
 //   Throws     also what `read` throws, and Error if other data follows the backup.
 //   Borrows    `read` until it returns.
 [[nodiscard]] Task<Restored> restore_stream(std::string name, const ReadBackup& read,

@@ -15,6 +15,7 @@
 //   }
 #pragma once
 
+#include <algorithm>
 #include <concepts>
 #include <functional>
 #include <map>
@@ -219,7 +220,8 @@ class Service : public Program {
   //
   // The first is called once. The second migrates one record, and returns where it is, as any type
   // that can be a field. It is called again with that cursor, until it returns nothing. Commands
-  // and queries run after each part of at most `calls_per_part` calls.
+  // and queries run after each part of at most `calls_per_part` calls; on a server that catches up,
+  // after at most 16 parts.
   //
   // If it throws, nothing is rolled back, and the same call is repeated every five seconds.
   //   Requires   a member `raft::Migrations migrations` in Data; a version from 2 on that has no
@@ -227,6 +229,30 @@ class Service : public Program {
   template <class Migrate>
   void migration(std::uint64_t version, Migrate migrate, std::uint32_t calls_per_part = 1000)
     requires(!kIsMachine);
+
+  // Says that this version, or those up to `last`, have never had a migration. If the state has
+  // `migrations`, each version from 2 on needs migration(), this, or retire_migrations().
+  void no_migration(std::uint64_t version, std::uint64_t last = 0)
+    requires kCanMigrate
+  {
+    add_versions_without_migration(version, std::max(version, last));
+  }
+  // Takes the place of migration() for this version, and of all that is said of earlier versions.
+  // The binary then refuses data that has not finished that migration.
+  //   Requires   a version that had a migration.
+  void retire_migrations(std::uint64_t version)
+    requires kCanMigrate
+  {
+    set_retired(version);
+  }
+
+  // Says that a stored field has a new name. That is needed only if its struct has another field
+  // with the old name: without it, the binary takes the field for moved, and refuses the data.
+  void renamed_field(std::string_view old_name, std::string_view new_name)
+    requires(!kIsMachine)
+  {
+    add_renamed_field(old_name, new_name);
+  }
 
   // Has the log record who has sent each command, for Step::caller, `log` and `replay`.
   void record_callers()

@@ -77,6 +77,8 @@ class SnapshotWriter {
   [[nodiscard]] Task<> finish() { return flush(/*is_last=*/true); }
 
  private:
+  friend class SnapshotReader;
+
   template <class... Value>
   struct Record {
     static Task<> write(SnapshotWriter& out, const Value&... values) {
@@ -126,6 +128,8 @@ class SnapshotReader {
 
   // Returns    the next record as it is, to copy it; nothing after the last one.
   [[nodiscard]] Task<std::optional<std::vector<std::byte>>> read_encoded();
+  // Copies all further records, in bounded memory. Blocks of `out` then end within records.
+  [[nodiscard]] Task<> copy_rest(SnapshotWriter& out);
 
  private:
   template <class... Value>

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include <coracle/raft/command.h>
+#include <coracle/raft/log/data_layout.h>
 #include <coracle/raft/shared_bytes.h>
 #include <coracle/raft/snapshot.h>
 #include <coracle/raft/types.h>
@@ -80,6 +81,8 @@ class StateMachine {
   [[nodiscard]] virtual StateMachineKind state_machine_kind() const {
     return StateMachineKind::custom;
   }
+  // Mechanism: likewise.
+  [[nodiscard]] virtual LayoutRules layout_rules() const { return {}; }
 };
 
 }  // namespace coracle::raft

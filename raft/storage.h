@@ -109,6 +109,14 @@ class Storage {
   //              after that of recovered() or of the last write.
   [[nodiscard]] virtual Task<> write(std::span<const Change> changes) = 0;
 
+  // The server stops in order: records that, so that the next start takes no damage for a write
+  // that a crash has interrupted.
+  //   Throws     Error when it fails.
+  //   Requires   no call in progress; no write that has failed, although one may have been
+  //   canceled;
+  //              no write afterwards.
+  [[nodiscard]] virtual Task<> record_clean_stop() { co_return; }
+
   // Reads entries back, even while a write is in progress.
   //   Returns    the entries from `first` to `last`, or only the first few of them: at least one,
   //              and as many as fit into about `bytes_max` bytes. Nothing if the log has begun
@@ -125,6 +133,8 @@ class Storage {
   [[nodiscard]] virtual Space space() const { return Space::enough; }
   // Returns    how full its file system was at a recent reserve(); 0 if that is unknown.
   [[nodiscard]] virtual std::uint64_t used_percent() const { return 0; }
+  // Returns    how many bytes it could do without then; the maximum if that is unknown.
+  [[nodiscard]] virtual std::uint64_t spare_bytes() const { return UINT64_MAX; }
   // Reserves space for the next writes, if it is time to, and frees what is no longer needed. Call
   // it after each write, once a minute, and more often while space is short: others may have freed
   // some. That can take long, so writes continue meanwhile.

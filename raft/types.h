@@ -77,7 +77,7 @@ struct LogPosition {
 // What the data of a server was restored from, until its new cluster is bootstrapped. (M13)
 struct Origin {
   std::uint64_t source = 0;  // a number of that backup or directory, which its copies share
-  LogPosition last{};        // the last entry
+  LogPosition last{};        // the index of the last entry, with the term that the servers begin in
 
   static auto fields(auto& self) { return std::tie(self.source, self.last); }
   friend bool operator==(const Origin&, const Origin&) = default;

@@ -82,6 +82,9 @@ struct RunOptions {
   // How many calls of run_blocking() run at a time, at least 1; further ones wait. Each thread
   // starts when it is first needed, and ends with the loop.
   std::size_t blocking_threads = 4;
+  // With `cancel_on_signals`, SIGHUP cancels the main task, too, unless it is ignored or has a
+  // handler when the loop begins.
+  bool cancel_on_hangup = false;
 };
 
 // Creates a loop on this thread and runs `main`, and everything it starts, until all have ended.
@@ -108,11 +111,12 @@ std::optional<T> run(Task<T> main, const RunOptions& options = {}) {
 }
 
 // The same as run() for a program that does one thing and ends, such as `backup` in
-// `backup new && rm old`. If it returns, the work is done.
+// `backup new && rm old`. If it returns, the work is done. So that main can clean up, a second
+// signal is ignored for half a second: `timeout` sends two.
 //   Returns    when main has returned, even if a signal came shortly before.
 //   Throws     as run() does; also Error (`write standard output: Broken pipe`) if main was
 //              canceled because nobody reads what the program prints.
-//   Ends the process if SIGINT or SIGTERM has canceled main: by that signal, as if the program had
+//   Ends the process if a signal has canceled main: by that signal, as if the program had
 //              never caught it. So a shell stops its loop or its `&&` list, and reports 130 or 143.
 //              By then, everything that main started has ended, and standard output is flushed.
 //              Only main's own destructors and clean-ups have run: keep what must be removed, such

@@ -10,14 +10,16 @@
 
 namespace coracle {
 
-// Runs the task of a command, and logs only warnings. Only a task that runs until Ctrl-C, such as a
-// server, is for run(): the end of any other one is either its result, an exception, or the end of
-// the process (run_to_end()). So no command can mistake an interrupt for success.
+// Runs the task of a command, which SIGHUP cancels, too, and logs only warnings. Only a task that
+// runs until Ctrl-C, such as a server, is for run(): the end of any other one is either its result,
+// an exception, or the end of the process (run_to_end()). So no command can mistake an interrupt
+// for success.
 //   Returns    the task's result.
 template <class T>
 T run_command(Task<T> task) {
   RunOptions options;
   options.log_level = LogLevel::warn;
+  options.cancel_on_hangup = true;
   return run_to_end(std::move(task), options);
 }
 

@@ -62,6 +62,7 @@ raft::Program store_program() {
   raft::Program store = make_store();
   store.describe("Runs Raft servers, a demo cluster, and simulations.");
   store.describe_version(fmt::format("coracle {} (release {})", version(), raft::kNewestRelease));
+  store.handle_any_data();
   for (const auto add : {add_get, add_set, add_delete, add_dump, add_watch, add_ten_steps})
     store.add_commands(add);
   store.add_demo_command("set KEY VALUE", "write a key of the key-value store", set_in_demo);

@@ -57,6 +57,9 @@ struct Shape {
   outline_detail::ItemSink* (*new_item_sink)() = nullptr;  // of a map that is read pair by pair
   bool is_quoted = false;                                  // an integer that JSON has as a string
   std::int64_t tick_nanoseconds = 0;                       // of an integer that is a date
+  double tick_seconds = 0;                                 // of an integer that is a duration
+  int digits = 0;                                          // binary ones, of a real
+  bool is_set = false;  // a list that keeps neither the order nor repeated elements
 
   // Returns    `any` if there is no such part.
   [[nodiscard]] const Shape& part(std::size_t index) const;
@@ -136,7 +139,9 @@ constexpr Shape describe(Is<T>) {
   } else if constexpr (requires { typename Codec<T>::Number; }) {  // an enum
     return describe(Is<typename Codec<T>::Number>());
   } else if constexpr (requires { typename Codec<T>::Span::rep; }) {  // a duration
-    return describe(Is<typename T::rep>());
+    Shape span = describe(Is<typename T::rep>());
+    span.tick_seconds = std::chrono::duration<double>(T(1)).count();
+    return span;
   } else if constexpr (LacksCodec<T> && requires { FallbackCodec<T>::kTickNanoseconds; }) {
     Shape date = describe(Is<typename T::rep>());
     date.tick_nanoseconds = FallbackCodec<T>::kTickNanoseconds;
@@ -157,11 +162,14 @@ constexpr Shape describe(Is<T>) {
             .title = fields_detail::kNames<T>[0],
             .required = fields_detail::required<T>()};
   } else if constexpr (LacksCodec<T> && requires { typename FallbackCodec<T>::Element; }) {
-    return Parts<typename T::value_type>::as(Kind::list);
+    Shape list = Parts<typename T::value_type>::as(Kind::list);
+    list.is_set = requires { typename T::key_type; };
+    return list;
+  } else if constexpr (std::is_floating_point_v<T>) {
+    return {.kind = Kind::real, .digits = std::numeric_limits<T>::digits};
   } else {
     if (std::is_same_v<T, std::monostate>) return {.kind = Kind::nil};
     if (std::is_same_v<T, bool>) return {.kind = Kind::boolean};
-    if (std::is_floating_point_v<T>) return {.kind = Kind::real};
     return {.kind = std::is_same_v<T, std::string> ? Kind::string : Kind::any};
   }
 }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <functional>
+#include <set>
 #include <vector>
 
 #include <coracle/raft/client.h>
@@ -12,6 +14,7 @@
 #include <coracle/runtime/log_throttle.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/sleep.h>
+#include <coracle/runtime/task_group.h>
 
 namespace coracle::raft {
 namespace {
@@ -24,6 +27,34 @@ struct Applicant {
   std::string address;
   JoinAs role;
 };
+
+Task<> ask_for_cluster(net::HostPort server, const net::Encryption* encryption,
+                       std::set<ClusterId>& found) {
+  const net::RpcClientOptions options{
+      .connect_timeout = 1s, .call_timeout = 1s, .encryption = encryption};
+  try {
+    net::RpcClient client = co_await net::RpcClient::connect(server, options);
+    const ClusterInfo cluster = co_await client.call_reserved<ClusterInfo>("cluster");
+    if (cluster.id != 0) found.insert(cluster.id);
+  } catch (const Error&) {  // NOLINT(bugprone-empty-catch): the request to join reports that
+  }
+}
+
+// A client would use whichever cluster answers first.
+//   Returns    0 if no server has answered.
+Task<ClusterId> only_cluster_of(const std::vector<net::HostPort>& servers,
+                                const net::Encryption* encryption) {
+  std::set<ClusterId> found;
+  co_await task_group([&](TaskGroup& group) -> Task<> {
+    for (const net::HostPort& server : servers)
+      group.spawn("ask_for_cluster", ask_for_cluster, server, encryption, std::ref(found));
+    co_return;
+  });
+  if (found.size() < 2) co_return found.empty() ? 0 : *found.begin();
+  throw Error(EINVAL, "join",
+              "(the servers in --members belong to different clusters: see \"Two clusters\" in "
+              "docs/operate/restore.md)");
+}
 
 Task<> ask_to_join(Client& cluster, const Applicant& applicant) {
   const auto& [state, self, address, role] = applicant;
@@ -52,9 +83,12 @@ Task<> ask_to_join(Client& cluster, const Applicant& applicant) {
               fmt::format("(the member {} still answers at {})", self, address));
 }
 
-Task<> keep_asking_to_join(Client& cluster, const Applicant& self) {
+Task<> keep_asking_to_join(const std::vector<net::HostPort>& servers,
+                           const net::Encryption* encryption, const Applicant& self) {
   for (LogThrottle failures;;) {
     try {
+      const ClusterId id = co_await only_cluster_of(servers, encryption);
+      Client cluster(servers, {.encryption = encryption, .cluster = id});
       co_await ask_to_join(cluster, self);
     } catch (const Error& error) {
       if (const std::uint64_t count = failures.count()) {
@@ -83,10 +117,9 @@ Task<> auto_join(Node& node, Addresses members, JoinAs role, const net::Encrypti
     const std::optional<net::HostPort> parsed = net::HostPort::parse(address);
     if (id != self && parsed) others.push_back(*parsed);
   }
-  Client cluster(others, {.encryption = encryption});
   log_info("node={} event=asks_to_join as={}", self, role == JoinAs::voter ? "voter" : "learner");
   const Applicant applicant{state, self, members.at(self), role};
-  co_await when_any(keep_asking_to_join(cluster, applicant), await_configuration(state));
+  co_await when_any(keep_asking_to_join(others, encryption, applicant), await_configuration(state));
 }
 
 }  // namespace coracle::raft

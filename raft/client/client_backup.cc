@@ -1,6 +1,8 @@
 #include <coracle/raft/client_backup.h>
 
 #include <cerrno>
+#include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -37,6 +39,40 @@ Task<> receive(net::RpcClient& client, Download& download) {
     co_await download.write(piece);
     offset += piece.size();
   }
+}
+
+[[noreturn]] void refuse_to_replace(const std::string& path, const std::string& why) {
+  throw Error(EEXIST, "replace", path + " (" + why + ": choose another name, or move it away)");
+}
+
+// Returns    nothing if there is no such file, or it is empty.
+Task<std::optional<SnapshotHeader>> header_of_backup(std::string path) {
+  const bool exists = co_await file_exists(path);
+  if (!exists) co_return std::nullopt;
+  File file = co_await File::open(path, OpenMode::read);
+  const std::uint64_t size = co_await file.size();
+  if (size == 0) co_return std::nullopt;
+  try {
+    const SnapshotFileReader backup = co_await SnapshotFileReader::open(path);
+    co_return backup.header();
+  } catch (const Error& error) {
+    if (error.code() != std::errc::bad_message) throw;
+  }
+  refuse_to_replace(path, "it is no backup, or is damaged");
+}
+
+// The file may be the only copy of a cluster that has been lost.
+Task<> demand_earlier_backup(std::string path, std::string draft) {
+  const std::optional<SnapshotHeader> old = co_await header_of_backup(path);
+  if (!old) co_return;
+  const SnapshotFileReader next = co_await SnapshotFileReader::open(draft);
+  if (old->cluster != next.header().cluster) {
+    refuse_to_replace(path, "it is a backup of cluster " + std::to_string(old->cluster) +
+                                ", but the server belongs to cluster " +
+                                std::to_string(next.header().cluster));
+  }
+  if (old->position.index > next.header().position.index)
+    refuse_to_replace(path, "it has later entries than the cluster");
 }
 
 Task<> publish(std::string draft, std::string path) {
@@ -79,15 +115,20 @@ Task<> receive_all(net::RpcClient& client, Download& download) {
 Task<BackupInfo> download_backup(net::HostPort server, std::string path, Duration timeout,
                                  const net::Encryption* encryption) {
   path = co_await file_to_replace(path);
+  static_cast<void>(co_await header_of_backup(path));  // before it costs the server a snapshot
   File draft = co_await make_draft_file(path);
   std::uint64_t offset = 0;
-  const WriteBackup write = [&](std::span<const std::byte> piece) {
-    return draft.write_at(piece, std::exchange(offset, offset + piece.size()));
+  const WriteBackup write = [&](std::span<const std::byte> piece) -> Task<> {
+    const std::uint64_t begin = std::exchange(offset, offset + piece.size());
+    co_await draft.write_at(piece, begin);
+    const bool completes_header = begin < kSnapshotHeaderBytes && offset >= kSnapshotHeaderBytes;
+    if (completes_header) co_await demand_earlier_backup(path, draft.path());
   };
   BackupInfo backup;
   const auto save = [&]() -> Task<> {
     backup = co_await stream_backup(server, write, timeout, encryption);
     co_await draft.datasync();
+    co_await demand_earlier_backup(path, draft.path());  // another one may have come meanwhile
     co_await shielded(std::chrono::minutes(1), publish(draft.path(), path));  // all, or nothing
   };
   co_await finish_draft(draft.path(), save());

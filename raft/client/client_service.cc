@@ -8,6 +8,7 @@
 #include <coracle/raft/client/backup_stream.h>
 #include <coracle/raft/client/operator_methods.h>
 #include <coracle/raft/client/refusals.h>
+#include <coracle/raft/log/version_rules.h>
 #include <coracle/raft/server_status.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/core/scope_guard.h>
@@ -108,7 +109,9 @@ std::vector<MemberInfo> members_of(const Membership& membership) {
   std::vector<MemberInfo> members;
   for (const Member& member : membership.members) {
     const std::string role = member.votes ? "voter" : member.joins ? "joining" : "learner";
-    members.push_back({.id = member.id, .address = member.address, .role = role});
+    const std::uint64_t directory = removes_by_directory(membership.release) ? member.directory : 0;
+    members.push_back(
+        {.id = member.id, .address = member.address, .role = role, .directory = directory});
   }
   return members;
 }

@@ -119,7 +119,10 @@ void Dispatcher::give_up(Operation& operation, const Attempt& attempt,
 
 // A restored cluster may know the session, but not what was done in it since the backup.
 bool Dispatcher::admits(Operation& operation, KnownServer& server) {
-  const KnownServers::Admission admission = servers_.admit(server);
+  const bool is_excluded =
+      options_.cluster != 0 && server.cluster_id() != 0 && server.cluster_id() != options_.cluster;
+  const KnownServers::Admission admission =
+      is_excluded ? KnownServers::Admission::foreign : servers_.admit(server);
   if (admission == KnownServers::Admission::foreign) {
     operation.failed(server.address.to_string() + " does not belong to this cluster",
                      Operation::Reason::refusal);

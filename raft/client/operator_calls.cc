@@ -150,6 +150,9 @@ Task<> Client::replace_server(ServerId id, std::string address) {
   return change_members("replace", "replace_server", id, std::move(address));
 }
 
-Task<> Client::remove_server(ServerId id) { return change_members("remove", "remove_server", id); }
+Task<> Client::remove_server(ServerId id, std::uint64_t directory) {
+  if (directory == 0) return change_members("remove", "remove_server", id);
+  return change_members("remove", "remove_directory", id, directory);
+}
 
 }  // namespace coracle::raft

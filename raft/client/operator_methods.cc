@@ -158,8 +158,11 @@ void add_operator_methods(net::RpcServer& server, Node& node, const net::Encrypt
                                      &Node::transfer_leadership);
   add_for_leader<void, ServerId, std::string>(
       server, self, {.name = "add_server", .has_short_label = true}, admit_at<&Node::add_server>);
-  add_for_leader<void, ServerId>(server, self, {.name = "remove_server", .has_short_label = true},
-                                 &Node::remove_server);
+  add_for_leader<void, ServerId>(
+      server, self, {.name = "remove_server", .has_short_label = true},
+      [](Node& leader, ServerId id) { return leader.remove_server(id); });
+  add_for_leader<void, ServerId, std::uint64_t>(server, self, {.name = "remove_directory"},
+                                                &Node::remove_server);
   add_for_leader<void, ServerId, std::string>(server, self, {.name = "add_learner"},
                                               admit_at<&Node::add_learner>);
   add_for_leader<void, ServerId>(server, self, {.name = "promote_learner"}, &Node::promote_learner);

@@ -143,16 +143,17 @@ Task<DiskLog> DiskLog::open(std::string_view server_directory, const HardStateRe
   CORACLE_CHECK(options.segment_bytes > kSegmentHeaderBytes,
                 "a segment must have room for records");
   CORACLE_CHECK(options.segment_bytes <= std::size_t{1} << 30, "a segment must not exceed 1 GiB");
-  return open_path(std::string(server_directory), server, options, /*cleans_up=*/true);
+  return open_path(std::string(server_directory), server, options, /*cleans_up=*/true,
+                   LostEnd::refuse);
 }
 
 Task<DiskLog> DiskLog::open_to_copy(std::string_view server_directory,
-                                    const HardStateRecord& server) {
-  return open_path(std::string(server_directory), server, {}, /*cleans_up=*/false);
+                                    const HardStateRecord& server, LostEnd lost_end) {
+  return open_path(std::string(server_directory), server, {}, /*cleans_up=*/false, lost_end);
 }
 
 Task<DiskLog> DiskLog::open_path(std::string above, HardStateRecord server, DiskLogOptions options,
-                                 bool cleans_up) {
+                                 bool cleans_up, LostEnd lost_end) {
   SegmentFiles files(above + "/log");
   // If there was a log and it is missing, the scan must refuse before a new folder is made.
   const bool exists = co_await file_exists(files.directory());
@@ -166,15 +167,15 @@ Task<DiskLog> DiskLog::open_path(std::string above, HardStateRecord server, Disk
   }
   DiskLog log(std::move(files), server, options);
   if (options.quick_start) co_await log.summary_.emplace(log.files_.directory(), server).load();
-  const bool is_recovered = co_await log.recover(cleans_up);
+  const bool is_recovered = co_await log.recover(cleans_up, lost_end);
   if (!is_recovered) {
     co_await log.summary_.emplace(log.files_.directory(), server).discard();
-    co_await log.recover(cleans_up);
+    co_await log.recover(cleans_up, lost_end);
   }
   co_return log;
 }
 
-Task<bool> DiskLog::recover(bool cleans_up) {
+Task<bool> DiskLog::recover(bool cleans_up, LostEnd lost_end) {
   const SegmentNames names = co_await files_.list();
   // Only the current segment and the reserved one are ever written.
   const std::size_t written = cleans_up ? std::min<std::size_t>(names.segments.size(), 2) : 0;
@@ -208,7 +209,7 @@ Task<bool> DiskLog::recover(bool cleans_up) {
     cures.push_back("a bit of the record at byte " + std::to_string(end) + " of " + current +
                     " was wrong and has been corrected");
   }
-  const bool is_whole = scan.finish(server_);
+  const bool is_whole = scan.finish(server_, lost_end);
   if (summarized > 0 && !(is_whole && has_its_segments(scan, names))) co_return false;
   if (!is_whole) throw MustNotRun(files_.directory(), scan.refusal());
   if (!names.segments.empty()) adopt(scan);

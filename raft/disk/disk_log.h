@@ -50,7 +50,7 @@ class DiskLog {
                                           DiskLogOptions options = {});
   // The same, but writes nothing: for a directory that is only copied. Every append fails.
   [[nodiscard]] static Task<DiskLog> open_to_copy(std::string_view server_directory,
-                                                  const HardStateRecord& server);
+                                                  const HardStateRecord& server, LostEnd lost_end);
 
   // Returns    the terms of all its entries, including those that are being written.
   [[nodiscard]] const TermRuns& terms() const { return terms_; }
@@ -68,6 +68,7 @@ class DiskLog {
   [[nodiscard]] const Membership& members() const { return members_; }
   // Returns    the format of the segment that is appended to.
   [[nodiscard]] std::uint64_t format() const { return header_of(current_).format; }
+  [[nodiscard]] std::size_t segment_bytes() const { return options_.segment_bytes; }
   // Returns    the last change that is durable; 0 for none.
   [[nodiscard]] ChangeNumber change() const { return change_; }
   // Returns    the damage that was found and repaired, one sentence each.
@@ -110,9 +111,9 @@ class DiskLog {
   DiskLog(SegmentFiles files, const HardStateRecord& server, DiskLogOptions options);
 
   static Task<DiskLog> open_path(std::string above, HardStateRecord server, DiskLogOptions options,
-                                 bool cleans_up);
+                                 bool cleans_up, LostEnd lost_end);
   //   Returns    false if the summary does not fit the segments; then nothing has been changed.
-  [[nodiscard]] Task<bool> recover(bool cleans_up);
+  [[nodiscard]] Task<bool> recover(bool cleans_up, LostEnd lost_end);
   [[nodiscard]] bool can_summarize() const;
   void adopt(const LogScan& found);
   [[nodiscard]] Task<> recover_current(const LogScan& found, std::span<std::byte> current);

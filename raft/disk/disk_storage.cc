@@ -80,9 +80,9 @@ Task<DiskStorage> DiskStorage::open_founded(std::string_view directory, ServerId
   return open_path(std::string(directory), self, std::move(members), options);
 }
 
-Task<DiskStorage> DiskStorage::open_to_copy(std::string path, ServerId self) {
+Task<DiskStorage> DiskStorage::open_to_copy(std::string path, ServerId self, LostEnd lost_end) {
   HardStateFile hard_state = co_await HardStateFile::open_to_copy(path, self);
-  DiskLog log = co_await DiskLog::open_to_copy(path, hard_state.record());
+  DiskLog log = co_await DiskLog::open_to_copy(path, hard_state.record(), lost_end);
   SnapshotFolder snapshots =
       co_await SnapshotFolder::open_to_copy(path, log.members().cluster, log.terms());
   co_return DiskStorage(std::move(hard_state), std::move(log), std::move(snapshots));
@@ -145,7 +145,7 @@ Task<> DiskStorage::write(std::span<const Change> changes) {
 Task<> DiskStorage::write_runs(std::span<const Change> changes) {
   for (const Change& change : changes) {
     if (const auto* appended = std::get_if<AppendedEntry>(&change.what))
-      appended_bytes_ += appended->entry.data.size();
+      appended_bytes_ += record_bytes(appended->entry.data.size());
   }
   while (!changes.empty()) {
     const std::span<const Change> run = first_run(changes);
@@ -175,7 +175,7 @@ Task<std::vector<Entry>> DiskStorage::read(LogIndex first, LogIndex last, std::s
 
 Task<> DiskStorage::reserve() {
   co_await log_.reserve();
-  const bool is_due = now() - looked_ >= kDiskUseInterval || appended_bytes_ >= kDiskUseBytes;
+  const bool is_due = now() - looked_ >= kDiskUseInterval || has_appended_much();
   if (is_due || database_reserve_ > 0) co_await watch_disk_use();
 }
 
@@ -185,8 +185,16 @@ void DiskStorage::set_database_reserve(std::uint64_t bytes) {
   snapshots_.set_database_reserve(bytes);
 }
 
-bool DiskStorage::needs_reserve() const {
-  return log_.needs_reserve() || appended_bytes_ >= kDiskUseBytes;
+bool DiskStorage::needs_reserve() const { return log_.needs_reserve() || has_appended_much(); }
+
+bool DiskStorage::has_appended_much() const {
+  return appended_bytes_ >= std::min<std::uint64_t>(kDiskUseBytes, log_.segment_bytes());
+}
+
+// The log may need two segments before it has deleted one.
+std::uint64_t DiskStorage::spare_bytes() const {
+  if (space() != Space::enough) return 0;
+  return free_bytes_ - std::min(free_bytes_, 2 * log_.segment_bytes() + database_reserve_);
 }
 
 Task<> DiskStorage::watch_disk_use() {
@@ -199,6 +207,7 @@ Task<> DiskStorage::watch_disk_use() {
     co_return;  // it is not permitted, and the server can do without
   }
   beside_database_ = space_beside_database(disk, database_reserve_);
+  if (disk.used_bytes > 0) free_bytes_ = disk.free_bytes;  // else the file system does not say
   const std::uint64_t percent = used_percent_ = disk.used_percent;
   const bool is_news = percent > told_percent_ || now() - warned_ >= kWarnAgainAfter;
   if (percent < kWarnFromPercent) told_percent_ = 0;

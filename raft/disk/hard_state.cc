@@ -137,6 +137,10 @@ std::vector<std::byte> copies_of(const HardStateRecord& record, std::size_t slot
   return bytes;
 }
 
+constexpr std::string_view kCouldVoteTwice =
+    ". Without it this server could vote twice in a term: leave this server off (see \"Lost "
+    "disk\" in docs/operate/cluster.md)";
+
 std::string at_byte(std::size_t offset) {
   return "the record at byte " + std::to_string(offset) + " of hard_state";
 }
@@ -184,9 +188,14 @@ ReadHardState read_hard_state(std::span<const std::byte> file, ServerId self) {
   if (!newest) {
     result.refusal = "no record of hard_state is intact";
     for (const std::string& damage : result.repairs) result.refusal += "; " + damage;
-    result.refusal +=
-        ". Without it this server could vote twice in a term: leave this server off (see \"Lost "
-        "disk\" in docs/operate/cluster.md)";
+    result.refusal += kCouldVoteTwice;
+    return result;
+  }
+  for (std::size_t pair = 0; pair < file.size(); pair += kPairBytes) {
+    // Each save begins both slots with the magic, so no torn write removes it.
+    const auto slots = file.subspan(pair, kPairBytes);
+    if (get(slots, 0) == kSlotMagic || get(slots.subspan(kSlotBytes), 0) == kSlotMagic) continue;
+    result.refusal = at_byte(pair) + " and its copy are damaged" + std::string(kCouldVoteTwice);
     return result;
   }
   result.record = *newest;

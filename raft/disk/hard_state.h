@@ -7,7 +7,8 @@
 //     copies of the previous record;
 //   - once synced, there are two copies of the newest record. If one block is damaged, its checksum
 //     shows it, and it is repaired from the other: damage to one never undoes a vote. (D4)
-// A pair without an intact slot is treated as a torn write.
+// A pair without an intact slot is treated as a torn write, unless both slots have lost their
+// magic. A clean stop writes the newest record into both pairs.
 //
 // Record (little endian, 8 bytes each; zeros up to the checksum):
 //    0  magic "CORACLEV"        40  change      (its number)      80  change of the log

@@ -145,6 +145,15 @@ Task<> HardStateFile::start(LogMark log) {
   return replace_by(record);
 }
 
+// Nothing depends on a save that was canceled, and the first of these replaces it.
+Task<> HardStateFile::stop(ChangeNumber log_change) {
+  failed_ = false;
+  HardStateRecord record = newest_;
+  record.log.change = log_change;
+  co_await replace_by(std::move(record));
+  co_await replace_by(newest_);
+}
+
 Task<> HardStateFile::save(HardState hard_state, ChangeNumber change, ChangeNumber log_change) {
   HardStateRecord record = next(change, log_change);
   record.hard_state = hard_state;

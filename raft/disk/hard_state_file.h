@@ -67,6 +67,12 @@ class HardStateFile {
   [[nodiscard]] Task<> save(const std::vector<KnownStart>& starts, ChangeNumber change,
                             ChangeNumber log_change);
 
+  // Ends a life: records how far the log is durable, in all four slots. So no damage can pass for
+  // a torn write at the next start. (D4)
+  //   Throws, Canceled   like save().
+  //   Requires   no save in progress, and none that has failed; one may have been canceled.
+  [[nodiscard]] Task<> stop(ChangeNumber log_change);
+
  private:
   friend class DiskStorage;  // for open_to_copy()
 

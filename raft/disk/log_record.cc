@@ -117,6 +117,18 @@ bool is_later_record(std::span<const std::byte> bytes, std::uint64_t seed) {
          !read_record(bytes, seed);
 }
 
+bool has_sound_header(std::span<const std::byte> rest, std::size_t offset) {
+  return is_kind(get_little_endian<std::uint8_t>(rest, kKind),
+                 get_little_endian<std::uint8_t>(rest, kEntryKind)) &&
+         get_little_endian<std::uint16_t>(rest, kZero16) == 0 &&
+         get_little_endian<std::uint32_t>(rest, kBatchOffset) <= offset &&
+         claimed_bytes(rest) <= rest.size();
+}
+
+std::size_t claimed_bytes_unpadded(std::span<const std::byte> header) {
+  return kRecordHeaderBytes + get_little_endian<std::uint32_t>(header, kDataBytes);
+}
+
 bool cure_flipped_bit(std::span<std::byte> bytes, std::uint64_t seed) {
   constexpr std::size_t kHashedMax = std::size_t{1} << 31U;  // a fraction of a second
   if (bytes.size() < kRecordHeaderBytes) return false;

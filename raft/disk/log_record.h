@@ -83,6 +83,13 @@ void write_record(std::span<std::byte> out, const LogRecord& record, std::uint64
 //            later release wrote it, and it must never be mistaken for a torn write. (U5)
 [[nodiscard]] bool is_later_record(std::span<const std::byte> bytes, std::uint64_t seed);
 
+// Returns    whether this could be the header of a record at this offset of a segment, whatever its
+//            checksum says.
+//   Requires   at least kRecordHeaderBytes: the rest of the segment.
+[[nodiscard]] bool has_sound_header(std::span<const std::byte> rest, std::size_t offset);
+// Returns    the size of that record without the zeros that align the next one.
+[[nodiscard]] std::size_t claimed_bytes_unpadded(std::span<const std::byte> header);
+
 // Tries to repair the record that begins here by flipping one bit. If that gives a valid record, it
 // was written and damaged later; a torn write differs in more bits. Records of up to 16 KiB are
 // checked completely, larger ones only at the beginning.

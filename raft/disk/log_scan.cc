@@ -71,7 +71,7 @@ bool LogScan::go_on_at(std::string_view name, const SegmentTail& tail, bool has_
   return true;
 }
 
-bool LogScan::finish(const HardStateRecord& server) {
+bool LogScan::finish(const HardStateRecord& server, LostEnd lost_end) {
   CORACLE_CHECK(refusal_.empty(), "a scan must end with the first refusal");
   if (lacks_beginning_ && (has_entries_ || beginning_segment_ == 0)) {
     return refuse(segment_name(headers_.front().number), 0,
@@ -79,6 +79,7 @@ bool LogScan::finish(const HardStateRecord& server) {
                       ", which the log still needs" + std::string(kForget));
   }
   if (!finish_with(server.log)) return false;
+  if (lost_end == LostEnd::refuse && !has_its_end(server.log)) return false;
   if (hard_state_.number > server.change) {
     return refuse(hard_state_.name, hard_state_.offset,
                   "was written after change " + std::to_string(hard_state_.number) +
@@ -112,13 +113,20 @@ bool LogScan::finish_with(const LogMark& mark) {
                   "than the log" +
                       std::string(kVoteTwice));
   }
-  if (change_ < mark.change) {
-    return refuse(current_name_, tail_.end,
-                  "is where the log ends, with change " + std::to_string(change_) +
-                      "; hard_state says that change " + std::to_string(mark.change) +
-                      " of the log was durable" + std::string(kForget));
-  }
   return true;
+}
+
+bool LogScan::has_its_end(const LogMark& mark) {
+  if (change_ >= mark.change && !tail_.is_garbled) return true;
+  const std::string why = change_ < mark.change
+                              ? "is where the log ends, with change " + std::to_string(change_) +
+                                    "; hard_state says that change " + std::to_string(mark.change) +
+                                    " of the log was durable"
+                              : "is damaged: a write that a crash interrupts leaves zeros";
+  return refuse(current_name_, tail_.end,
+                why + std::string(kForget) +
+                    ". If no other server has the data, `restore --until " +
+                    std::to_string(terms_.last_index()) + "` goes on without the later entries");
 }
 
 bool LogScan::check_header(std::string_view name, const SegmentHeader& header) {

@@ -21,6 +21,9 @@
 
 namespace coracle::raft {
 
+// What to do with a log whose last records are lost, or damaged.
+enum class LostEnd : std::uint8_t { refuse, accept };
+
 // The result is either a log without a gap, or a refusal that says what is missing or damaged, in
 // which file and at which byte.
 class LogScan {
@@ -39,7 +42,7 @@ class LogScan {
   // sequence, and each is durable before the next, so each shows whether the other has lost
   // something.
   //   Returns, Requires  the same.
-  [[nodiscard]] bool finish(const HardStateRecord& server);
+  [[nodiscard]] bool finish(const HardStateRecord& server, LostEnd lost_end = LostEnd::refuse);
 
   [[nodiscard]] const std::string& refusal() const { return refusal_; }
 
@@ -92,6 +95,7 @@ class LogScan {
   [[nodiscard]] bool walk(std::string_view name, std::span<const std::byte> file);
   [[nodiscard]] bool go_on_at(std::string_view name, const SegmentTail& tail, bool has_records);
   [[nodiscard]] bool finish_with(const LogMark& mark);
+  [[nodiscard]] bool has_its_end(const LogMark& mark);
   void take(std::string_view name, const LogRecord& record, std::size_t offset);
   void change_log(const LogRecord& record, std::size_t offset);
   void take_beginning(const LogRecord& record);

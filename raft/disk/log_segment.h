@@ -11,16 +11,16 @@
 //                               48  release   (that a program must know to read it; release.h)
 //                             4088  XXH3 of all bytes before
 // Segments of earlier releases are read as they are. Format 1 is in release_0_0.h. Format 2 had no
-// installations. Format 3 does not name a release. Formats 4 to 6 differ only in the release that
-// they name, 2 to 4. A cluster writes the format of its release, so that the program of that
+// installations. Format 3 does not name a release. Formats 4 to 7 differ only in the release that
+// they name, 2 to 5. A cluster writes the format of its release, so that the program of that
 // release can go on here. Later formats name their release at the same place.
 //
 // Torn writes and damage (D4). The records end at the first place without a complete record. If
 // only zeros follow, that is the end of the log. If not, either a crash interrupted a write, of
-// which any part may have reached the disk; or the disk has lost data. What follows tells them
-// apart: a complete record whose batch begins after the place proves that the place had been
-// synced, and that its data is now lost. That is damage, and the log is refused. Anything else was
-// never acknowledged, and is erased.
+// which any sectors may have reached the disk; or the disk has lost data. Two things prove damage,
+// and then the log is refused. One is a complete record whose batch begins after the place, which
+// had then been synced. The other is a record of which no part is missing: a write replaces zeros,
+// so a torn one leaves zeros. Anything else was never acknowledged, and is erased.
 #pragma once
 
 #include <cstddef>
@@ -39,7 +39,7 @@
 namespace coracle::raft {
 
 inline constexpr std::size_t kSegmentHeaderBytes = 4096;
-inline constexpr std::uint64_t kLogFormat = 6;
+inline constexpr std::uint64_t kLogFormat = 7;
 inline constexpr std::uint64_t kFirstLogFormat = 1;
 inline constexpr std::uint64_t kOldestWrittenLogFormat = 3;
 inline constexpr std::uint64_t kFormatWithCommits = 4;  // the first whose entries name them (D11)
@@ -77,7 +77,8 @@ struct SegmentTail {
   std::size_t used_end = 0;               // after the last byte that is not 0; `end` if not torn
   // A complete record whose batch begins after `end`: it proves that data at `end` is lost.
   std::optional<std::size_t> survivor;
-  bool is_later = false;  // at `end` is a record of a later release: undamaged, but unknown
+  bool is_garbled = false;  // no interrupted write leaves what is at `end`
+  bool is_later = false;    // at `end` is a record of a later release: undamaged, but unknown
 
   [[nodiscard]] bool torn() const { return used_end > end; }
 };

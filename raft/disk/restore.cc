@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <exception>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include <coracle/raft/disk/disk_log.h>
@@ -24,6 +26,7 @@
 #include <coracle/runtime/files/draft.h>
 #include <coracle/runtime/random.h>
 #include <coracle/runtime/shielded.h>
+#include <coracle/runtime/wall_time.h>
 
 namespace coracle::raft {
 namespace {
@@ -34,6 +37,7 @@ namespace {
 }
 
 // A backup that is checked while it is read. Its blocks end only when the stream has ended well.
+// The length of a block may be damaged, so a large one is passed on before its checksum is known.
 class StreamedBackup final : public SnapshotSource {
  public:
   StreamedBackup(std::string name, const ReadBackup& read)
@@ -47,14 +51,20 @@ class StreamedBackup final : public SnapshotSource {
   }
 
   Task<bool> read_block(std::vector<std::byte>& out) override {
-    while (data_.empty() && !has_ended_) co_await read_piece();
+    while (ready_bytes() == 0 && !has_ended_) co_await read_piece();
     if (data_.empty()) co_return false;
-    out.insert(out.end(), data_.begin(), data_.end());
-    data_.clear();
+    const auto end = data_.begin() + static_cast<std::ptrdiff_t>(ready_bytes());
+    out.insert(out.end(), data_.begin(), end);
+    data_.erase(data_.begin(), end);
     co_return true;
   }
 
  private:
+  [[nodiscard]] std::size_t ready_bytes() const {
+    if (data_.size() > kUncheckedBytesMax) return data_.size();
+    return data_.size() - std::min<std::uint64_t>(data_.size(), decoder_.unchecked_bytes());
+  }
+
   Task<> read_piece() {
     const std::size_t count = co_await read_(piece_);
     has_ended_ = count == 0;
@@ -94,11 +104,7 @@ class CopiedImage final : public StateImage {
 
   Task<> write(SnapshotWriter& out) override {
     co_await begin_.write(out);
-    for (;;) {
-      const auto record = co_await in_.read_encoded();
-      if (!record) break;
-      co_await out.write_encoded(*record);
-    }
+    co_await in_.copy_rest(out);
   }
 
   [[nodiscard]] const SnapshotHeader& header() const { return header_; }
@@ -122,6 +128,7 @@ Membership with_version_of(const Membership& old, Membership members) {
   members.release = old.release;
   members.state_machine = old.state_machine;
   members.state_machine_kind = old.state_machine_kind;
+  members.layout = old.layout;
   return members;
 }
 
@@ -133,6 +140,23 @@ void check_can_skip(const Configurations& old, LogIndex first) {
                   " (it is from before cluster version 3: stop before it instead)");
 }
 
+void demand_fit(const NewServer& server, const Membership& old) {
+  const std::string why = server.objection() ? server.objection()(old) : "";
+  if (!why.empty()) throw Error(ENOTSUP, "restore", server.directory() + " (" + why + ")");
+}
+
+// Returns    a token above all that the old cluster has given out, and all that clusters have which
+//            were restored earlier: none appends a million entries a second. (R11)
+std::uint64_t token_after(std::uint64_t highest, std::uint64_t margin) {
+  constexpr std::int64_t kEarliestDate =
+      100'000'000'000'000;  // 1973: an earlier clock was never set
+  const std::int64_t date =
+      std::chrono::floor<std::chrono::microseconds>(wall_time_now().time_since_epoch()).count();
+  const bool follows_clock = date > kEarliestDate && std::cmp_greater(date, highest);
+  return std::max(follows_clock ? static_cast<std::uint64_t>(date) : highest + kTokenMargin,
+                  highest + std::min(margin, kRestoredTokenMax + 1));
+}
+
 // The directory while it is being made, under another name.
 class Making {
  public:
@@ -140,13 +164,13 @@ class Making {
   static Task<Making> begin(NewServer server, std::string path, Term term, Membership old,
                             std::uint64_t source) {
     Membership members = with_version_of(old, server.membership());
-    members.version =
-        source + (server.token_margin() - kTokenMargin);  // another margin, other data
+    members.version = source + server.token_margin();  // any of the servers may lead first
     HardStateFile hard_state = co_await HardStateFile::open(path, server.self());
     DiskLog log = co_await DiskLog::open(path, hard_state.record());
     const LogMark made{.made = true, .change = 0};
     co_await hard_state.start(made);
-    const HardState begin{.term = term, .vote = kNobody};
+    const HardState begin{.term = term + server.members().size(),
+                          .vote = kNobody};  // raise_tokens()
     co_await hard_state.save(begin, 1, 0);
     co_return Making(std::move(server), members, std::move(hard_state), std::move(log));
   }
@@ -168,6 +192,7 @@ class Making {
                               .configuration = encode(members_),
                               .log_time = log_time,
                               .emptied = position.index > 0};
+    last_log_time_ = log_time;
     std::vector<Change> changes;
     changes.push_back({.number = ++change_, .what = beginning});
     co_await append(std::move(changes));
@@ -218,12 +243,16 @@ class Making {
                   .members = server_.members(),
                   .source_first = snapshot.index,
                   .source_last = snapshot.index,
-                  .was_upgraded = has_skipped_ && !has_skipped_entries(latest_.release),
                   .skipped = server_.skipped()};
-    if (made.was_upgraded) co_await raise_version(made.committed);
+    Release needed = latest_.release;
+    while (!has_token_margin(needed) || (has_skipped_ && !has_skipped_entries(needed)))
+      ++needed.number;
+    made.was_upgraded = needed != latest_.release;
+    if (made.was_upgraded) co_await raise_version(needed, made.committed);
     made.configuration = latest_;
-    co_await raise_tokens(log_time, made.committed);
-    made.fencing_token = token_offset_ + made.last.index;
+    made.fencing_token =
+        token_after(token_offset_ + made.last.index + lost_margin_, server_.token_margin());
+    co_await raise_tokens(made);
     co_await shielded(kPatience, publish());
     co_return made;
   }
@@ -236,39 +265,43 @@ class Making {
         log_(std::move(log)) {}
 
   [[nodiscard]] std::string path() const { return hard_state_.directory(); }
-  // Binaries that know no skipped entries must refuse the data. As in any upgrade, the entries
-  // before this one keep their version, and so their results.
-  Task<> raise_version(LogIndex committed) {
+  // Binaries that do not know the entries of this restore must refuse the data. As in any upgrade,
+  // the entries before this one keep their version, and so their results.
+  Task<> raise_version(Release needed, LogIndex committed) {
     Membership upgraded = latest_;
-    upgraded.release.number = 4;
+    upgraded.release = needed;
     const LogPosition last = log_.terms().last();
     std::vector<Entry> entries;
-    entries.push_back({.term = last.term,
+    entries.push_back({.term = std::max<Term>(last.term, 1),
                        .kind = EntryKind::configuration,
                        .log_time = last_log_time_,
                        .data = encode(upgraded)});
     co_await add_entries(last.index + 1, std::move(entries), committed);
   }
   // The entries before this one keep the tokens that they had in the old cluster. (R11)
-  Task<> raise_tokens(std::int64_t log_time, LogIndex committed) {
-    const std::uint64_t margin =
-        std::min(server_.token_margin(), kRestoredTokenMax + 1) + lost_margin_;
-    if (margin == 0 || !has_token_margin(latest_.release)) co_return;
-    const LogPosition last = log_.terms().last();
-    const std::uint64_t room =
-        kRestoredTokenMax - std::min(token_offset_ + last.index, kRestoredTokenMax);
-    if (margin > room) {
-      throw Error(ERANGE, "restore",
-                  server_.directory() +
-                      " (fencing tokens must stay below 2^53: the margin may be at most " +
-                      std::to_string(room) + ")");
+  //
+  // Each restored server reads its own clock, so this entry has a term of its own on each, below
+  // the term that all begin in. Like any entry that is not committed, it is replaced by the first
+  // leader's.
+  Task<> raise_tokens(const Restored& made) {
+    const std::uint64_t before = token_offset_ + made.last.index;
+    if (made.fencing_token > kRestoredTokenMax) {
+      const std::uint64_t room = kRestoredTokenMax - std::min(before, kRestoredTokenMax);
+      throw Error(
+          ERANGE, "restore",
+          server_.directory() +
+              " (fencing tokens must stay below 2^53: check the clock; the margin may be at "
+              "most " +
+              std::to_string(room) + ")");
     }
+    const Addresses& members = server_.members();
+    const auto place = std::distance(members.begin(), members.find(server_.self()));
     std::vector<Entry> entries;
-    entries.push_back({.term = std::max<Term>(last.term, 1),
+    entries.push_back({.term = hard_state_.hard_state().term - static_cast<Term>(place),
                        .kind = EntryKind::restore,
-                       .log_time = log_time,
-                       .data = encode_token_margin(margin)});
-    co_await add_entries(last.index + 1, std::move(entries), committed);
+                       .log_time = made.log_time,
+                       .data = encode_token_margin(made.fencing_token - before)});
+    co_await add_entries(log_.terms().last_index() + 1, std::move(entries), made.committed);
   }
   Task<> publish() {
     co_await rename_file(path(), server_.directory());
@@ -304,6 +337,7 @@ Task<Restored> make_from_backup(CopiedImage& backup, Membership old, NewServer s
   const SnapshotHeader header = backup.header();
   static_cast<void>(check_cut(position.index, position.index,
                               server.until().value_or(position.index), server.skipped()));
+  demand_fit(server, old);
   Making making = co_await Making::begin(std::move(server), draft, position.term, old, header.id);
   co_await making.add_snapshot(backup);
   co_return co_await making.finish(position, 0, header.log_time);
@@ -322,6 +356,7 @@ Task<Restored> make_from_storage(DiskStorage& old, NewServer server, std::string
   if (found.first_release_cluster) first.release = release_0_0::kRelease;
   if (!found.configurations.empty() || found.configurations.is_restored()) {
     first = found.configurations.at(start.index);
+    demand_fit(server, found.configurations.at(until));
   }
   // Servers that have left out other entries must not bootstrap a cluster together.
   std::uint64_t source =
@@ -384,6 +419,7 @@ NewServer complete(const NewServer& given, ServerId owner, const Membership& old
   }
   NewServer server(given.directory(), self, given.members().empty() ? members : given.members());
   server.set_token_margin(given.token_margin());
+  server.refuse_if(given.objection());
   for (const LogIndex entry : skipped) server.skip(entry);
   if (const std::optional<LogIndex> until = given.until()) server.stop_at(*until);
   if (server.members().contains(server.self())) return server;
@@ -473,7 +509,8 @@ Task<Restored> restore_stream(std::string name, const ReadBackup& read, NewServe
 
 Task<Restored> restore_directory(std::string old_directory, NewServer server) {
   const ServerId owner = co_await SegmentFiles(old_directory + "/log").owner();
-  DiskStorage old = co_await DiskStorage::open_to_copy(old_directory, owner);
+  DiskStorage old = co_await DiskStorage::open_to_copy(
+      old_directory, owner, server.until() ? LostEnd::accept : LostEnd::refuse);
   const Configurations& found = old.recovered().configurations;
   std::vector<LogIndex> skipped;
   if (!server.skipped().empty()) {

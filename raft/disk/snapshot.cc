@@ -74,6 +74,16 @@ Task<std::optional<std::vector<std::byte>>> SnapshotReader::read_encoded() {
   co_return std::vector<std::byte>(record_.begin(), record_.end());
 }
 
+Task<> SnapshotReader::copy_rest(SnapshotWriter& out) {
+  out.buffer_.insert(out.buffer_.end(), buffer_.begin() + static_cast<std::ptrdiff_t>(taken_),
+                     buffer_.end());
+  taken_ = buffer_.size();
+  for (bool has_more = true; has_more;) {
+    if (out.buffer_.size() >= SnapshotWriter::kBlockBytes) co_await out.flush(/*is_last=*/false);
+    has_more = co_await source_.read_block(out.buffer_);
+  }
+}
+
 // Reads on until this many bytes follow those that were taken.
 Task<bool> SnapshotReader::fill(std::size_t bytes) {
   while (buffer_.size() - taken_ < bytes) {

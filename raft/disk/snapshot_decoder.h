@@ -3,10 +3,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include <coracle/raft/disk/snapshot_file.h>
@@ -16,9 +16,12 @@ namespace coracle::raft {
 class SnapshotDecoder {
  public:
   // `name` is for errors.
-  explicit SnapshotDecoder(std::string name) : name_(std::move(name)) {}
+  explicit SnapshotDecoder(std::string name);
+  SnapshotDecoder(SnapshotDecoder&& other) noexcept;
+  ~SnapshotDecoder();
 
-  // Appends the data of each block that `piece` completes to `out`, unless that is null.
+  // Appends the data in `piece` to `out`, unless that is null. It keeps none of it, so a damaged
+  // length costs no memory.
   //   Throws     Error like SnapshotFileReader, and if anything follows the last block (EBADMSG).
   void add(std::span<const std::byte> piece, std::vector<std::byte>* out = nullptr);
   // To be called after the last piece.
@@ -27,15 +30,21 @@ class SnapshotDecoder {
 
   // Returns    nothing until it has arrived.
   [[nodiscard]] const std::optional<SnapshotHeader>& header() const { return header_; }
+  // Returns    how many of the last bytes of data belong to a block that is not checked yet.
+  [[nodiscard]] std::uint64_t unchecked_bytes() const;
 
  private:
-  // Returns    the size of the header or block that `bytes` begin with; 0 if it is incomplete.
-  std::size_t take(std::span<const std::byte> bytes, std::vector<std::byte>* out);
+  struct Block;
+
+  // Returns    whether `head_` has so many bytes, after it has taken those that it lacks.
+  bool fill_head(std::span<const std::byte>& piece, std::size_t bytes);
+  void take_data(std::span<const std::byte>& piece, std::vector<std::byte>* out);
 
   std::string name_;
   std::optional<SnapshotHeader> header_;
-  std::vector<std::byte> pending_;
-  std::uint64_t offset_ = 0;  // of `pending_`
+  std::vector<std::byte> head_;   // of the file or of a block, while it is incomplete
+  std::unique_ptr<Block> block_;  // whose data is arriving
+  std::uint64_t offset_ = 0;      // of that header or block
   std::uint64_t blocks_ = 0;
   bool is_over_ = false;
 };

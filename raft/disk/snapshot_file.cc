@@ -2,8 +2,11 @@
 
 #include <xxhash.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
+#include <memory>
+#include <new>
 #include <utility>
 
 #include <coracle/raft/disk/snapshot_decoder.h>
@@ -46,6 +49,36 @@ std::uint64_t checksum_of(std::span<const std::byte> block, std::uint64_t id,
   const auto checked = block.subspan(kBlockData);
   return XXH3_64bits_withSeed(checked.data(), checked.size(), id ^ number);
 }
+
+// Checks a block whose data comes in pieces.
+class BlockCheck {
+ public:
+  BlockCheck(std::span<const std::byte> header, std::uint64_t id, std::uint64_t number)
+      : expected_(get_little_endian<std::uint64_t>(header, 0)),
+        bytes_(get_little_endian<std::uint32_t>(header, kBlockData)),
+        is_last_(get_little_endian<std::uint32_t>(header, kBlockIsLast) == 1) {
+    if (state_ == nullptr) throw std::bad_alloc();
+    XXH3_64bits_reset_withSeed(state_.get(), id ^ number);
+    XXH3_64bits_update(state_.get(), header.data() + kBlockData, kBlockHeaderBytes - kBlockData);
+  }
+
+  void add(std::span<const std::byte> data) {
+    if (!data.empty()) XXH3_64bits_update(state_.get(), data.data(), data.size());
+    added_ += data.size();
+  }
+  [[nodiscard]] std::size_t added() const { return added_; }
+  [[nodiscard]] std::size_t missing() const { return bytes_ - added_; }
+  [[nodiscard]] bool is_sound() const { return XXH3_64bits_digest(state_.get()) == expected_; }
+  [[nodiscard]] bool is_last() const { return is_last_; }
+
+ private:
+  std::unique_ptr<XXH3_state_t, decltype(&XXH3_freeState)> state_{XXH3_createState(),
+                                                                  XXH3_freeState};
+  std::uint64_t expected_;
+  std::size_t bytes_;
+  bool is_last_;
+  std::size_t added_ = 0;
+};
 
 std::string invalid_block(const std::string& path, std::uint64_t offset) {
   return path + " (byte " + std::to_string(offset) + " is not a valid block)";
@@ -117,6 +150,10 @@ Task<bool> SnapshotFileReader::read_block(std::vector<std::byte>& out) {
   if (read < block_.size()) throw Error(EBADMSG, "read", place);
   const std::size_t bytes = get_little_endian<std::uint32_t>(block_, kBlockData);
   if (bytes > size_ - offset_ - kBlockHeaderBytes) throw Error(EBADMSG, "read", place);
+  if (bytes > kUncheckedBytesMax) {
+    const bool is_sound = co_await is_sound_block();
+    if (!is_sound) throw Error(EBADMSG, "read", place);
+  }
   block_.resize(kBlockHeaderBytes + bytes);
   const auto rest = std::span(block_).subspan(kBlockHeaderBytes);
   read = co_await file_.read_at(rest, offset_ + kBlockHeaderBytes);
@@ -128,6 +165,19 @@ Task<bool> SnapshotFileReader::read_block(std::vector<std::byte>& out) {
   is_over_ = get_little_endian<std::uint32_t>(block_, kBlockIsLast) == 1;
   out.insert(out.end(), rest.begin(), rest.end());
   co_return true;
+}
+
+Task<bool> SnapshotFileReader::is_sound_block() {
+  BlockCheck check(block_, header_.id, blocks_);
+  std::vector<std::byte> piece(kUncheckedBytesMax);
+  while (check.missing() > 0) {
+    piece.resize(std::min(piece.size(), check.missing()));
+    const std::size_t read =
+        co_await file_.read_at(piece, offset_ + kBlockHeaderBytes + check.added());
+    if (read < piece.size()) co_return false;
+    check.add(piece);
+  }
+  co_return check.is_sound();
 }
 
 Task<std::string> find_damage(std::string path) {
@@ -146,42 +196,65 @@ Task<std::string> find_damage(std::string path) {
 
 // ---- Reading a stream ----
 
+struct SnapshotDecoder::Block {
+  BlockCheck check;
+};
+
+SnapshotDecoder::SnapshotDecoder(std::string name) : name_(std::move(name)) {}
+SnapshotDecoder::SnapshotDecoder(SnapshotDecoder&& other) noexcept = default;
+SnapshotDecoder::~SnapshotDecoder() = default;
+
 void SnapshotDecoder::add(std::span<const std::byte> piece, std::vector<std::byte>* out) {
-  pending_.insert(pending_.end(), piece.begin(), piece.end());
-  std::size_t taken = 0;
-  while (const std::size_t bytes = take(std::span(pending_).subspan(taken), out)) {
-    taken += bytes;
-    offset_ += bytes;
+  while (!piece.empty()) {
+    if (is_over_) {
+      throw Error(EBADMSG, "read",
+                  name_ + " (other data follows its end, at byte " + std::to_string(offset_) + ")");
+    }
+    if (!header_) {
+      if (!fill_head(piece, kSnapshotHeaderBytes)) return;
+      header_ = read_header(std::exchange(head_, {}), name_);
+      offset_ = kSnapshotHeaderBytes;
+      continue;
+    }
+    if (block_ == nullptr) {
+      if (!fill_head(piece, kBlockHeaderBytes)) return;
+      block_ = std::make_unique<Block>(Block{{std::exchange(head_, {}), header_->id, blocks_++}});
+    }
+    take_data(piece, out);
   }
-  pending_.erase(pending_.begin(), pending_.begin() + static_cast<std::ptrdiff_t>(taken));
 }
 
-std::size_t SnapshotDecoder::take(std::span<const std::byte> bytes, std::vector<std::byte>* out) {
-  if (!header_) {
-    if (bytes.size() < kSnapshotHeaderBytes) return 0;
-    header_ = read_header(bytes, name_);
-    return kSnapshotHeaderBytes;
-  }
-  if (is_over_ && !bytes.empty()) {
-    throw Error(EBADMSG, "read",
-                name_ + " (other data follows its end, at byte " + std::to_string(offset_) + ")");
-  }
-  if (bytes.size() < kBlockHeaderBytes) return 0;
-  const std::size_t size = kBlockHeaderBytes + get_little_endian<std::uint32_t>(bytes, kBlockData);
-  if (bytes.size() < size) return 0;
-  const auto block = bytes.first(size);
-  if (get_little_endian<std::uint64_t>(block, 0) != checksum_of(block, header_->id, blocks_++))
-    throw Error(EBADMSG, "read", invalid_block(name_, offset_));
-  is_over_ = get_little_endian<std::uint32_t>(block, kBlockIsLast) == 1;
-  if (out != nullptr) out->insert(out->end(), block.begin() + kBlockHeaderBytes, block.end());
-  return size;
+bool SnapshotDecoder::fill_head(std::span<const std::byte>& piece, std::size_t bytes) {
+  const auto taken = piece.first(std::min(piece.size(), bytes - head_.size()));
+  head_.insert(head_.end(), taken.begin(), taken.end());
+  piece = piece.subspan(taken.size());
+  return head_.size() == bytes;
+}
+
+void SnapshotDecoder::take_data(std::span<const std::byte>& piece, std::vector<std::byte>* out) {
+  BlockCheck& check = block_->check;
+  const auto data = piece.first(std::min(piece.size(), check.missing()));
+  piece = piece.subspan(data.size());
+  check.add(data);
+  if (out != nullptr) out->insert(out->end(), data.begin(), data.end());
+  if (check.missing() > 0) return;
+  if (!check.is_sound()) throw Error(EBADMSG, "read", invalid_block(name_, offset_));
+  is_over_ = check.is_last();
+  offset_ += kBlockHeaderBytes + check.added();
+  block_.reset();
+}
+
+std::uint64_t SnapshotDecoder::unchecked_bytes() const {
+  return block_ == nullptr ? 0 : block_->check.added();
 }
 
 void SnapshotDecoder::finish() const {
   if (is_over_) return;
-  if (offset_ + pending_.size() == 0) throw Error(EBADMSG, "read", name_ + " (it is empty)");
+  const std::uint64_t bytes =
+      offset_ + (block_ == nullptr ? head_.size() : kBlockHeaderBytes + unchecked_bytes());
+  if (bytes == 0) throw Error(EBADMSG, "read", name_ + " (it is empty)");
   throw Error(EBADMSG, "read",
-              name_ + " (it ends too early, after " + std::to_string(offset_ + pending_.size()) +
+              name_ + " (it ends too early, after " + std::to_string(bytes) +
                   " bytes, or the length of its last block is damaged)");
 }
 

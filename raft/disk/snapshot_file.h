@@ -35,6 +35,8 @@ namespace coracle::raft {
 
 inline constexpr std::size_t kSnapshotHeaderBytes = 4096;
 inline constexpr std::uint64_t kSnapshotFormat = 2;
+// Readers hold no more of a block in memory before they know that its length is right.
+inline constexpr std::size_t kUncheckedBytesMax = std::size_t{4} << 20;
 
 // The parts of a file: its header, and the block with this number, counted from 0.
 [[nodiscard]] std::vector<std::byte> snapshot_header_block(const SnapshotHeader& header);
@@ -83,6 +85,9 @@ class SnapshotFileReader final : public SnapshotSource {
  private:
   SnapshotFileReader(File file, SnapshotHeader header, std::uint64_t size)
       : file_(std::move(file)), header_(header), size_(size) {}
+
+  // Returns    whether the block whose header is in `block_` is undamaged. Reads it in pieces.
+  [[nodiscard]] Task<bool> is_sound_block();
 
   File file_;
   SnapshotHeader header_;

@@ -84,12 +84,16 @@ class SnapshotFolder {
   //   Returns    what it contains; nothing if it is damaged, or differs from what `piece`, the last
   //              one, says.
   [[nodiscard]] Task<std::optional<ReceivedSnapshot>> accept_received(const InstallSnapshot& piece);
+  // Returns    whether there are pieces of a snapshot that includes no later entry.
+  [[nodiscard]] bool receives_at_most(LogIndex index) const {
+    return incoming_ && incoming_->last <= index;
+  }
   // Deletes the pieces so far, to free their space.
   [[nodiscard]] Task<> drop_received();
 
   // Deletes the snapshots that end before this entry.
-  //   Requires   that the log begins there, or later, and that this is durable: a snapshot may
-  //              include entries that this server's own log does not have yet.
+  //   Requires   a later snapshot at which the durable log begins, or whose last entry it holds: a
+  //              snapshot may include entries that this server's own log does not have yet.
   [[nodiscard]] Task<> delete_before(LogIndex index);
 
   // Deletes the snapshot with this id, if it is still kept.
@@ -126,6 +130,7 @@ class SnapshotFolder {
   std::string directory_;
   struct Incoming {
     std::uint64_t id = 0;
+    LogIndex last = 0;
     std::uint64_t next = 0;
     File file;
   };

@@ -72,14 +72,13 @@ Task<StoredLog> StoredLog::open(std::string directory, const VisitSegment* visit
       const std::string content = co_await read_file(files.directory() + "/" + name, kAnySize);
       std::span<const std::byte> file = std::as_bytes(std::span(content));
       if (name == cured_name) file = cured;
-      if (visit != nullptr) (*visit)(name, file);
+      if (visit != nullptr && cured.empty()) (*visit)(name, file);
       if (!scan.add(name, file)) {
         const std::string advice =
             co_await LeftoverSegments::advice(files, names, name, before.record);
         refuse_to_read(files.directory(), scan.refusal() + advice);
       }
-      if (visit == nullptr && scan.tail().torn() && torn.empty())
-        torn.assign(file.begin(), file.end());
+      if (scan.tail().torn() && torn.empty()) torn.assign(file.begin(), file.end());
     }
     const bool is_cured =
         !torn.empty() &&
@@ -92,13 +91,13 @@ Task<StoredLog> StoredLog::open(std::string directory, const VisitSegment* visit
   ReadHardState after = co_await read_hard_state_in(directory, owner);
   after.record.log = before.record.log;
   HardStateRecord fitting = after.record;
-  if (visit == nullptr) {
-    fitting.log.change = 0;
+  if (visit == nullptr)
     fitting.change = fitting.hard_state.term = std::numeric_limits<std::uint64_t>::max();
-  }
-  if (!scan.finish(fitting)) refuse_to_read(files.directory(), scan.refusal());
+  if (!scan.finish(fitting, visit == nullptr ? LostEnd::accept : LostEnd::refuse))
+    refuse_to_read(files.directory(), scan.refusal());
   StoredLog log(std::move(files), std::move(after.record), std::move(scan));
   if (cured_name == segment_name(log.scan_.current())) log.cured_ = std::move(cured);
+  log.corrected_ = cured_name;
   log.open_segments_ = std::move(open_segments);
   co_return log;
 }

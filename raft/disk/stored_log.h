@@ -42,15 +42,18 @@ class StoredLog {
   using VisitSegment = std::function<void(const std::string& name, std::span<const std::byte>)>;
 
   // Checks all segments. `visit`, unless it is null, sees each of them first; only then must they
-  // also fit hard_state, which may be older or newer in a copy of a running server. Without
-  // `visit`, a flipped bit at the end is corrected in memory, as a start would correct it (D4),
-  // and the oldest 256 segments stay open for read().
+  // also fit hard_state, which may be older or newer in a copy of a running server, and have an
+  // undamaged end. A flipped bit at the end is corrected in memory, as a start would correct it
+  // (D4). Without `visit`, the oldest 256 segments stay open for read().
   //   Throws     Error when the log is damaged, or the disk fails; see read_beside_server().
   [[nodiscard]] static Task<StoredLog> open(std::string directory,
                                             const VisitSegment* visit = nullptr);
 
   [[nodiscard]] const HardStateRecord& server() const { return server_; }
   [[nodiscard]] const LogScan& scan() const { return scan_; }
+
+  // Returns    the name of the segment in which a bit was corrected; empty if there is none.
+  [[nodiscard]] const std::string& corrected() const { return corrected_; }
 
   // Returns    the writes that a crash has interrupted, one sentence each. A write in progress
   //            looks the same, so if scan() has found one, this gives it a second to end.
@@ -73,7 +76,8 @@ class StoredLog {
   std::uint64_t loaded_ = 0;                   // the number of the segment below
   SegmentSlice segment_;
   std::vector<std::byte> cured_;  // the current segment, if a bit has been corrected
-  LogIndex first_ = 0;            // of the entries below
+  std::string corrected_;
+  LogIndex first_ = 0;  // of the entries below
   std::vector<Entry> entries_;
 };
 

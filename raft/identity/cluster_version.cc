@@ -22,10 +22,11 @@ std::string text_of_kind(StateMachineKind kind) {
 }  // namespace
 
 ClusterVersion::ClusterVersion(const Options& options, std::uint64_t newest_behaviour,
-                               std::string state_machine, StateMachineKind kind)
+                               std::string state_machine, StateMachineKind kind, LayoutRules layout)
     : own_{.knows = {.number = options.newest_release, .behaviour = newest_behaviour},
            .accepts = {.number = std::min(options.newest_release, options.keep_release),
-                       .behaviour = newest_behaviour}} {
+                       .behaviour = newest_behaviour}},
+      layout_(std::move(layout)) {
   CORACLE_CHECK(state_machine.size() <= kStateMachineNameBytesMax,
                 "the name of a state machine must have at most 255 bytes");
   if (options.keep_behaviour > 0)
@@ -33,6 +34,7 @@ ClusterVersion::ClusterVersion(const Options& options, std::uint64_t newest_beha
   if (!names_service_version(own_.accepts)) own_.accepts = common(own_.accepts, kUnnamedRelease);
   own_.state_machine = std::move(state_machine);
   own_.state_machine_kind = kind;
+  own_.layout = layout_.own.hash;
 }
 
 // A cluster without a name gets one with its next upgrade.
@@ -43,7 +45,8 @@ std::optional<Objection> ClusterVersion::objection_to(const Membership& members)
   const std::string& name = state_machine_of(members);
   const bool gives_name = name.empty() && own_.knows.behaviour > members.release.behaviour;
   if (name == own_.state_machine || gives_name) {
-    if (!kinds_differ(members.state_machine_kind, own_.state_machine_kind)) return std::nullopt;
+    if (!kinds_differ(members.state_machine_kind, own_.state_machine_kind))
+      return objection_to_layout(members);
     return Objection{MessageFault::other_state_machine,
                      "its data is for " + text_of_kind(members.state_machine_kind) +
                          ", but this program has " + text_of_kind(own_.state_machine_kind) +
@@ -54,6 +57,13 @@ std::optional<Objection> ClusterVersion::objection_to(const Membership& members)
                        machine_named(own_.state_machine) + ": start the program of that service";
   if (name.empty()) advice += ". To give a service a name, also raise its newest_behaviour()";
   return Objection{MessageFault::other_state_machine, std::move(advice)};
+}
+
+std::optional<Objection> ClusterVersion::objection_to_layout(const Membership& members) const {
+  if (!layout_.misfit) return std::nullopt;
+  std::string why = layout_.misfit(members.release.behaviour, members.layout);
+  if (why.empty()) return std::nullopt;
+  return Objection{MessageFault::other_state_machine, std::move(why)};
 }
 
 std::optional<Objection> ClusterVersion::objection_to(const SharedBytes& configuration) const {
@@ -86,6 +96,16 @@ bool ClusterVersion::can_add_kind(const Membership& members) const {
          members.state_machine == own_.state_machine;
 }
 
+bool ClusterVersion::can_record_layout(const Membership& members) const {
+  return own_.layout != 0 && members.layout.hash != own_.layout &&
+         records_layout(members.release) && members.release.behaviour == own_.knows.behaviour;
+}
+
+Membership ClusterVersion::with_own_layout(Membership members) const {
+  if (can_record_layout(members)) members.layout = layout_.own;
+  return members;
+}
+
 bool ClusterVersion::has_same_machine(const Binary& other) const {
   return other.state_machine == own_.state_machine &&
          !kinds_differ(other.state_machine_kind, own_.state_machine_kind);
@@ -103,13 +123,17 @@ std::optional<Membership> ClusterVersion::finalized(const Membership& members, c
                                                     TimePoint now) const {
   Release newest = own_.accepts;
   bool have_one_machine = true;
+  bool have_one_layout = true;
   for (const Member& member : members.members) {
     const Binary* const binary = binary_of(member.id, peers, now);
     if (binary == nullptr) return std::nullopt;
     newest = common(newest, binary->accepts);
     have_one_machine = have_one_machine && has_same_machine(*binary);
+    have_one_layout = have_one_layout && binary->layout == own_.layout;
   }
-  if (members.release.includes(newest) && !can_add_kind(members)) return std::nullopt;
+  const bool adds_layout = have_one_layout && can_record_layout(members);
+  if (members.release.includes(newest) && !can_add_kind(members) && !adds_layout)
+    return std::nullopt;
   Membership next = members;
   next.release = {.number = std::max(newest.number, members.release.number),
                   .behaviour = std::max(newest.behaviour, members.release.behaviour)};
@@ -117,7 +141,7 @@ std::optional<Membership> ClusterVersion::finalized(const Membership& members, c
   if (!have_one_machine) return std::nullopt;
   next.state_machine = own_.state_machine;
   if (records_kind(next.release)) next.state_machine_kind = own_.state_machine_kind;
-  return next;
+  return have_one_layout ? with_own_layout(std::move(next)) : next;
 }
 
 std::vector<ServerId> ClusterVersion::waits_for(const Membership& members, const Peers& peers,

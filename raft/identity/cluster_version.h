@@ -1,7 +1,7 @@
 // Which binaries may serve a cluster, and when its upgrade is finalized. The cluster version
-// (release.h) and the name and kind of the state machine are part of the configuration. So a leader
-// changes them with an entry, each server works by them from the next entry on, and if the entry is
-// deleted, the earlier ones hold again. (U1 to U3, U6)
+// (release.h) and the name, kind and layout of the state machine are part of the configuration. So
+// a leader changes them with an entry, each server works by them from the next entry on, and if the
+// entry is deleted, the earlier ones hold again. (U1 to U3, U6, U8)
 #pragma once
 
 #include <cstdint>
@@ -27,7 +27,7 @@ class ClusterVersion {
  public:
   //   Requires   a name of at most kStateMachineNameBytesMax bytes.
   ClusterVersion(const Options& options, std::uint64_t newest_behaviour, std::string state_machine,
-                 StateMachineKind kind = {});
+                 StateMachineKind kind = {}, LayoutRules layout = {});
 
   // Returns    the binary of this server.
   [[nodiscard]] const Binary& binary() const { return own_; }
@@ -42,11 +42,16 @@ class ClusterVersion {
     return members.state_machine ? *members.state_machine : own_.state_machine;
   }
 
+  // Returns    `members` with this server's layout, if they work by its newest service version.
+  //            Until then an earlier binary may come back, which lacks the new fields.
+  [[nodiscard]] Membership with_own_layout(Membership members) const;
+
   // ---- As leader ----
   // Returns    whether this server would accept a later version than the cluster has, or can
-  //            record a kind that it lacks, as after a restore that has raised the version.
+  //            record a kind or a layout that it lacks.
   [[nodiscard]] bool is_ahead_of(const Membership& members) const {
-    return !members.release.includes(own_.accepts) || can_add_kind(members);
+    return !members.release.includes(own_.accepts) || can_add_kind(members) ||
+           can_record_layout(members);
   }
   // Returns    the configuration that finalizes the upgrade to the newest version that all members
   //            accept; nothing while a member is silent, or has another state machine.
@@ -59,11 +64,14 @@ class ClusterVersion {
 
  private:
   [[nodiscard]] bool can_add_kind(const Membership& members) const;
+  [[nodiscard]] bool can_record_layout(const Membership& members) const;
+  [[nodiscard]] std::optional<Objection> objection_to_layout(const Membership& members) const;
   [[nodiscard]] bool has_same_machine(const Binary& other) const;
   // Returns    the binary of a member; nothing if the member is silent.
   [[nodiscard]] const Binary* binary_of(ServerId member, const Peers& peers, TimePoint now) const;
 
   Binary own_;
+  LayoutRules layout_;
 };
 
 }  // namespace coracle::raft

@@ -82,14 +82,16 @@ void Handshake::start(const Addresses& started_with, const Recovered& recovered,
   if (found.empty()) begin_bootstrap(started_with, server);
 }
 
-// Until the members change, a mistyped list could form a second majority. (M9)
+// Until the members change, a mistyped list could form a second majority; but not with a server
+// that is the only member, and lists those that are to be added. (M9)
 std::optional<Objection> Handshake::objection_to(const Membership& members,
                                                  const Server& server) const {
   const std::vector<ServerId> ids = members.configuration().members_except(kNobody);
   const bool is_first = members.cluster != 0 && members.version == 0 && !server.options.joins;
-  if (is_first && !started_with_.empty() && started_with_ != ids) {
+  if (is_first && ids.size() > 1 && !started_with_.empty() && started_with_ != ids) {
     return Objection::to_members(ids, started_with_);
   }
+  if (ids.size() > 1 && bootstraps_alone(server.options)) return Objection::to_lone_start(ids);
   return version_.objection_to(members);
 }
 
@@ -110,6 +112,7 @@ Introduction Handshake::describe_self(Introduction message, const Server& server
   message.accepts = version_.binary().accepts;
   message.state_machine = version_.binary().state_machine;
   message.state_machine_kind = version_.binary().state_machine_kind;
+  if (version_.binary().layout != 0) message.layout = version_.binary().layout;
   message.checkpoints = own_.checkpoints();
   return message;
 }
@@ -351,7 +354,8 @@ void Handshake::begin_bootstrap(const Addresses& started_with, const Server& ser
   Bootstrap::Newcomer own = Bootstrap::Newcomer::of(own_.current(), version_.binary());
   Addresses members = server.options.joins ? Addresses() : started_with;
   if (found.is_restored()) {
-    own.restored = Origin{.source = found.source(), .last = server.last};
+    own.restored =
+        Origin{.source = found.source(), .last = {.term = server.term, .index = server.last.index}};
     own.needs = found.at(server.last.index).release;
     members = found.founders();
     // If this server has moved, the addresses in the data may be those of a cluster that still
@@ -397,7 +401,7 @@ void Handshake::bootstrap_when_due(const Server& server) {
   if (bootstrap_->is_due()) {
     ClusterId cluster = 0;
     while (cluster == 0) cluster = server.random.next();
-    Membership first = bootstrap_->found(cluster);
+    Membership first = version_.with_own_layout(bootstrap_->found(cluster));
     end_bootstrap(std::move(first), std::nullopt, server);
     return server.emit({.kind = EventKind::founded_cluster, .position = server.last});
   }

@@ -69,6 +69,12 @@ class Handshake {
   // Returns    nothing once the server has a configuration.
   [[nodiscard]] const std::optional<Bootstrap>& bootstrap() const { return bootstrap_; }
 
+  // Returns    whether this server's command would bootstrap a cluster by itself, if the server had
+  //            no data. Such a server must be the only member. (M9)
+  [[nodiscard]] bool bootstraps_alone(const Options& options) const {
+    return started_with_.size() == 1 && !options.joins;
+  }
+
   // ---- Hello ----
   [[nodiscard]] Hello compose(const RequestHeader& header, const Server& server) const;
   // `header` is that of the reply.

@@ -74,6 +74,14 @@ Objection Objection::to_members(const std::vector<ServerId>& members,
               "one"};
 }
 
+Objection Objection::to_lone_start(const std::vector<ServerId>& members) {
+  return {MessageFault::other_members,
+          "the members of its cluster are " + print_ids(members) +
+              ", but --members names only this server. With an empty directory, as when a volume "
+              "is not mounted, that command would bootstrap a second cluster: list the other "
+              "members, too"};
+}
+
 bool Verdict::raise(ServerId member, Objection objection) {
   Objection& standing = objections_[member];
   const bool is_news = standing.fault != objection.fault;

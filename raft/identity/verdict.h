@@ -21,6 +21,7 @@ struct Objection {
   //            with other members than the cluster has.
   [[nodiscard]] static Objection of(const HelloReply& refusal, const Release& knows);
   [[nodiscard]] static Objection to_old_copy();
+  [[nodiscard]] static Objection to_lone_start(const std::vector<ServerId>& members);
   [[nodiscard]] static Objection to_members(const std::vector<ServerId>& members,
                                             const std::vector<ServerId>& started_with);
 };

@@ -25,6 +25,7 @@ void Configurations::found(Membership members) {
     members.release = placed.membership.release;
     members.state_machine = placed.membership.state_machine;
     members.state_machine_kind = placed.membership.state_machine_kind;
+    members.layout = placed.membership.layout;
     placed.membership = members;
   }
 }

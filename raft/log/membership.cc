@@ -34,6 +34,7 @@ bool is_valid(const Membership& membership) {
   const std::vector<Member>& members = membership.members;
   if (members.empty() || members.size() > kMembersMax) return false;
   if (membership.state_machine.value_or("").size() > kStateMachineNameBytesMax) return false;
+  if (membership.layout.description.size() > kLayoutBytesMax) return false;
   ServerId last = kNobody;
   for (const Member& member : members) {
     const bool is_founded = member.directory != 0;
@@ -99,6 +100,10 @@ SharedBytes encode(const Membership& membership) {
     out.number(membership.state_machine ? 1 + static_cast<std::uint32_t>(kind) : 0U);
     if (membership.state_machine) out.text(*membership.state_machine);
   }
+  if (records_layout(membership.release)) {
+    out.number(membership.layout.hash);
+    out.text(membership.layout.description.text());
+  }
   out.number(membership.cluster);
   out.number(membership.version);
   for (const Member& member : membership.members) {
@@ -127,6 +132,10 @@ std::optional<Membership> decode_membership(std::span<const std::byte> bytes) {
   if (names > 0) {
     membership.state_machine = in.text();
     membership.state_machine_kind = static_cast<StateMachineKind>(names - 1);
+  }
+  if (records_layout(membership.release)) {
+    membership.layout.hash = in.number<std::uint64_t>();
+    membership.layout.description = SharedBytes(in.text());
   }
   membership.cluster = in.number<std::uint64_t>();
   membership.version = in.number<std::uint64_t>();

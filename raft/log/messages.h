@@ -133,10 +133,12 @@ struct Hello {
   std::optional<std::vector<std::uint32_t>> checkpoints{};  // the last one of each start in `draws`
   std::optional<bool> has_copy{};  // the addressee's directory was started a second time (D12)
   std::optional<StateMachineKind> state_machine_kind{};
+  std::optional<std::uint64_t> layout{};  // DataLayout::hash (U8)
 
   static auto fields(auto& self) {
     return std::tie(self.header, self.timing, self.draws, self.version, self.knows, self.accepts,
-                    self.state_machine, self.checkpoints, self.has_copy, self.state_machine_kind);
+                    self.state_machine, self.checkpoints, self.has_copy, self.state_machine_kind,
+                    self.layout);
   }
   friend bool operator==(const Hello&, const Hello&) = default;
 };
@@ -174,12 +176,13 @@ struct HelloReply {
   std::optional<bool> is_final{};  // of a refusal: it has the authority of a leader
   std::string address{};           // not sent: the transport says where the server has answered
   std::optional<StateMachineKind> state_machine_kind{};
+  std::optional<std::uint64_t> layout{};  // DataLayout::hash (U8)
 
   static auto fields(auto& self) {
     return std::tie(self.header, self.timing, self.draws, self.welcome, self.known,
                     self.started_with, self.configuration, self.term, self.version, self.knows,
                     self.accepts, self.needs, self.restored, self.state_machine, self.checkpoints,
-                    self.is_final, self.state_machine_kind);
+                    self.is_final, self.state_machine_kind, self.layout);
   }
   friend bool operator==(const HelloReply&, const HelloReply&) = default;
 };

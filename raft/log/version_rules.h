@@ -58,12 +58,19 @@ namespace coracle::raft {
 // The caller in a typed command is read.
 [[nodiscard]] constexpr bool reads_callers(const Release& at) { return at.number >= 4; }
 
+// ---- Version 5 ----
+
+// Configurations record the layout of the state machine's data. (U8)
+[[nodiscard]] constexpr bool records_layout(const Release& at) { return at.number >= 5; }
+// Each leader can remove a member on the condition that it has a certain directory. (M15)
+[[nodiscard]] constexpr bool removes_by_directory(const Release& at) { return at.number >= 5; }
+
 // ---- All versions ----
 
 // Returns    the format of new segments of the log (disk/log_segment.h).
 [[nodiscard]] constexpr std::uint64_t log_format_for(const Release& at) {
   if (at == kUnnamedRelease) return 3;
-  return at.number < 3 ? 4 : at.number < 4 ? 5 : 6;
+  return at.number < 3 ? 4 : at.number + 2;
 }
 
 // Returns    the version that has introduced a format; 0 for those before 3.

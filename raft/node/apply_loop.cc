@@ -12,6 +12,12 @@
 #include <coracle/runtime/run/limit_reports.h>
 
 namespace coracle::raft {
+namespace {
+
+// Then queries get their turn, and see the progress.
+constexpr Duration kApplyTurn = std::chrono::milliseconds(100);
+
+}  // namespace
 
 ApplyLoop::ApplyLoop(NodeCore& node, StateMachine& machine, Snapshots& snapshots, Watches& watches,
                      LeaderTasks& leader_tasks, StateDigests& digests)
@@ -152,6 +158,7 @@ Task<> ApplyLoop::apply_committed() {
         rest[done - 1].kind == EntryKind::verify && !(journal_ && journal_->is_ahead());
     if (is_verified) co_await digests_.take_images(rest[done - 1].data);
     rest = rest.subspan(done);
+    if (now() - began >= kApplyTurn) break;
   }
   if (rest.size() == entries.size()) co_return;
   node_.apply_time = now() - began;
@@ -163,7 +170,6 @@ Task<> ApplyLoop::apply_committed() {
 //   Returns    how many of the entries it has applied.
 Task<std::size_t> ApplyLoop::apply_next(std::span<const Entry> entries) {
   constexpr std::size_t kHeldBytesMax = std::size_t{1} << 20;
-  constexpr Duration kHeldFor = std::chrono::milliseconds(100);  // then progress becomes visible
   const LogIndex first = state_.applied_index() + 1;
   const Release release = state_.configurations().at(first - 1).release;
   std::vector<Applied> applied;
@@ -172,7 +178,7 @@ Task<std::size_t> ApplyLoop::apply_next(std::span<const Entry> entries) {
     const TimePoint began = now();
     node_.admission->begin_applying(entries.size(), began);
     applied =
-        co_await node_.applier.apply(first, entries, release, kHeldBytesMax, began + kHeldFor);
+        co_await node_.applier.apply(first, entries, release, kHeldBytesMax, began + kApplyTurn);
   }
   entries = entries.first(applied.size());
   const bool has_run = std::ranges::any_of(applied, &Applied::has_run);

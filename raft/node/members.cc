@@ -1,4 +1,6 @@
 // Adding and removing servers, and how the transport learns where they are. (Dissertation §4)
+#include <spdlog/fmt/fmt.h>
+
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
@@ -9,7 +11,6 @@
 #include <coracle/raft/peers/liveness.h>
 #include <coracle/raft/proposal_errors.h>
 #include <coracle/runtime/error.h>
-#include <coracle/runtime/log.h>
 #include <coracle/runtime/timeout.h>
 
 namespace coracle::raft {
@@ -38,6 +39,14 @@ Error still_answers(ServerId id, const std::string& address) {
                   id, kAbandonedAfter / std::chrono::seconds(1), address)};
 }
 
+Error would_bootstrap_alone(ServerId self) {
+  return {EINVAL, kAdd,
+          fmt::format("(the --members of server {0} names only itself, so with an empty directory "
+                      "it would bootstrap a second cluster: first restart server {0} with all "
+                      "future members in --members)",
+                      self)};
+}
+
 // A member that still joins gives up its id once it has been silent for long enough.
 Error id_is_taken(const Member& member, const std::string& address) {
   return {member.joins ? EAGAIN : EINVAL, kAdd,
@@ -60,7 +69,12 @@ Task<> MemberChanges::admit(ServerId id, std::string address, As role) {
                 "(it needs an id above 0, and an address of at most " +
                     std::to_string(kAddressBytesMax) + " bytes)");
   }
-  if (state_.members().find(id) != nullptr) co_await confirm_members(kAdd);
+  if (state_.members().find(id) != nullptr) {
+    co_await confirm_members(kAdd);
+  } else if (state_.handshake().bootstraps_alone(state_.options())) {
+    node_.demand_leadership(kAdd);
+    throw would_bootstrap_alone(state_.identity().self);
+  }
   try {
     co_await begin_to_add(id, address, role);
   } catch (const Error&) {
@@ -259,12 +273,16 @@ void MemberChanges::add_newcomer(ServerId id, const std::string& address, As rol
   change_members(state_.members().with(std::move(next)));
 }
 
-Task<> MemberChanges::remove(ServerId id) {
-  if (state_.members().find(id) == nullptr) co_await confirm_members(kRemove);
+Task<> MemberChanges::remove(ServerId id, std::uint64_t directory) {
+  const auto is_there = [&] {
+    const Member* const member = state_.members().find(id);
+    return member != nullptr && (directory == 0 || member->directory == directory);
+  };
+  if (!is_there()) co_await confirm_members(kRemove);
   for (;;) {
     const std::vector<ServerId> connected = co_await connected_peers();
     node_.demand_leadership(kRemove);
-    const bool is_member = state_.members().find(id) != nullptr;
+    const bool is_member = is_there();
     if (!is_member && state_.members_are_committed()) co_return;
     const bool is_self = is_member && id == state_.identity().self;
     if (is_self && state_.configuration().voters().size() == 1) {
@@ -324,13 +342,6 @@ void MemberChanges::update_peers() {
   if (peers_known_ == depends_on) return;
   peers_known_ = depends_on;
   node_.transport.set_peers(addresses_of_peers());
-  const bool has_peers = state_.members().members.size() > 1;
-  if (!has_peers || !bootstraps_alone() || std::exchange(has_warned_, true)) return;
-  log_warn(
-      "node={} event=could_bootstrap_alone advice=\"--members names only this server, so with an "
-      "empty data directory it would bootstrap a second cluster, and acknowledge writes there: "
-      "restart it with all servers in --members\"",
-      state_.identity().self);
 }
 
 PeerAddresses MemberChanges::own_addresses() const {

@@ -32,7 +32,7 @@ class MemberChanges {
 
   // See Node::add_server() and Node::remove_server().
   [[nodiscard]] Task<> add(ServerId id, std::string address);
-  [[nodiscard]] Task<> remove(ServerId id);
+  [[nodiscard]] Task<> remove(ServerId id, std::uint64_t directory);
 
   // Tells the transport who the peers are, if that has changed.
   void update_peers();
@@ -49,10 +49,6 @@ class MemberChanges {
   [[nodiscard]] Task<> promote(ServerId id);
   [[nodiscard]] Task<> replace(ServerId id, std::string address);
 
-  // See Status.
-  [[nodiscard]] bool bootstraps_alone() const {
-    return started_with_.size() == 1 && !state_.options().joins;
-  }
   [[nodiscard]] PeerAddresses addresses_of_peers() const;
   [[nodiscard]] Task<> confirm_members(std::string_view operation);
   [[nodiscard]] Task<> begin_to_add(ServerId id, const std::string& address, As role);
@@ -86,7 +82,6 @@ class MemberChanges {
   Mutex adding_;              // one at a time
   Addresses newcomer_;        // the address of a server that is being added
   int meetings_in_vain_ = 0;  // in a row, that ran out of time
-  bool has_warned_ = false;   // of bootstraps_alone()
   // What update_peers() depends on, when it was last called.
   std::optional<std::tuple<std::uint64_t, bool, Addresses>> peers_known_;
 };

@@ -1,4 +1,5 @@
 #include <coracle/raft/metrics.h>
+#include <coracle/raft/node/wall_clocks.h>
 
 #include <algorithm>
 #include <array>
@@ -85,6 +86,10 @@ void write_log(MetricWriter& out, const Node& node, const Status& status) {
             status.snapshot_index);
   out.gauge("coracle_raft_snapshot_bytes", "The size of the newest snapshot",
             status.snapshot_bytes);
+  const Duration ahead(node.state().log().last_log_time() - WallClocks::own_date());
+  out.gauge("coracle_raft_log_time_ahead_seconds",
+            "How far the date of the last entry is ahead of this server's clock; 0 if it is not",
+            net::in_seconds(std::max(ahead, Duration::zero())));
   out.gauge("coracle_raft_timers", "Replicated timers that are set", status.timers);
   out.gauge("coracle_raft_idempotency_key_bytes", "Idempotency keys and their results",
             status.idempotency_key_bytes);

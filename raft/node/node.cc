@@ -107,7 +107,9 @@ Task<> Node::replace_server(ServerId id, std::string address) {
   return server_->members_.replace(id, std::move(address));
 }
 
-Task<> Node::remove_server(ServerId id) { return server_->members_.remove(id); }
+Task<> Node::remove_server(ServerId id, std::uint64_t directory) {
+  return server_->members_.remove(id, directory);
+}
 
 Task<Snapshot> Node::take_snapshot() { return server_->snapshots_.take(); }
 

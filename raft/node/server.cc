@@ -87,6 +87,7 @@ Task<> Node::Server::run_tasks() {
     node.spawn("roles", &Server::run_roles, this);
     node.spawn("apply", &ApplyLoop::run, &apply_loop_);
     node.spawn("write_snapshots", &Snapshots::write_all, &snapshots_);
+    node.spawn("free_space", &Snapshots::free_space, &snapshots_);
     node.spawn("send_snapshots", &SnapshotSender::run, &snapshot_sender_);
     node.spawn("read_for_followers", &EntryReader::run, &reader_);
     node.spawn("forward_reads", &Forwarding::forward_reads, &clients_.leader());
@@ -98,6 +99,8 @@ Task<> Node::Server::run_tasks() {
     co_await hand_over_.leave();
     node.cancel();
   });
+  end();  // nobody need wait for the disk
+  co_await core_.storage.record_clean_stop();
 }
 
 void Node::Server::end() {
@@ -255,6 +258,7 @@ Task<> Node::Server::keep_space() {
       const Watchdog::Wait wait(core_.watchdog, "the disk to reserve space");
       co_await core_.storage.reserve();
     }
+    snapshots_.check_space();
     const Space space = core_.storage.space();
     if (space != state_.space()) {
       if (state_.space() == Space::enough) {
@@ -401,7 +405,7 @@ Status Node::Server::status() const {
                 .comparisons = comparisons_.status(),
                 .cluster = state_.identity().cluster,
                 .configuration = state_.members().members,
-                .bootstraps_alone = members_.bootstraps_alone()};
+                .bootstraps_alone = state_.handshake().bootstraps_alone(state_.options())};
   const SnapshotFolder* const folder = core_.storage.snapshots();
   if (folder != nullptr && !folder->kept().empty()) {
     status.snapshot_index = folder->kept().back().header.position.index;

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include <coracle/raft/disk/segment_files.h>
 #include <coracle/raft/disk/snapshot_folder.h>
 #include <coracle/raft/machine/free_image.h>
 #include <coracle/raft/node/snapshots.h>
@@ -84,13 +85,18 @@ Task<std::optional<Snapshot>> Snapshots::restore(bool can_abandon) {
   co_return snapshot;
 }
 
-// Different factors keep servers from pausing at the same entry.
-void Snapshots::schedule() {
+// Returns the least number of bytes between two snapshots.
+std::uint64_t Snapshots::interval() const {
   const SnapshotFolder* const folder = node_.storage.snapshots();
   const std::uint64_t last = folder == nullptr || folder->kept().empty()
                                  ? 0
                                  : folder->kept().back().bytes - kSnapshotHeaderBytes;
-  const std::uint64_t least = std::max<std::uint64_t>(state_.options().snapshot_log_bytes, last);
+  return std::max<std::uint64_t>(state_.options().snapshot_log_bytes, last);
+}
+
+// Different factors keep servers from pausing at the same entry.
+void Snapshots::schedule() {
+  const std::uint64_t least = interval();
   const std::uint64_t own = state_.identity().incarnation.directory * 0x9E3779B97F4A7C15U;
   due_ = least + (own >> 32U) % (least / 2 + 1);
   applied_bytes_ = 0;
@@ -219,15 +225,21 @@ Task<> Snapshots::write_all() {
     std::exception_ptr failure;
     bool is_newest = false;
     try {
+      if (!receiving_.locked() && folder.receives_at_most(state_.applied_index())) {
+        const Mutex::Guard turn = co_await receiving_.lock();
+        co_await folder.drop_received();  // entries have overtaken that transfer
+      }
       const Watchdog::Wait wait(node_.watchdog, "a snapshot to be written",
                                 std::chrono::minutes(5));
       is_newest = co_await folder.save(taken_->header, *taken_->image);
     } catch (const std::exception& error) {
+      note_failure(error);
       failure = report(error);
     }
     if (is_newest) {
       state_.took_snapshot(taken_->header.position, folder.kept().back().bytes,
-                           position_before_newest(), now());
+                           position_before_newest());
+      state_.shorten_log(position_before_newest(), can_spare_space(), now());
       node_.state_changed();
       const std::optional<std::uint64_t> replaced = std::exchange(damaged_, std::nullopt);
       co_await delete_old();
@@ -239,6 +251,57 @@ Task<> Snapshots::write_all() {
     image_ended_.notify_all();
     node_.committed.notify_one();
   }
+}
+
+Task<> Snapshots::free_space() {
+  SnapshotFolder* const folder = node_.storage.snapshots();
+  while (folder != nullptr) {
+    co_await space_checked_.wait();
+    space_checked_.reset();
+    if (folder->kept().empty()) continue;
+    const LogPosition earliest = co_await earliest_needed();
+    const LogIndex before = state_.log().beginning().index;
+    const LogIndex stored = std::min(state_.applied_index(), state_.log().durable().index);
+    if (earliest.index <= before || earliest.index > stored) continue;
+    state_.shorten_log(earliest, can_spare_space(), now());
+    if (state_.log().beginning().index == before) continue;
+    node_.state_changed();
+    // The log may need this space to record its beginning. It holds the entry of `earliest`, so
+    // that snapshot is valid after any crash.
+    co_await folder->delete_before(state_.log().beginning().index);
+  }
+}
+
+// Returns the snapshot at which the log may begin. The newest has no fallback, so it is checked.
+Task<LogPosition> Snapshots::earliest_needed() {
+  const SnapshotFolder& folder = *node_.storage.snapshots();
+  const Snapshot newest = folder.kept().back();
+  const std::uint64_t needed = taken_ ? 1 : newest.bytes;
+  const bool is_short =
+      std::exchange(has_lacked_space_, false) || node_.storage.spare_bytes() < needed;
+  const LogIndex index = newest.header.position.index;
+  const bool gains = index > state_.log().beginning().index && index <= state_.applied_index();
+  if (!is_short || !gains || newest.header.id == damaged_) co_return position_before_newest();
+  try {
+    const std::string damage = co_await find_damage(folder.path_of(newest));
+    if (damage.empty()) co_return newest.header.position;
+    if (folder.kept().back().header.id == newest.header.id) note_damage(newest, damage);
+  } catch (const Error&) {  // NOLINT(bugprone-empty-catch): it is tried again at the next look
+  }
+  co_return position_before_newest();
+}
+
+void Snapshots::note_failure(const std::exception& failure) {
+  const auto* const error = dynamic_cast<const Error*>(&failure);
+  if (error == nullptr || !says_disk_is_full(*error)) return;
+  has_lacked_space_ = true;
+  check_space();
+}
+
+// The next snapshot and the log before it need up to 2.5 intervals. Each further snapshot that is
+// kept raises the demand, so that followers never take all of a large disk.
+bool Snapshots::can_spare_space() const {
+  return node_.storage.spare_bytes() / node_.storage.snapshots()->kept().size() >= interval();
 }
 
 std::exception_ptr Snapshots::report(const std::exception& failure) const {
@@ -307,11 +370,15 @@ Task<bool> Snapshots::replace_if_damaged(Snapshot snapshot) {
   }
   const bool is_newest = folder.kept().back().header.id == snapshot.header.id;
   if (damage.empty() || !is_newest) co_return !damage.empty();
+  note_damage(snapshot, damage);
+  co_await await_next();
+  co_return true;
+}
+
+void Snapshots::note_damage(const Snapshot& snapshot, const std::string& damage) {
   log_error("node={} event=snapshot_damaged what={} advice=\"a new one is taken: check the disk\"",
             state_.identity().self, quote(damage));
   damaged_ = snapshot.header.id;
-  co_await await_next();
-  co_return true;
 }
 
 void Snapshots::end() {
@@ -368,6 +435,7 @@ Task<State::Piece> Snapshots::receive(const InstallSnapshot& piece, std::uint64_
     co_await delete_old();
     co_return State::Piece::is_complete;
   } catch (const Error& error) {
+    note_failure(error);
     log_warn(R"(node={} event=snapshot_not_stored what="{}" advice="the leader sends it again")",
              state_.identity().self, error.what());
   }

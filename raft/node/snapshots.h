@@ -7,12 +7,14 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include <coracle/raft/disk/snapshot_folder.h>
 #include <coracle/raft/node/core.h>
 #include <coracle/runtime/completion.h>
 #include <coracle/runtime/condition.h>
+#include <coracle/runtime/event.h>
 #include <coracle/runtime/mutex.h>
 #include <coracle/runtime/task.h>
 
@@ -53,6 +55,13 @@ class Snapshots {
   // A task of the node, which writes images to the disk until it is canceled.
   [[nodiscard]] Task<> write_all();
 
+  // Another one, which frees space without a new snapshot, for which there may be none. It deletes
+  // what was kept for followers once the disk cannot spare that (S6), and all before the newest
+  // snapshot if the next one would not fit (S4).
+  [[nodiscard]] Task<> free_space();
+  // To be called when the storage has looked at its space.
+  void check_space() { space_checked_.set(); }
+
   // Receives a piece of a snapshot from the leader.
   [[nodiscard]] Task<std::optional<AnyReply>> answer(const InstallSnapshot& request);
   // The node has ended: fails all calls of take().
@@ -83,6 +92,11 @@ class Snapshots {
   [[nodiscard]] std::exception_ptr report(const std::exception& failure) const;
   void finish(const std::vector<Wanted>& wanted, const std::exception_ptr& failure);
   [[nodiscard]] LogPosition position_before_newest() const;
+  void note_damage(const Snapshot& snapshot, const std::string& damage);
+  void note_failure(const std::exception& failure);
+  [[nodiscard]] Task<LogPosition> earliest_needed();
+  [[nodiscard]] bool can_spare_space() const;
+  [[nodiscard]] std::uint64_t interval() const;
   [[nodiscard]] Task<> delete_old();
   [[nodiscard]] Task<State::Piece> receive(const InstallSnapshot& piece, std::uint64_t& next);
 
@@ -96,6 +110,8 @@ class Snapshots {
   bool is_held_back_ = false;
   bool takes_image_ = false;
   Condition image_ended_;
+  coracle::Event space_checked_;
+  bool has_lacked_space_ = false;         // for a snapshot, since free_space() has looked
   std::optional<std::uint64_t> damaged_;  // the id of a snapshot that is still kept
   Mutex receiving_;                       // one piece at a time
   std::uint64_t applied_bytes_ = 0;       // of log entries, since the last snapshot

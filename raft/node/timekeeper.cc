@@ -19,6 +19,17 @@ constexpr std::size_t kLargestBurst = 1024;
 // A step cannot be undone, so clocks that were set wrongly get so many seconds to be set back.
 constexpr int kSecondsBeforeStep = 60;
 
+// Log time makes up for less within minutes.
+constexpr Duration kFarAhead = std::chrono::minutes(1);
+
+void warn_of_time_ahead(const State& state, Duration ahead) {
+  log_warn(
+      "node={} event=log_time_ahead by={:.0f}s advice=\"commands are dated so far ahead of the "
+      "clocks, which were once ahead or are now behind: check NTP. Log time never goes back, and "
+      "makes up for it by running an eighth slower; timers are not affected\"",
+      state.identity().self, std::chrono::duration<double>(ahead).count());
+}
+
 // Soon after the election, and then at doubling intervals: so even leaders that last only a moment
 // advance the clock.
 TimePoint next_record(const State& state, TimePoint elected) {
@@ -76,12 +87,17 @@ Task<> keep_time(NodeCore& node, Epoch leadership) {
 Task<> keep_date(NodeCore& node, Epoch leadership) {
   State& state = node.state;
   Duration last_offset{};
+  TimePoint next_warning = now();
   for (int seconds_agreed = 0;;) {
     co_await sleep_for(std::chrono::seconds(1));
     if (!state.still(leadership)) co_return;
     const TimePoint time = now();
     const std::int64_t date = node.wall_clocks.date(time);
     const Duration behind(date - state.log_clock().time_at(time));
+    if (-behind > kFarAhead && time >= next_warning) {
+      warn_of_time_ahead(state, -behind);
+      next_warning = deadline_after(time, std::chrono::hours(1));
+    }
     const Duration offset = Duration(date) - time.time_since_epoch();
     const Duration jump = std::chrono::abs(offset - std::exchange(last_offset, offset));
     if (behind <= kClockTolerance || jump > kClockTolerance) {

@@ -3,8 +3,11 @@
 
 #include <functional>
 #include <list>
+#include <map>
 #include <memory>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <coracle/raft/machine/machine_call.h>
@@ -88,6 +91,7 @@ struct Definition {
   std::string name;
   std::string about;
   std::string version_line;
+  bool handles_any_data = false;  // in `backup` and `restore`
   raft::Program::MakeMachine make_machine;
   const std::type_info* machine_type = &typeid(void);  // if the state is a StateMachine
   std::list<Method> methods;
@@ -100,6 +104,9 @@ struct Definition {
   bool runs_on_thread = false;
   raft::Migrations& (*migrations_in)(void* state) = nullptr;  // if the state has that member
   Duration pause_between_parts{};                             // of a migration, for the simulator
+  std::uint64_t retired = 1;  // the data must have finished the migrations up to this version
+  std::multimap<std::uint64_t, std::uint64_t> without_migration;  // first and last versions
+  std::set<std::pair<std::string, std::string>> renamed_fields;   // old and new names
 
   // Set if a function of `on_start` needs a ServerOf<Data>.
   std::shared_ptr<raft::ServiceServer> (*make_server)(const Definition&, raft::Node&,

@@ -29,6 +29,13 @@ CORACLE_FIELDS(MigrationPart, calls)
   return method == kFirstVersionCommand || method.starts_with(kMigrationPrefix);
 }
 
+// Old data cannot tell a version that had no migration from one whose migration was dropped.
+//   Throws     std::logic_error unless a service with migrations says that of each version.
+void check_all_versions_named(const Definition& service);
+
+// Returns    what to say of data that has not finished the retired migrations.
+[[nodiscard]] std::string needs_retired_migration(const Definition& service);
+
 // Returns    MigrationStatus::next. That of a migration which has begun, even if this binary lacks
 //            it: to go on without it would lose data.
 [[nodiscard]] std::uint64_t next_migration(const Definition& service, const raft::Migrations& done);

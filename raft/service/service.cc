@@ -183,6 +183,20 @@ void Program::set_migrations(Migrations& (*in_state)(void*)) {
        .reply = service_detail::TypeOf<void>::kType});
 }
 
+void Program::add_versions_without_migration(std::uint64_t first, std::uint64_t last) {
+  definition_->without_migration.emplace(first, last);
+}
+
+void Program::set_retired(std::uint64_t version) {
+  definition_->retired = std::max(definition_->retired, version);
+}
+
+void Program::add_renamed_field(std::string_view old_name, std::string_view new_name) {
+  definition_->renamed_fields.emplace(old_name, new_name);
+}
+
+void Program::handle_any_data() { definition_->handles_any_data = true; }
+
 void Program::add_migration(std::uint64_t version, std::uint32_t calls_per_part, const Type& cursor,
                             decltype(Method::migrate) migrate) {
   const std::string name = service_detail::name_of_migration(version);

@@ -6,6 +6,7 @@
 
 #include <coracle/raft/log/version_rules.h>
 #include <coracle/raft/machine/free_aside.h>
+#include <coracle/raft/service/layout.h>
 #include <coracle/raft/service/migration_commands.h>
 #include <coracle/raft/service/struct_pieces.h>
 #include <coracle/runtime/core/back_end.h>
@@ -100,6 +101,7 @@ StructMachine::StructMachine(const Definition& service, const std::string& direc
     throw std::logic_error(fmt::format("`{0}` has since({1}), so the service needs version({1})",
                                        method.name, method.since));
   }
+  check_all_versions_named(service);
   if (service.has_struct()) {
     state_ = make_object(*service.state);
     return;
@@ -108,6 +110,8 @@ StructMachine::StructMachine(const Definition& service, const std::string& direc
   database_ = database.get();
   state_ = {database, service.data_in(*database)};
 }
+
+raft::LayoutRules StructMachine::layout_rules() const { return layout_rules_of(service_); }
 
 const void* struct_in(const raft::StateMachine& machine) {
   return static_cast<const StructMachine&>(machine).state();
@@ -170,14 +174,15 @@ SharedBytes StructMachine::apply_one(const raft::Command& command) {
   if (since > command.behaviour) return as_result(refusal_before_upgrade());
   if (method == nullptr && is_for_migrations(name)) {
     throw WrongBinary(fmt::format(
-        "this binary lacks the migration to version {}, which the log demands: it was removed, or "
-        "added without a new version. Start a binary that has it",
+        "this binary lacks the migration to version {}, which the log demands: it was retired "
+        "too early, or added without a new version. Start a binary that has it",
         since));
   }
   if (method == nullptr) {
     throw WrongBinary("this binary lacks the command " + quote(name) +
                       ": it was removed, or added without since()");
   }
+  if (service_.retired > 1 && name != kFirstVersionCommand) demand_retired_migrations();
   if (call_ != nullptr) call_->narrow(command.index, command.index, method->name.c_str());
   try {
     const raft::table_detail::ReplacedCells replaced;
@@ -251,6 +256,7 @@ Task<std::unique_ptr<raft::StateImage>> StructMachine::image() {
 Task<> StructMachine::restore(raft::SnapshotReader& in) {
   Task<> restoring = database_ == nullptr ? restore_struct(in) : restore_database(in);
   co_await std::move(restoring);
+  demand_retired_migrations();
   report_migrations();
 }
 
@@ -293,6 +299,7 @@ Task<std::vector<SharedBytes>> StructMachine::load_progress() {
   std::vector<SharedBytes> records =
       co_await run_aside(WorkerPool::state, [this] { return database_->load_progress(); });
   take_migrations_from(records);
+  if (!records.empty()) demand_retired_migrations();
   report_migrations();
   co_return records;
 }

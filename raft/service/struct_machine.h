@@ -22,7 +22,8 @@ class WrongBinary final : public std::runtime_error {
 
 class StructMachine final : public raft::DurableStateMachine {
  public:
-  //   Throws     std::logic_error if a command is newer than the service.
+  //   Throws     std::logic_error if a command is newer than the service, or as
+  //              check_all_versions_named().
   //   Borrows    `service` for its lifetime.
   StructMachine(const Definition& service, const std::string& directory);
 
@@ -35,6 +36,7 @@ class StructMachine final : public raft::DurableStateMachine {
   [[nodiscard]] raft::StateMachineKind state_machine_kind() const override {
     return raft::StateMachineKind::typed;
   }
+  [[nodiscard]] raft::LayoutRules layout_rules() const override;
 
   DurableStateMachine* as_durable() override { return database_ == nullptr ? nullptr : this; }
   Task<std::vector<raft::SharedBytes>> load_progress() override;
@@ -74,6 +76,8 @@ class StructMachine final : public raft::DurableStateMachine {
   void migrate(const Method& method, net::Unpacker& request, raft::Step& step);
   void call_migration(const Method& method, raft::Step& step);
   void report_migrations();
+  //   Throws     WrongBinary.
+  void demand_retired_migrations() const;
   // A database keeps `migrations` in a progress record, which the node does not see.
   void take_migrations_from(std::vector<raft::SharedBytes>& records);
   void commit_with_migrations(const raft::ApplyProgress& progress);

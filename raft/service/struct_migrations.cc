@@ -70,6 +70,12 @@ void StructMachine::call_migration(const Method& method, raft::Step& step) {
   calls_left_ = calls_left;
 }
 
+void StructMachine::demand_retired_migrations() const {
+  if (service_.migrations_in == nullptr) return;
+  if (!service_.migrations_in(state_.get()).has_finished(service_.retired))
+    throw WrongBinary(needs_retired_migration(service_));
+}
+
 std::optional<raft::Migrations> StructMachine::migrations() const {
   if (service_.migrations_in == nullptr) return std::nullopt;
   return service_.migrations_in(state_.get());

@@ -65,6 +65,7 @@ RaftCluster::RaftCluster(const ClusterSetup& setup)
                                   .votes = std::ranges::count(setup.learners, id) == 0});
     }
   }
+  if (!setup.is_new && founders.size() == 1) set_members(founders.front(), ids_);  // it may grow
   if (setup.fail_disk_operation > 0) disk(1).fail({.nth = setup.fail_disk_operation});
   if (setup.check_invariants) invariants_ = std::make_unique<Invariants>();
   world_.after_pass([this](coracle::sim::SimProcess& process) { after_pass(process.host()); });

@@ -170,6 +170,9 @@ class RaftCluster final : private WireObserver {
   void apply_wrongly(ServerId server);
   // Returns    the path of its newest snapshot; an empty text if it has none.
   [[nodiscard]] std::string newest_snapshot(ServerId server) const;
+  // Leaves its directory six times the size of the state, and four segments: the rule of
+  // docs/operate/cluster.md. The state is the largest of the newest snapshots.
+  void tighten_disk(ServerId server);
   // Takes an image of its directory, also while it runs.
   void copy_directory(ServerId server);
   // Give it an empty data directory for its next start; the image; and the directory that the image

@@ -9,6 +9,33 @@
 #include <coracle/runtime/check.h>
 
 namespace coracle::raft::sim {
+namespace {
+
+std::uint64_t bytes_outside(const coracle::sim::Disk& disk, const std::string& left_out,
+                            const std::string& path) {
+  constexpr std::uint64_t kSector = 512;
+  if (path == left_out) return 0;
+  if (const auto file = disk.read_file(path)) return file->size() + kSector;
+  std::uint64_t bytes = 0;
+  for (const std::string& name : disk.list(path))
+    bytes += bytes_outside(disk, left_out, (path == "/" ? path : path + "/") + name);
+  return bytes;
+}
+
+}  // namespace
+
+void RaftCluster::tighten_disk(ServerId server) {
+  SimulatedServer& at = simulated(server);
+  std::uint64_t state = at.options.snapshot_log_bytes;
+  for (const ServerId id : ids_) {
+    const std::optional<std::string> snapshot = disk(id).read_file(newest_snapshot(id));
+    if (snapshot) state = std::max<std::uint64_t>(state, snapshot->size());
+  }
+  std::uint64_t bytes = 6 * state + 4 * kSegmentBytes;
+  bytes += bytes_outside(at.host.disk(), at.directory, "/");
+  if (at.has_database) bytes += bytes / 7;  // Options::database_reserve_bytes
+  at.host.disk().set_capacity(bytes);
+}
 
 void RaftCluster::lose_directory(ServerId server) {
   SimulatedServer& at = simulated(server);

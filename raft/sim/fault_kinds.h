@@ -46,8 +46,9 @@ enum class FaultKind : std::uint8_t {
   database,     // servers keep their state in databases, which are lost or set back
   overload,     // more commands arrive than the state machines can apply
   readers,      // a client asks for much more than it reads
+  space,        // at the end, disks are as small as the manual allows, and a slow follower returns
 };
-inline constexpr std::size_t kFaultKinds = 35;
+inline constexpr std::size_t kFaultKinds = 36;
 
 // Returns    "crash,machine,...": the names of all kinds.
 [[nodiscard]] std::string all_fault_names();

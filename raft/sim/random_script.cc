@@ -68,6 +68,12 @@ RandomScript::RandomScript(const RandomSetup& setup)
   if (setup.kinds.contains(FaultKind::priority) && (setup.kinds.size() == 1 || one_in(5))) {
     add_before_restore({.kind = FaultKind::priority, .preamble = planner.draw_priorities()});
   }
+  // Without pre-vote, the slow follower causes elections, and then batches of many small segments.
+  const bool may_fill = setup.kinds.contains(FaultKind::space) && !is_service_ && servers_ > 2 &&
+                        options_.pre_vote &&
+                        options_.snapshot_log_bytes < Options().snapshot_log_bytes;
+  if (may_fill && (setup.kinds.size() == 1 || one_in(8)))
+    add_before_restore({.kind = FaultKind::space, .finale = planner.draw_tight_disks()});
   const bool may_slow_down =
       setup.kinds.contains(FaultKind::slowness) && options_.adaptive_timeouts;
   if (may_slow_down && (setup.kinds.size() == 1 || one_in(5))) {

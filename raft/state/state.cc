@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <coracle/raft/log/version_rules.h>
 #include <coracle/raft/peers/liveness.h>
 #include <coracle/raft/policy/election_timer.h>
 #include <coracle/raft/policy/succession.h>
@@ -12,7 +13,7 @@ namespace coracle::raft {
 State::State(const Identity& identity, const Options& options, const Addresses& started_with,
              Recovered recovered, Random& random, EventSink sink, TimePoint now,
              TimeoutSource timeouts, std::uint64_t newest_behaviour, std::string state_machine,
-             StateMachineKind kind)
+             StateMachineKind kind, LayoutRules layout)
     : identity_(identity),
       options_(options),
       configurations_(std::move(recovered.configurations)),
@@ -42,10 +43,15 @@ State::State(const Identity& identity, const Options& options, const Addresses& 
                              .timer = *timer_},
           peers_)),
       handshake_(identity, recovered.starts,
-                 ClusterVersion(options, newest_behaviour, std::move(state_machine), kind)) {
+                 ClusterVersion(options, newest_behaviour, std::move(state_machine), kind,
+                                std::move(layout))) {
   commit_index_ = std::max(recovered.snapshot.index, recovered.committed);
-  // The new cluster begins with all that was restored (M13).
-  if (configurations_.is_restored()) commit_index_ = log_.last().index;
+  // The new cluster begins with all that was restored (M13). The last entry raises the fencing
+  // tokens, and differs from server to server (R11).
+  if (configurations_.is_restored() && log_.last().index > 0) {
+    const LogIndex own_entries = has_token_margin(release()) ? 1 : 0;
+    commit_index_ = std::max(commit_index_, log_.last().index - own_entries);
+  }
   last_version_ = members().version;
   last_release_ = members().release;
   CORACLE_CHECK(validate(options_).empty(), "options must be valid before a server starts");

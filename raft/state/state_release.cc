@@ -52,6 +52,7 @@ void State::begin_with_release(const Release& release, TimePoint now) {
   first.release = last_release_ = release;
   if (!names_state_machine(release)) first.state_machine.reset();
   if (!records_kind(release)) first.state_machine_kind = {};
+  if (!records_layout(release)) first.layout = {};
   changes_.add(Beginning{.configuration = encode(first)}, now);
   configurations_.restart_at(0, std::move(first));
 }

@@ -15,7 +15,7 @@ namespace coracle::raft {
 namespace {
 
 // Anyone may send a hello, so a server reads only small ones. The reply may contain a
-// configuration.
+// configuration, whose layout comes on top.
 constexpr std::size_t kHelloBytesMax = std::size_t{32} << 10;
 static_assert(kMembersMax * (kAddressBytesMax + 40) + kDrawsKept * 14 + 600 <
               kHelloBytesMax - 1024);
@@ -42,8 +42,9 @@ bool is_known(EntryKind kind, const SharedBytes& data) {
 bool expect_message(net::Unpacker& in, MessageKind kind) {
   const std::size_t bytes = in.rest().size();
   const bool is_hello = kind == MessageKind::hello || kind == MessageKind::hello_reply;
-  if (is_hello && bytes > kHelloBytesMax) {
-    return in.fail("a hello has at most " + std::to_string(kHelloBytesMax) + " bytes, got " +
+  const std::size_t limit = kHelloBytesMax + (kind == MessageKind::hello ? 0 : kLayoutBytesMax);
+  if (is_hello && bytes > limit) {
+    return in.fail("a hello has at most " + std::to_string(limit) + " bytes, got " +
                    std::to_string(bytes));
   }
   net::Unpacker ahead(in.rest());

@@ -77,6 +77,12 @@ void log_thrower(Fiber& main) {
   }
 }
 
+// Not under `nohup`, nor if the program has a handler.
+bool ends_process(int signal) {
+  struct sigaction action{};
+  return ::sigaction(signal, nullptr, &action) == 0 && action.sa_handler == SIG_DFL;
+}
+
 // If a loop takes long to end, logs the reason once.
 class LateNotice final : private TimerNode {
  public:
@@ -99,7 +105,7 @@ class LateNotice final : private TimerNode {
 }  // namespace
 
 // The first SIGINT or SIGTERM cancels main; SIGQUIT prints the tasks.
-class driver_detail::ProcessSignals final : public SignalSink {
+class driver_detail::ProcessSignals final : public SignalSink, private TimerNode {
  public:
   ProcessSignals(BackEnd& back_end, const RunOptions& options, LoopDriver& driver,
                  LogOutput& output)
@@ -107,9 +113,16 @@ class driver_detail::ProcessSignals final : public SignalSink {
     if (options.cancel_on_signals) {
       interrupt_ = back_end.watch_signal(SIGINT, *this);
       terminate_ = back_end.watch_signal(SIGTERM, *this);
+      if (options.cancel_on_hangup && ends_process(SIGHUP))
+        hangup_ = back_end.watch_signal(SIGHUP, *this);
     }
     if (options.dump_tasks_on_sigquit) quit_ = back_end.watch_signal(SIGQUIT, *this);
   }
+  ProcessSignals(const ProcessSignals&) = delete;
+  ProcessSignals& operator=(const ProcessSignals&) = delete;
+  ~ProcessSignals() { Loop::current().timers().disarm(*this); }
+
+  void ignore_repeated_signal() { ignores_repeated_ = true; }
 
   void signaled(int number) override {
     if (number == SIGQUIT) {
@@ -119,8 +132,13 @@ class driver_detail::ProcessSignals final : public SignalSink {
       output_.write(lines.substr(0, lines.size() - 1));  // which adds the last newline
       return;
     }
-    interrupt_ = interrupt_->keep_default_action();  // for a second signal
-    terminate_ = terminate_->keep_default_action();
+    if (canceled_by_ != 0) return;
+    if (ignores_repeated_) {
+      constexpr Duration kRepeatedWithin = std::chrono::milliseconds(500);
+      Loop::current().timers().arm(*this, deadline_after(now(), kRepeatedWithin));
+    } else {
+      expired();
+    }
     log_info("canceled_by_signal signal={}", number);
     canceled_by_ = number;
     driver_.cancel_main();
@@ -129,11 +147,20 @@ class driver_detail::ProcessSignals final : public SignalSink {
   [[nodiscard]] int canceled_by() const { return canceled_by_; }
 
  private:
+  // From now on, another signal ends the process.
+  void expired() override {
+    interrupt_ = interrupt_->keep_default_action();
+    terminate_ = terminate_->keep_default_action();
+    if (hangup_ != nullptr) hangup_ = hangup_->keep_default_action();
+  }
+
   LoopDriver& driver_;
   LogOutput& output_;
   std::unique_ptr<SignalWatch> interrupt_;
   std::unique_ptr<SignalWatch> terminate_;
   std::unique_ptr<SignalWatch> quit_;
+  std::unique_ptr<SignalWatch> hangup_;
+  bool ignores_repeated_ = false;
   int canceled_by_ = 0;
 };
 
@@ -224,6 +251,8 @@ void LoopDriver::cancel_main() {
   if (parts_->loop.main_runs()) parts_->main->root_scope().cancel();
   parts_->loop.run_ready(/*has_polled=*/true);
 }
+
+void LoopDriver::ignore_repeated_signal() { parts_->signals->ignore_repeated_signal(); }
 
 int LoopDriver::canceled_by() const { return parts_->signals->canceled_by(); }
 

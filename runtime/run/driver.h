@@ -38,6 +38,8 @@ class LoopDriver {
   bool step();
   // Cancels the main task, as SIGINT does.
   void cancel_main();
+  // Has it ignore a signal that comes right after the one that cancels main.
+  void ignore_repeated_signal();
   // Returns    the signal that has canceled it; 0 if none has.
   [[nodiscard]] int canceled_by() const;
   // Returns    what main threw; nullptr if it did not.

@@ -29,8 +29,9 @@ LoopDriver::LoopDriver(const RunOptions& options)
 namespace {
 
 // Returns    the signal that canceled main; 0 if none did.
-int drive(Task<> main, const RunOptions& options) {
+int drive(Task<> main, const RunOptions& options, bool is_command) {
   LoopDriver driver(options);
+  if (is_command) driver.ignore_repeated_signal();
   driver.start(std::move(main));
   bool heeds_output = options.cancel_on_signals;
   while (driver.step()) {
@@ -56,7 +57,9 @@ int drive(Task<> main, const RunOptions& options) {
 
 }  // namespace
 
-void run(Task<> main, const RunOptions& options) { drive(std::move(main), options); }
+void run(Task<> main, const RunOptions& options) {
+  drive(std::move(main), options, /*is_command=*/false);
+}
 
 void run_to_end(Task<> main, const RunOptions& options) {
   bool is_done = false;
@@ -64,7 +67,7 @@ void run_to_end(Task<> main, const RunOptions& options) {
     co_await std::move(task);
     ended = true;
   };
-  const int signal = drive(note_end(std::move(main), is_done), options);
+  const int signal = drive(note_end(std::move(main), is_done), options, /*is_command=*/true);
   if (is_done) return;
   if (signal != 0) end_by_signal(signal);
   throw Error(EPIPE, "write", "standard output");

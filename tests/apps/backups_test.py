@@ -13,6 +13,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import time
 import unittest
 import warnings
 
@@ -73,6 +74,47 @@ class Backups(unittest.TestCase):
             said = self.shell("$C restore new --id 1 --from -", status=1, input=bad)
             self.assertRegex(said, "standard input .* no complete backup")
             self.assertEqual(list(self.folder.glob("new*")), [])
+
+    def test_a_damaged_length_costs_no_memory(self):
+        self.shell("$C backup file $S")
+        damaged = bytearray((self.folder / "file").read_bytes())
+        damaged[4096 + 11] ^= 8  # 128 MiB more
+        (self.folder / "file").write_bytes(damaged)
+        os.truncate(self.folder / "file", 140 << 20)
+        for source in ("file", "<(cat file)"):
+            script = f"exec $0 restore new --id 1 --from {source}"
+            with subprocess.Popen(["bash", "-c", script, CORACLE],
+                                  cwd=self.folder, stderr=subprocess.PIPE, text=True) as restore:
+                self.assertIn("byte 4096 is not a valid block", restore.stderr.readline())
+                self.assertLess(os.wait4(restore.pid, 0)[2].ru_maxrss, 100 << 10, "KiB")
+            self.assertEqual(list(self.folder.glob("new*")), [])
+
+    def test_repeated_signals_and_a_hangup_leave_no_draft(self):
+        self.shell("$C backup file $S")
+        for number in (signal.SIGTERM, signal.SIGHUP):
+            with subprocess.Popen(["env", "--default-signal=HUP", CORACLE, "restore", "new", "--id",
+                                   "1", "--from", "-"], cwd=self.folder,
+                                  stdin=subprocess.PIPE) as restore:
+                restore.stdin.write((self.folder / "file").read_bytes())
+                restore.stdin.flush()
+                self.assertEqual(len(list(self.folder.glob("new.*"))), 1)
+                for _ in range(10):
+                    restore.send_signal(number)
+                    time.sleep(0.0002)
+                self.assertEqual(restore.wait(PATIENCE), -number)
+            self.assertEqual(list(self.folder.glob("new*")), [])
+
+    def test_a_damaged_end_of_the_log_is_restored_only_on_demand(self):
+        self.shell("$C set last garbled $S")
+        self.cluster.stop(1)
+        [segment] = [each for each in self.folder.glob("1/log/*") if b"garb" in each.read_bytes()]
+        whole = segment.read_bytes()
+        segment.write_bytes(whole[:whole.index(b"garbled")].ljust(len(whole), b"\0"))
+        self.cluster.start(1)
+        self.assertEqual(self.cluster.processes[1].wait(PATIENCE), MUST_NOT_RUN)
+        said = self.shell("$C restore new --from 1", status=MUST_NOT_RUN)
+        self.shell(f"$C restore new --from 1 {re.search('--until [0-9]+', said)[0]}")
+        self.check_and_remove_new()
 
     def test_a_closed_pipe_and_a_full_disk_are_failures(self):
         self.assertIn("Broken pipe", self.shell("$C backup - $S | head -c 1", status=1))

@@ -9,6 +9,7 @@ import os
 import pathlib
 import re
 import resource
+import shutil
 import signal
 import socket
 import sqlite3
@@ -308,23 +309,28 @@ class Replays(WithServers):
                                  ("--request: it needs --query", "--request", '{"item":"a"}')):
                 self.assertIn(said, self.command("replay", empty, *flags, status=105))
 
-    def test_restore_warns_if_its_program_cannot_serve_the_data(self):
+    def test_restore_fails_if_its_program_cannot_serve_the_data(self):
         self.begin("", program=JOBS_2)
         self.command("backup", self.folder / "backup", *self.servers)
-        for program, warning in ((JOBS_2, r"\A\Z"), (JOBS, "cannot serve .* 2"),
-                                 (SHOP, "cannot serve")):
+        for program, error in ((JOBS_2, None), (CORACLE, None), (JOBS, "cannot serve .* 2"),
+                               (SHOP, "cannot serve")):
+            name = "new-" + os.path.basename(program)
             ended = subprocess.run(
-                [program, "restore", self.folder / os.path.basename(program), "--id", "1", "--from",
-                 self.folder / "backup"], text=True, capture_output=True, check=True)
-            self.assertRegex(ended.stderr, warning)
-            self.assertEqual("Next: start" in ended.stdout, program == JOBS_2)
+                [program, "restore", self.folder / name, "--id", "1", "--from",
+                 self.folder / "backup"], text=True, capture_output=True)
+            self.assertEqual(ended.returncode, 1 if error else 0)
+            self.assertRegex(ended.stderr, error or r"\A\Z")
+            self.assertEqual(len(list(self.folder.glob(name + "*"))), 0 if error else 1)
+            shutil.rmtree(self.folder / name, ignore_errors=True)
 
-    def test_backup_warns_of_the_cluster_of_another_service(self):
+    def test_backup_fails_for_the_cluster_of_another_service(self):
         self.begin("", program=JOBS)
-        for program, warning in ((JOBS_2, r"\A\Z"), (CORACLE, r"\A\Z"), (SHOP, 'service "jobs"')):
+        for program, error in ((SHOP, 'another service, "jobs"'), (JOBS_2, None), (CORACLE, None)):
             ended = subprocess.run([program, "backup", self.folder / "backup", *self.servers],
-                                   text=True, capture_output=True, check=True)
-            self.assertRegex(ended.stderr, warning)
+                                   text=True, capture_output=True)
+            self.assertEqual(ended.returncode, 1 if error else 0)
+            self.assertRegex(ended.stderr, error or r"\A\Z")
+            self.assertEqual(len(list(self.folder.glob("backup*"))), 0 if error else 1)
 
     def test_give_way_to_commands_of_the_service(self):
         self.program = SHOP
@@ -424,7 +430,7 @@ class Differences(WithServers):
         self.until(lambda: "--keep-behaviour" in self.command("status", *self.servers))
         for server in self.ids:
             replace(server, JOBS_2)
-        self.logged("changed_release release=4 behaviour=2")
+        self.logged("changed_release release=5 behaviour=2")
         self.assertEqual(self.post("/submit", id="last")[1]["priority"], 0)
         self.verify()
         self.until(lambda: self.command("status", *self.servers).count("results=same") == 2)

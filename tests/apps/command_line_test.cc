@@ -17,7 +17,7 @@ namespace {
 TEST(CommandLine, TellsItsVersion) {
   const Ended told = coracle({"--version"});
   EXPECT_EQ(told.status, 0);
-  EXPECT_EQ(told.printed, "coracle " + std::string(version()) + " (release 4)\n");
+  EXPECT_EQ(told.printed, "coracle " + std::string(version()) + " (release 5)\n");
 }
 
 Task<> find_address(std::string& address) {

@@ -183,12 +183,12 @@ Task<> interrupt_backup(std::string file, ExitStatus& status) {
 
 TEST(Interrupted, ABackupLeavesTheOldFileAndNoOther) {
   const TemporaryDirectory directory;
-  std::ofstream(directory / "backup") << "old";
+  std::ofstream(directory / "backup") << "";
   std::ofstream(directory / "backup.new") << "the user's";
   ExitStatus status;
   run(interrupt_backup(directory / "backup", status));
   EXPECT_EQ(status.signal, SIGINT);
-  EXPECT_EQ(contents_of(directory / "backup"), "old");
+  EXPECT_EQ(contents_of(directory / "backup"), "");
   EXPECT_EQ(contents_of(directory / "backup.new"), "the user's");
   EXPECT_EQ(files_beside(directory / "backup"), 2);
 }

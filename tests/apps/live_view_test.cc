@@ -263,7 +263,7 @@ TEST_F(LiveViewTest, ShowsTheClusterVersion) {
   world.elect();
   watch([&](LiveView& view) -> Task<> {
     const std::string records = co_await show(view, 1s);
-    EXPECT_NE(records.find("\"release\":4,\"knows\":4,\"accepts\":4"), std::string::npos)
+    EXPECT_NE(records.find("\"release\":5,\"knows\":5,\"accepts\":5"), std::string::npos)
         << records;
   });
 }

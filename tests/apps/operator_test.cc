@@ -69,6 +69,10 @@ class Operator {
     cluster_ = &cluster;
     Task<> playing = task_group([&](TaskGroup& servers) -> Task<> {
       servers_ = &servers;
+      if (count == 1) {
+        cluster.servers().front()->start(servers);
+        co_await cluster.prepare_growth();
+      }
       for (const auto& server : cluster.servers()) server->start(servers);
       co_await await_all();
       for (std::size_t i = 0; i < spares; ++i) static_cast<void>(cluster.prepare_server());

@@ -137,7 +137,8 @@ TEST(RandomScripts, SayWhatTheirFaultsAre) {
                                                          {"service", " ttl="},
                                                          {"database", "database all on"},
                                                          {"overload", " waits=off"},
-                                                         {"readers", " reader "}};
+                                                         {"readers", " reader "},
+                                                         {"space", " tight\n"}};
   EXPECT_EQ(statements.size(), kFaultKinds);
   for (const auto& [kind, statement] : statements) {
     const RandomScript drawn(setup_of(2, 60s, *parse_fault_kinds(kind)));

@@ -18,6 +18,7 @@ import warnings
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "releases"))
 
 from cluster import MUST_NOT_RUN, PATIENCE, Cluster, free_ports  # noqa: E402
+from mistakes import await_text  # noqa: E402
 
 
 class Servers(Cluster):
@@ -48,31 +49,55 @@ class TwoClusters(unittest.TestCase):
         self.servers.serve(server, members, *flags)
         self.servers.await_answer(server, "read", "key")
 
-    def warnings_of(self, server):
-        return self.servers.log_of(server).read_text("utf-8").count("event=could_bootstrap_alone")
-
-    def test_a_server_that_began_alone_is_named_until_it_lists_the_others(self):
+    def test_a_server_that_could_bootstrap_alone_has_no_other_members(self):
         self.serve(1, [1])
-        self.assertEqual(self.warnings_of(1), 0)
-        for server in (2, 3):
-            self.servers.serve(server, [1, 2, 3], "--join")
-            added = self.command("add", server, self.servers.address(server), on=[1])
-            self.assertEqual(re.findall(r"--members of server (\d)", added.stderr), ["1"])
-            self.assertRegex(added.stdout, r"\A(member=.*\n)+\Z")
-        self.assertEqual(self.warnings_of(1), 1)
-        self.servers.stop(1)
-        self.serve(1, [1])
-        self.assertEqual(self.warnings_of(1), 2)
+        self.servers.serve(2, [1, 2, 3], "--join")
+        self.servers.serve(3, [1, 2, 3], "--auto-join", "voter")
+        said = self.command("add", 2, self.servers.address(2), on=[1], status=1).stderr
+        self.assertIn("first restart server 1 with all future members", said)
+        self.assertEqual(self.command("members", on=[1]).stdout.count("member="), 1)
 
         self.servers.stop(1)
         self.serve(1, [1, 2, 3])
-        self.assertEqual([self.warnings_of(server) for server in (1, 2, 3)], [2, 0, 0])
-        added = self.command("add", 3, self.servers.address(3), on=[1, 2])
-        self.assertNotIn("--members", added.stderr)
+        self.command("add", 2, self.servers.address(2), on=[1])
+        self.servers.await_answer(3, "read", "key")
+        self.servers.stop(1)
+        self.servers.serve(1, [1])
+        self.assertEqual(self.servers.processes[1].wait(PATIENCE), MUST_NOT_RUN)
+        self.assertIn("--members names only this server", self.servers.log_of(1).read_text("utf-8"))
+
+        self.serve(1, [1, 2, 3])
         self.servers.stop(1)
         (self.folder / "1").rename(self.folder / "unmounted")
         self.servers.serve(1, [1, 2, 3])
         self.assertEqual(self.servers.processes[1].wait(PATIENCE), MUST_NOT_RUN)
+
+    def test_no_server_of_another_cluster_is_added_or_joined(self):
+        self.serve(1, [1])
+        self.serve(2, [2])
+        for command in ("add", "replace"):
+            said = self.command(command, 2, self.servers.address(2), on=[1], status=1).stderr
+            self.assertIn("server 2 of another cluster answers there", said)
+        self.servers.serve(3, [1, 2, 3], "--auto-join", "voter")
+        await_text(lambda: self.servers.log_of(3).read_text("utf-8"), "to different clusters")
+
+    def test_backup_replaces_only_its_own_kind(self):
+        self.serve(1, [1])
+        self.serve(2, [2])
+        backup = self.folder / "backup"
+        backup.touch()
+        self.command("backup", backup, on=[1])
+        self.command("set", "key", "value", on=[1])
+        self.command("backup", backup, on=[1])
+        good = backup.read_bytes()
+        self.assertIn(b"value", good)
+        self.assertIn("it is a backup of cluster",
+                      self.command("backup", backup, on=[2], status=1).stderr)
+        self.assertEqual(backup.read_bytes(), good)
+        backup.write_text("a key")
+        self.assertIn("it is no backup", self.command("backup", backup, on=[1], status=1).stderr)
+        self.assertEqual(backup.read_text(), "a key")
+        self.assertEqual(list(self.folder.glob("backup.*")), [])
 
     def test_status_and_backup_refuse_servers_of_different_clusters(self):
         [port] = free_ports(1)

@@ -342,6 +342,20 @@ tests:
         eval_time: 12m
         exp_samples: [{labels: '{alertname="CoracleTwoClusters"}', value: 1}]
 
+  - name: log time is ahead of all clocks, and not only of one
+    interval: 15s
+    input_series:
+      - {series: 'up{job="coracle", instance="db1"}', values: "1x80"}
+      - {series: 'coracle_raft_log_time_ahead_seconds{job="coracle", instance="db1"}', values: "9000x80"}
+      - {series: 'coracle_raft_log_time_ahead_seconds{job="coracle", instance="db2"}', values: "0x40 9000x40"}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 9m
+        exp_samples: []
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 17m
+        exp_samples: [{labels: '{alertname="CoracleLogTimeAhead"}', value: 1}]
+
   - name: a service has bugs
     interval: 15s
     input_series:

@@ -164,7 +164,6 @@ class PodsTest(unittest.TestCase):
         self.assertEqual(self.pods.stop(0), 0)
         self.found_cluster(0, 1, 2)
         self.pods.await_true(lambda: self.pods.members() == [0, 1, 2], "all vote")
-        self.assertNotIn("could_bootstrap_alone", self.pods.log(0))
         self.pods.await_ready(1, 2)
         for number in range(3):
             self.pods.kill(number)
@@ -241,17 +240,18 @@ class PodsTest(unittest.TestCase):
         self.assertEqual(self.pods.coracle("get", "x"), "1\n")
 
     def test_grows_from_a_list_of_one(self):
-        """Once CORACLE_SERVERS names all pods, the first one cannot begin an empty cluster."""
-        for number in range(3):
-            self.pods.start(number, CORACLE_SERVERS=self.pods.address(0))
-            self.pods.await_ready(number)
-        self.pods.await_true(lambda: self.pods.members() == [0, 1, 2], "all are members")
+        """Only once CORACLE_SERVERS names all pods, so that the first cannot bootstrap alone."""
+        self.pods.start(0, CORACLE_SERVERS=self.pods.address(0))
+        self.pods.await_ready(0)
         self.pods.coracle("set", "x", "1")
-        self.assertIn("event=could_bootstrap_alone", self.pods.log(0))
-        for number in (2, 1, 0):
+        for number in (1, 2):
+            self.pods.start(number, CORACLE_SERVERS=self.pods.address(0))
+        self.pods.await_true(lambda: "names only itself" in self.pods.log(1), "pod 1 is refused")
+        for number in (0, 1, 2):
             self.assertEqual(self.pods.stop(number), 0, self.pods.log(number))
             self.pods.start(number)
             self.pods.await_ready(number)
+        self.pods.await_true(lambda: self.pods.members() == [0, 1, 2], "all are members")
         self.pods.kill(0)
         self.lose_volume(0)
         self.pods.start(0)

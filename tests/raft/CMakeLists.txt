@@ -120,6 +120,7 @@ coracle_test(raft_service_tests
 coracle_test(raft_program_tests SOURCES program/api_test.cc program/apply_turns_test.cc
   program/bugs_test.cc program/callers_test.cc program/large_state_test.cc program/mistakes_test.cc
   program/overload_test.cc program/replicas_test.cc USES service)
-coracle_test(raft_modeling_tests SOURCES program/migrations_test.cc
+coracle_test(raft_modeling_tests SOURCES program/layout_test.cc
+    program/migrations_test.cc
   program/modeling_mistakes_test.cc program/newer_clients_test.cc USES service)
 coracle_test(whole_server_tests PART apps SOURCES program/whole_server_test.cc USES service)

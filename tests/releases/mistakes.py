@@ -72,13 +72,13 @@ def forgotten_option(program: str, directory: pathlib.Path) -> None:
         cluster.start(1, flags=["--keep-release", "1"])
         cluster.start(2, 3)
         await_text(all_statuses,
-                   "waits_for=1 (to be up, know release 4, and have no --keep-release;")
+                   "waits_for=1 (to be up, know release 5, and have no --keep-release;")
         await_text(all_statuses, " leads: ")
 
         cluster.stop(1)
         cluster.start(1)
         late = 2
-        await_text(lambda: status_of(late), "release=4 knows=4\n")
+        await_text(lambda: status_of(late), "release=5 knows=5\n")
         cluster.stop(3)
         cluster.await_answer(1, "command", "put", "k", "v", None)  # needs the disk of `late`
         cluster.stop(late)

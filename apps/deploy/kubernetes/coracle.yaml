@@ -140,7 +140,10 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: tls, mountPath: /tls, readOnly: true}
+            # A database such as SQLite needs temporary files for large statements.
+            - {name: tmp, mountPath: /tmp}
       volumes:
+        - {name: tmp, emptyDir: {}}
         - name: tls
           secret: {secretName: coracle-tls, defaultMode: 0440}
   volumeClaimTemplates:

@@ -91,6 +91,17 @@ groups:
             `coracle status` shows the cluster of each. Stop the servers of the wrong one, and keep
             their directories: see "Two clusters" in docs/operate/restore.md.
 
+      - alert: CoracleLogTimeAhead
+        expr: min by (job) (coracle_raft_log_time_ahead_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: commands are dated {{ $value | humanizeDuration }} ahead"
+          description: >-
+            Log time is ahead of the clocks of all servers: they were once ahead, or are now
+            behind. Check NTP. Log time never goes back, and makes up for it by running an eighth
+            slower. Timers are not affected.
+
       - alert: CoracleDiskFull
         expr: max by (job, instance) (coracle_raft_disk_full) == 1
         labels: {severity: critical}

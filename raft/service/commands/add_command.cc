@@ -17,9 +17,9 @@ struct AddFlags : MemberFlags {
   bool is_learner = false;
 };
 
-Task<> add_server(const AddFlags& flags) {
+Task<> add_server(const AddFlags& parsed) {
+  const MemberFlags flags = co_await parsed.with_cluster();
   const ServerStatus status = co_await meet_server(flags, flags.address);
-  co_await flags.check_servers();
   raft::Client client = flags.client();
   const std::vector<raft::MemberInfo> members = co_await client.members();
   for (const raft::MemberInfo& member : members) {
@@ -32,13 +32,12 @@ Task<> add_server(const AddFlags& flags) {
                     flags.address));
   }
   warn_of_loopback_members(flags, flags.address, members);
-  if (flags.is_learner) {
+  if (parsed.is_learner) {
     co_await client.add_learner(flags.id, flags.address);
   } else {
     co_await client.add_server(flags.id, flags.address);
   }
   co_await show_members(flags);
-  co_await warn_of_lone_founders(flags, members);
 }
 
 }  // namespace

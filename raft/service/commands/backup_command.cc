@@ -29,7 +29,7 @@ struct BackupFlags {
   raft::ServerListFlags servers{"--server"};
   Duration timeout = std::chrono::seconds(10);
   raft::TlsFlag tls;
-  std::string service;  // empty if only a state machine would know its name
+  const Definition* service = nullptr;
 };
 
 // Where a backup goes that is not saved to a file.
@@ -62,18 +62,22 @@ Task<bool> is_ready_for_backup(const BackupFlags& flags, const net::HostPort& se
   co_return false;
 }
 
-Task<> warn_of_other_service(const BackupFlags& flags, const net::HostPort& server) {
-  if (flags.service.empty()) co_return;
-  const ServerStatuses answers = co_await ask_all(
-      std::span(&server, 1), std::min(flags.timeout, kStatusTimeout), flags.tls.encryption());
-  const std::string name = answers.front().value_or(ServerStatus()).state_machine;
-  if (name.empty() || name == flags.service) co_return;
-  fmt::print(stderr, "{}: backing up the service {}: check --servers\n", program_name(),
-             quote(name));
+// A backup is only copied, so any version of the service can save it.
+Task<> demand_own_service(const BackupFlags& flags, const net::HostPort& server) {
+  if (flags.service->handles_any_data) co_return;
+  const raft::Binary own = binary_of(*flags.service).binary();
+  const ServerStatus status = co_await ask_status(server, flags.timeout, flags.tls.encryption());
+  const bool gets_name =
+      status.state_machine.empty() && own.knows.behaviour > status.release.behaviour;
+  const bool has_name = status.state_machine == own.state_machine || gets_name;
+  if (has_name && !raft::kinds_differ(status.state_machine_kind, own.state_machine_kind)) co_return;
+  throw Error(EINVAL, "back up",
+              fmt::format("{} (it runs another service, {}: check --servers)", server.to_string(),
+                          quote(status.state_machine)));
 }
 
 Task<> back_up_from(const BackupFlags& flags, const net::HostPort& server, BackupPipe& pipe) {
-  co_await warn_of_other_service(flags, server);
+  co_await demand_own_service(flags, server);
   raft::BackupInfo backup;
   if (pipe.writer) {
     PipeWriter& writer = *pipe.writer;
@@ -154,7 +158,7 @@ Task<> back_up(const BackupFlags& flags) {
 void add_backup(Flags& program, const Definition& service) {
   Flags command = program.add_command("backup", "Saves the state of a running cluster to a file");
   const auto flags = std::make_shared<BackupFlags>();
-  if (service.state != nullptr) flags->service = service.name;
+  flags->service = &service;
   command.add("file", flags->file, "File or pipe to write; - for standard output").required();
   flags->servers.add_to(command,
                         "Servers of the cluster; the first that is ready makes the backup");
@@ -163,7 +167,9 @@ void add_backup(Flags& program, const Definition& service) {
   command.explain(named(
       "The backup includes every write that was acknowledged before this command started. The\n"
       "cluster keeps working meanwhile. `coracle restore` starts a new cluster from it.\n"
-      "It fails if the servers belong to different clusters.\n"
+      "It fails if the servers belong to different clusters. It replaces only an empty file, or "
+      "an\n"
+      "earlier backup of the same cluster.\n"
       "With a pipe, all messages go to standard error; after a failure, discard what it got.\n"
       "Exit codes: 0 done; 1 not done, and FILE is as before, unless the error says otherwise."));
   run_when_chosen(command, flags, back_up);

@@ -9,6 +9,7 @@
 #include <coracle/raft/must_not_run.h>
 #include <coracle/raft/release.h>
 #include <coracle/raft/service/commands/commands.h>
+#include <coracle/raft/service/layout.h>
 #include <coracle/raft/service/program_name.h>
 #include <coracle/runtime/core/standard_streams.h>
 #include <coracle/runtime/standard_output.h>
@@ -80,6 +81,18 @@ int parse_and_run(const raft::Program& whole, int argc, char** argv,
 }
 
 }  // namespace
+
+raft::ClusterVersion binary_of(const Definition& service) {
+  if (service.state != nullptr) {
+    return {
+        {}, service.version, service.name, raft::StateMachineKind::typed, layout_rules_of(service)};
+  }
+  const std::unique_ptr<raft::StateMachine> machine = service.make_machine("");
+  return {{},
+          machine->newest_behaviour(),
+          machine->state_machine_name(),
+          machine->state_machine_kind()};
+}
 
 int run_program(const raft::Program& service, int argc, char** argv, AddCommands add_simulations) {
   program_name() = service.definition().name;

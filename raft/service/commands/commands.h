@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include <coracle/raft/client.h>
+#include <coracle/raft/identity/cluster_version.h>
 #include <coracle/raft/service/definition.h>
 #include <coracle/runtime/run_command.h>
 
@@ -42,6 +43,10 @@ void add_promote(Flags& program);
 // Program::serve(); with a CallGuard if it `owns_process`.
 [[nodiscard]] Task<> serve_configured(const Definition& service, raft::ServerSetup setup,
                                       bool owns_process);
+
+// Returns    what decides which data the program can serve. For that, it makes a StateMachine, but
+//            opens no DatabaseState.
+[[nodiscard]] raft::ClusterVersion binary_of(const Definition& service);
 
 // For `log` and `replay`.
 //   Throws     FlagError if it is a file; Error if it cannot be listed.

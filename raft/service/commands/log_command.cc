@@ -116,6 +116,8 @@ Task<> show_log(const LogFlags& flags) {
   const raft::StoredLog log = co_await show_last_attempt(flags.directory, segments);
   const std::vector<std::string> torn = co_await log.torn_writes();
   for (const std::string& write : torn) fmt::print("torn: {}\n", write);
+  if (!log.corrected().empty())
+    fmt::print("flipped: a bit near the end of {}, which a start corrects\n", log.corrected());
   show_end(log.server(), log.scan());
   const auto snapshots = [&](std::string& text) {
     return describe_snapshots(flags.directory + "/snapshots", text);

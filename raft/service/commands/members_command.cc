@@ -69,9 +69,9 @@ Task<> show_health(const MemberFlags& flags) {
   }
 }
 
-Task<> list_members(const MembersFlags& flags) {
-  co_await flags.check_servers();
-  if (flags.shows_health) co_return co_await show_health(flags);
+Task<> list_members(const MembersFlags& parsed) {
+  const MemberFlags flags = co_await parsed.with_cluster();
+  if (parsed.shows_health) co_return co_await show_health(flags);
   co_await show_members(flags);
 }
 

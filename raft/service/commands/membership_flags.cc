@@ -54,7 +54,21 @@ raft::Client MemberFlags::client() const {
   options.on_delay = [said = std::set<std::string>()](const std::string& why) mutable {
     if (said.insert(why).second) fmt::print(stderr, "Still trying, because {}\n", why);
   };
+  options.cluster = cluster;
   return raft::Client(addresses(), options);
+}
+
+Task<ServerStatuses> MemberFlags::ask_servers() const {
+  const std::vector<net::HostPort> listed = addresses();
+  const Duration patience = listed.size() == 1 ? std::min(kStatusTimeout, timeout) : kStatusTimeout;
+  co_return co_await ask_all(listed, patience, tls.encryption());
+}
+
+Task<MemberFlags> MemberFlags::with_cluster() const {
+  const ServerStatuses answers = co_await ask_servers();
+  MemberFlags flags = *this;
+  flags.cluster = check_one_cluster(addresses(), answers);
+  co_return flags;
 }
 
 std::string describe_member(const raft::MemberInfo& member) {
@@ -70,30 +84,6 @@ Task<> show_members(raft::Client& client) {
   const std::vector<raft::MemberInfo> members = co_await client.members();
   for (const raft::MemberInfo& member : members) {
     fmt::print("{}\n", describe_member(member));
-  }
-}
-
-// A member that does not answer cannot say how it was started, but an only member was probably
-// alone from the beginning.
-Task<> warn_of_lone_founders(const MemberFlags& flags,
-                             const std::vector<raft::MemberInfo>& members) {
-  std::vector<raft::ServerId> ids;
-  std::vector<net::HostPort> servers;
-  for (const raft::MemberInfo& member : members) {
-    const std::optional<net::HostPort> address = net::HostPort::parse(member.address);
-    if (!address || member.id == flags.id) continue;
-    ids.push_back(member.id);
-    servers.push_back(*address);
-  }
-  const auto answers = co_await ask_all(servers, kStatusTimeout, flags.tls.encryption());
-  for (std::size_t i = 0; i < ids.size(); ++i) {
-    const ServerStatus status = answers[i].value_or(ServerStatus());
-    if (!status.bootstraps_alone.value_or(members.size() == 1)) continue;
-    fmt::print(stderr,
-               "Warning: while the --members of server {0} names no other server, an empty data "
-               "directory makes it bootstrap a second cluster, and acknowledge writes there. Once "
-               "all servers are added, restart server {0} with all of them in --members.\n",
-               ids[i]);
   }
 }
 
@@ -126,8 +116,11 @@ Task<ServerStatus> meet_server(const MemberFlags& flags, const std::string& addr
     if (!found.empty()) co_await sleep_for(kPause);
     try {
       ServerStatus status = co_await ask_status(server, kStatusTimeout, flags.tls.encryption());
-      if (status.id == id) co_return status;
-      found = fmt::format("server {} answers there", status.id);
+      const bool is_foreign =
+          flags.cluster != 0 && status.cluster != 0 && status.cluster != flags.cluster;
+      if (status.id == id && !is_foreign) co_return status;
+      found = fmt::format("server {}{} answers there", status.id,
+                          is_foreign ? " of another cluster" : "");
       is_taken = true;
     } catch (const Error& error) {
       found = error.what();

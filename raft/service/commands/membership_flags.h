@@ -19,14 +19,15 @@ inline constexpr Duration kCatchUpTimeout = std::chrono::minutes(10);
 struct MemberFlags : raft::ServersFlags {
   std::uint64_t id = 0;
   std::string address;
+  raft::ClusterId cluster = 0;  // of the servers, if that is known
 
-  // It tells the user what it waits for.
+  // It tells the user what it waits for, and uses no server of another cluster.
   [[nodiscard]] raft::Client client() const;
-  // That client would use whichever cluster answers first.
+  // Returns    the status of each listed server that answers soon.
+  [[nodiscard]] Task<ServerStatuses> ask_servers() const;
+  // Returns    these flags with `cluster`. Without it, a client uses whichever answers first.
   //   Throws     Error if the servers belong to different clusters.
-  [[nodiscard]] Task<> check_servers() const {
-    return demand_one_cluster(addresses(), kStatusTimeout, tls.encryption());
-  }
+  [[nodiscard]] Task<MemberFlags> with_cluster() const;
 };
 
 // Returns    `member=1 address=db1:7101 role=voter`.
@@ -34,11 +35,6 @@ struct MemberFlags : raft::ServersFlags {
 // Prints the members, one a line.
 [[nodiscard]] Task<> show_members(const MemberFlags& flags);
 [[nodiscard]] Task<> show_members(raft::Client& client);
-
-// Warns of each of the members before this command that could bootstrap a second cluster by itself.
-//   Borrows    both until it returns.
-[[nodiscard]] Task<> warn_of_lone_founders(const MemberFlags& flags,
-                                           const std::vector<raft::MemberInfo>& members);
 
 // Warns of recorded addresses that a server at `address`, on another machine, cannot use.
 void warn_of_loopback_members(const MemberFlags& flags, const std::string& address,
@@ -52,7 +48,7 @@ void warn_of_loopback_members(const MemberFlags& flags, const std::string& addre
 // Returns the status of the server at an address, which must have the id of the flags. So a mistake
 // is found before anything changes. If this machine does not find the server, the listed servers
 // try.
-//   Throws     Error when another server answers there, or none.
+//   Throws     Error when another server answers there, also one of another cluster, or none.
 [[nodiscard]] Task<ServerStatus> meet_server(const MemberFlags& flags, const std::string& address);
 
 }  // namespace coracle::service_detail

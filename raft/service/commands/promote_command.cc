@@ -7,8 +7,8 @@
 namespace coracle::service_detail {
 namespace {
 
-Task<> promote_learner(const MemberFlags& flags) {
-  co_await flags.check_servers();
+Task<> promote_learner(const MemberFlags& parsed) {
+  const MemberFlags flags = co_await parsed.with_cluster();
   raft::Client client = flags.client();
   co_await client.promote_learner(flags.id);
   co_await show_members(flags);

@@ -19,12 +19,11 @@ bool is_unknown_to_leader(raft::ServerId id, const ServerStatuses& answers) {
 }
 
 // If the only server that this command knows is removed, nobody can list the members afterwards.
-Task<> remove_server(const MemberFlags& flags) {
-  const std::vector<net::HostPort> servers = flags.addresses();
-  const Duration patience =
-      servers.size() == 1 ? std::min(kStatusTimeout, flags.timeout) : kStatusTimeout;
-  const ServerStatuses asked = co_await ask_all(servers, patience, flags.tls.encryption());
-  check_one_cluster(servers, asked);
+Task<> remove_server(const MemberFlags& parsed) {
+  const std::vector<net::HostPort> servers = parsed.addresses();
+  const ServerStatuses asked = co_await parsed.ask_servers();
+  MemberFlags flags = parsed;
+  flags.cluster = check_one_cluster(servers, asked);
   raft::Client client = flags.client();
   std::vector<raft::MemberInfo> members;
   if (servers.size() == 1 && asked.front().value_or(ServerStatus()).id == flags.id)

@@ -1,6 +1,7 @@
 // `coracle replace`: replaces a server that has lost its disk.
 #include <spdlog/fmt/fmt.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <memory>
 #include <string>
@@ -28,7 +29,8 @@ Task<> check_program(const MemberFlags& flags, const ServerStatus& newcomer) {
     } catch (const Error&) {
       continue;  // it may be the server that has failed
     }
-    if (member.leader == raft::kNobody) continue;
+    const bool is_foreign = flags.cluster != 0 && member.cluster != flags.cluster;
+    if (member.leader == raft::kNobody || is_foreign) continue;
     const std::string refusal = raft::why_cannot_join(binary, member.release, member.state_machine,
                                                       member.state_machine_kind);
     if (refusal.empty()) co_return;
@@ -38,26 +40,33 @@ Task<> check_program(const MemberFlags& flags, const ServerStatus& newcomer) {
   }
 }
 
+// `old` was a member before the server at `address` was found to be new. Anything may have happened
+// since: that server may have replaced the member by itself. So the leader compares directories.
+Task<> exchange_member(raft::Client& client, const raft::MemberInfo& old, raft::ServerId id,
+                       const std::string& address) {
+  const bool is_another = old.role == "voter" || (old.role == "joining" && old.address != address);
+  if (old.role == "learner" || (is_another && old.directory == 0))
+    co_return co_await client.replace_server(id, address);
+  if (is_another) co_await client.remove_server(id, old.directory);  // also while it runs
+  co_await client.add_server(id, address);
+  co_await client.promote_learner(id);  // in between, it may have joined by itself as a learner
+}
+
 // May be repeated: a server that is joining already is not removed again.
-Task<> replace_server(const MemberFlags& flags) {
-  co_await flags.check_servers();
+Task<> replace_server(const MemberFlags& parsed) {
+  const MemberFlags flags = co_await parsed.with_cluster();
   raft::Client client = flags.client();
-  std::string address = flags.address;
-  std::string role;
-  std::string recorded;
   const std::vector<raft::MemberInfo> members = co_await client.members();
-  for (const raft::MemberInfo& member : members) {
-    if (member.id != flags.id) continue;
-    role = member.role;
-    recorded = member.address;
-    if (address.empty()) address = member.address;
-  }
+  const auto found = std::ranges::find(members, flags.id, &raft::MemberInfo::id);
+  const raft::MemberInfo old = found == members.end() ? raft::MemberInfo() : *found;
+  const std::string address = flags.address.empty() ? old.address : flags.address;
   if (address.empty()) {
     throw FlagError("address",
                     fmt::format("{} is not a member, so its address is needed", flags.id));
   }
   const ServerStatus status = co_await meet_server(flags, address);
-  if ((role == "voter" || (role == "learner" && address != recorded)) && !is_new(status)) {
+  if ((old.role == "voter" || (old.role == "learner" && address != old.address)) &&
+      !is_new(status)) {
     throw Error(EEXIST, "replace",
                 fmt::format("server {} (the one at {} is a member already, and not new; nothing "
                             "has been changed)",
@@ -66,10 +75,9 @@ Task<> replace_server(const MemberFlags& flags) {
   if (is_new(status)) co_await check_program(flags, status);
   warn_of_loopback_members(flags, address, members);
   try {
-    if (role == "learner") {
-      co_await client.replace_server(flags.id, address);
-    } else {  // also while the old server runs
-      if (is_new(status)) co_await client.remove_server(flags.id);
+    if (is_new(status) || old.role == "learner") {
+      co_await exchange_member(client, old, flags.id, address);
+    } else {
       co_await client.add_server(flags.id, address);
     }
   } catch (...) {  // also when it is interrupted: from now on, the address may be needed
@@ -78,7 +86,6 @@ Task<> replace_server(const MemberFlags& flags) {
     throw;
   }
   co_await show_members(client);  // it knows the leader, also if the only listed server is gone
-  co_await warn_of_lone_founders(flags, members);
 }
 
 }  // namespace

@@ -180,13 +180,13 @@ Task<> Replay::begin(raft::LogIndex last) {
   const raft::SnapshotFolder& folder = files_.snapshots;
   const raft::TermRuns& terms = log_.scan().terms();
   for (const std::string& damage : folder.repairs()) fmt::print(stderr, "Not used: {}\n", damage);
+  if (log_.scan().tail().is_garbled || log_.scan().change() < log_.server().log.change)
+    fmt::print(stderr, "The log is damaged after entry {}.\n", terms.last_index());
   const raft::LogIndex earliest = folder.earliest_state(terms.beginning());
   skipped_ = co_await raft::entries_to_skip(log_, folder, flags_.skipped, last);
   raft::LogIndex start = raft::check_cut(earliest, terms.last_index(), last, skipped_);
   start = std::clamp<raft::LogIndex>(flags_.from.value_or(0), earliest + 1, start + 1) - 1;
-  const raft::ClusterVersion binary({}, machine_->newest_behaviour(),
-                                    machine_->state_machine_name(), machine_->state_machine_kind());
-  if (const auto objection = binary.objection_to(members_at(last)))
+  if (const auto objection = binary_of(service_).objection_to(members_at(last)))
     throw Error(ENOTSUP, "replay", flags_.directory + " (" + objection->advice + ")");
   if (auto* const durable = machine_->as_durable()) {
     const auto records = co_await as("load_progress", durable->load_progress());

@@ -3,19 +3,21 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstdio>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include <coracle/raft/disk/snapshot_folder.h>
 #include <coracle/raft/identity/cluster_version.h>
+#include <coracle/raft/machine/applier.h>
 #include <coracle/raft/restore.h>
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/commands/members_flag.h>
 #include <coracle/raft/service/program_name.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
+#include <coracle/runtime/files/draft.h>
 #include <coracle/runtime/files/named_stream.h>
 #include <coracle/runtime/wall_time.h>
 
@@ -27,7 +29,7 @@ struct RestoreFlags {
   std::string from;
   std::uint64_t id = 0;
   std::string members;
-  std::uint64_t token_margin = raft::kTokenMargin;
+  std::uint64_t token_margin = 0;
   std::vector<std::uint64_t> skipped;
   std::optional<std::uint64_t> until;
 };
@@ -60,10 +62,6 @@ void print_what_is_lost(const RestoreFlags& flags, const raft::Restored& made) {
     fmt::print("Entries {} to {} are lost, even if they were acknowledged.\n", made.last.index + 1,
                made.source_last);
   }
-  fmt::print(
-      "If clients use this cluster, a further restore of the same source needs twice the "
-      "--token-margin.\n");
-  if (made.was_upgraded) fmt::print("The data has cluster version 4 now.\n");
 }
 
 void print_old_learners(const raft::Restored& made) {
@@ -79,18 +77,7 @@ void print_old_learners(const raft::Restored& made) {
   }
 }
 
-// The directory is fine for another program, so this is no error. To learn the version of a
-// StateMachine, one would have to be made, which may open a database.
-std::optional<std::string> why_cannot_serve(const Definition& service, const raft::Restored& made) {
-  if (service.state == nullptr) return std::nullopt;
-  const raft::ClusterVersion binary({}, service.version, service.name,
-                                    raft::StateMachineKind::typed);
-  const std::optional<raft::Objection> objection = binary.objection_to(made.configuration);
-  return objection ? std::optional(objection->advice) : std::nullopt;
-}
-
-void print_what_was_made(const Definition& service, const RestoreFlags& flags,
-                         const raft::Restored& made) {
+void print_what_was_made(const RestoreFlags& flags, const raft::Restored& made) {
   std::vector<std::uint64_t> all;
   std::vector<std::uint64_t> others;
   for (const auto& [id, address] : made.members) {
@@ -112,16 +99,9 @@ void print_what_was_made(const Definition& service, const RestoreFlags& flags,
         "been acknowledged to a client.\n",
         made.committed + 1, made.last.index);
   }
-  if ((flags.until || flags.token_margin != raft::kTokenMargin) &&
-      made.fencing_token < flags.token_margin) {
-    fmt::print("Fencing tokens were not raised: the data is from before cluster version 3.\n");
-  }
+  if (made.was_upgraded)
+    fmt::print("The data has cluster version {} now.\n", made.configuration.release.number);
   print_old_learners(made);
-  if (const std::optional<std::string> why = why_cannot_serve(service, made)) {
-    std::fflush(stdout);
-    return fmt::print(stderr, "{}: this program cannot serve the restored directory: {}\n",
-                      program_name(), *why);
-  }
   if (others.empty()) {
     return fmt::print(
         "Next: start server {}. It is the only member, so clients can write at once.\n", made.self);
@@ -167,6 +147,15 @@ Task<raft::Restored> restore_from(std::string source, raft::NewServer server) {
   co_return co_await raft::restore_backup(source, std::move(server));
 }
 
+// Only the state knows whether it has finished the migrations that this binary has retired.
+Task<> load_state(const Definition& service, std::string snapshot) {
+  const std::unique_ptr<raft::StateMachine> machine = service.make_machine("");
+  raft::SnapshotFileReader file = co_await raft::SnapshotFileReader::open(snapshot);
+  raft::SnapshotReader in(file, file.header().release.behaviour);
+  raft::Applier applier(*machine);
+  co_await applier.restore(in);
+}
+
 Task<> restore(const Definition& service, const RestoreFlags& flags) {
   raft::Addresses members;
   if (!flags.members.empty()) {
@@ -178,8 +167,18 @@ Task<> restore(const Definition& service, const RestoreFlags& flags) {
   server.set_token_margin(flags.token_margin);
   for (const raft::LogIndex entry : flags.skipped) server.skip(entry);
   if (flags.until) server.stop_at(*flags.until);
+  if (!service.handles_any_data) {
+    server.refuse_if([binary = binary_of(service)](const raft::Membership& old) {
+      const std::optional<raft::Objection> objection = binary.objection_to(old);
+      return objection ? "this program cannot serve it: " + objection->advice : "";
+    });
+  }
   const raft::Restored made = co_await restore_from(flags.from, std::move(server));
-  print_what_was_made(service, flags, made);
+  if (service.retired > 1 && service.has_struct() && made.snapshot.index > 0) {
+    const std::string name = "/snapshots/" + raft::snapshot_name(made.snapshot.index);
+    co_await finish_draft(flags.directory, load_state(service, flags.directory + name));
+  }
+  print_what_was_made(flags, made);
 }
 
 }  // namespace
@@ -202,9 +201,9 @@ void add_restore(Flags& program, const Definition& service) {
       "--members", flags->members,
       named("All servers of the new cluster, as for `coracle serve`, if they are not those of the "
             "old one"));
-  command.add(
-      "--token-margin", flags->token_margin,
-      "Raises the fencing tokens by this much. Double it if you restore the same data again");
+  command.add("--token-margin", flags->token_margin,
+              "Raises the fencing tokens by at least this much. They always rise to the "
+              "microseconds since 1970");
   command
       .add("--skip", flags->skipped,
            "Leaves out the commands of these entries and their retries, such as one that crashes "
@@ -213,7 +212,7 @@ void add_restore(Flags& program, const Definition& service) {
   command
       .add("--until", flags->until,
            "Leaves out all entries after this one. Like --skip, it reaches back to the oldest "
-           "snapshot in the directory")
+           "snapshot in the directory. It also accepts a log whose end is damaged")
       .at_least(1);
   command.explain(
       "Run it on one machine, and start the other servers with empty directories: they get the\n"

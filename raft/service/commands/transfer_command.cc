@@ -27,8 +27,8 @@ MemberFlags with_id_from_servers(MemberFlags flags) {
 }
 
 Task<> transfer_leadership(const MemberFlags& parsed) {
-  const MemberFlags flags = with_id_from_servers(parsed);
-  co_await flags.check_servers();
+  const MemberFlags meant = with_id_from_servers(parsed);
+  const MemberFlags flags = co_await meant.with_cluster();
   raft::Client client = flags.client();
   const raft::ServerId leader = co_await client.transfer_leadership(flags.id);
   fmt::print("leader={}\n", leader);

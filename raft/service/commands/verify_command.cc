@@ -8,10 +8,10 @@
 namespace coracle::service_detail {
 namespace {
 
-Task<int> verify_states(const MemberFlags& flags) {
+Task<int> verify_states(const MemberFlags& parsed) {
   constexpr int kIsIncomplete = 2;
   constexpr int kDiffers = 3;
-  co_await flags.check_servers();
+  const MemberFlags flags = co_await parsed.with_cluster();
   raft::Client client = flags.client();
   const raft::StateVerification found = co_await client.verify();
   for (const auto& [id, digest, not_compared] : found.replicas) {

@@ -93,13 +93,28 @@ void DemoCluster::set_load(const Definition& service, bool is_on, TaskGroup& gro
   });
 }
 
-DemoServer& DemoCluster::prepare_server() {
-  const std::uint64_t id = members_.rbegin()->first + 1;
+Task<> DemoCluster::prepare_growth() {
+  DemoServer& only = *servers_.front();
+  const auto leader = co_await wait_leader(kLinksTimeout);
+  if (!leader || next_address_ || only.state() != DemoServer::State::up) co_return;
+  next_address_ = free_address();
+  Members both = members_;
+  both.emplace(only.id() + 1, *next_address_);
+  only.replace_argument(print_members(members_), print_members(both));
+  co_await only.stop();
+}
+
+net::HostPort DemoCluster::free_address() const {
   net::HostPort address = free_members(1).at(1);
   while (std::ranges::any_of(members_, [&](const auto& each) { return each.second == address; })) {
     address = free_members(1).at(1);  // that of a server that is down
   }
-  members_.emplace(id, address);
+  return address;
+}
+
+DemoServer& DemoCluster::prepare_server() {
+  const std::uint64_t id = members_.rbegin()->first + 1;
+  members_.emplace(id, next_address_ ? *std::exchange(next_address_, {}) : free_address());
   make_server(id, {spelled("--join")});
   return *servers_.back();
 }

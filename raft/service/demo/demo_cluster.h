@@ -73,6 +73,9 @@ class DemoCluster {
   // How many series of trials are running (demo_trials.h).
   [[nodiscard]] int& trials() { return trials_; }
 
+  // Stops an only server once it leads, and lists the next server in its --members. Other
+  // servers can be added after its next start.
+  [[nodiscard]] Task<> prepare_growth();
   // Prepares a new server with the next number, which waits to be added when it starts.
   [[nodiscard]] DemoServer& prepare_server();
 
@@ -89,6 +92,7 @@ class DemoCluster {
   [[nodiscard]] Task<std::optional<LeaderView>> wait_leader(Duration timeout);
 
  private:
+  [[nodiscard]] net::HostPort free_address() const;
   // Asks all servers who leads.
   //   Returns    the leader if a majority of the servers that are up agrees on it in the same term,
   //              and it is up and agrees itself; otherwise nullopt.
@@ -103,7 +107,8 @@ class DemoCluster {
   const std::string directory_;
   DemoLog& log_;
   const FlagsOf flags_of_;
-  Members members_;  // of all servers that there have been
+  Members members_;                            // of all servers that there have been
+  std::optional<net::HostPort> next_address_;  // that prepare_growth() has listed
   Condition news_;
   LiveView view_;
   std::map<std::pair<std::uint64_t, std::uint64_t>, LinkFault> broken_;  // the lower id first

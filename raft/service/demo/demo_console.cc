@@ -192,6 +192,14 @@ Task<bool> DemoConsole::operate(Act act) {
 }
 
 Task<> DemoConsole::add(Arguments /*none*/) {
+  if (cluster_.servers().size() == 1) {
+    DemoServer& only = *cluster_.servers().front();
+    answer_("node=1 restarts first: with its first command, it could bootstrap a second cluster");
+    if (only.state() == DemoServer::State::down) cluster_.start(only, group_);
+    if (only.state() == DemoServer::State::paused) cluster_.resume(only, group_);
+    co_await cluster_.prepare_growth();
+    if (only.state() == DemoServer::State::down) cluster_.start(only, group_);
+  }
   DemoServer& server = cluster_.prepare_server();
   server.start(group_);
   const std::string address = server.address().to_string();

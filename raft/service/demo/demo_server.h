@@ -1,6 +1,7 @@
 // One server of the demo: a separate process with its own port and data directory.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -44,6 +45,9 @@ class DemoServer {
 
   // Arguments for its next starts, in addition to those above.
   void set_timing(std::vector<std::string> timing) { timing_ = std::move(timing); }
+  void replace_argument(const std::string& old, const std::string& next) {
+    std::ranges::replace(arguments_, old, next);
+  }
 
   // Starts the process, and a task in `group` that prints its log until the process ends.
   //   Throws     Error when the process cannot be started.

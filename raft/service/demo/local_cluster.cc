@@ -25,6 +25,10 @@ Task<> use_cluster_in(const std::string& directory, std::size_t servers, const T
                       log);
   Task<> playing = task_group([&](TaskGroup& group) -> Task<> {
     LocalCluster local(cluster, group);
+    if (servers == 1) {
+      local.start(1);
+      co_await cluster.prepare_growth();
+    }
     co_await use(local);
     group.cancel();
   });

@@ -31,8 +31,10 @@ std::string of_disk(const std::string& server, const Words& words) {
   if (what == "fail") return disk + "will fail.";
   if (what == "hold") return disk + "hangs: it stores nothing until it is released.";
   if (what == "full") return disk + "is full.";
+  if (what == "tight") return disk + "has only the space that the state needs.";
   if (what == "release" || what == "heal") return disk + "works again.";
   if (what == "flip") return "A bit on " + disk + "is flipped.";
+  if (what == "zero") return disk + "loses the end of the log.";
   if (what == "lost") return server + " loses its data directory: it starts with an empty disk.";
   if (what == "copied") return server + "'s data directory is copied.";
   if (what == "restored") return server + "'s data directory is replaced by an old copy.";

@@ -48,6 +48,7 @@ std::string_view permission_for(std::string_view method) {
       "coracle.add_learner", "coracle.promote_learner", "coracle.replace_server",
       "coracle.find_server"};
   if (std::ranges::count(kWaysToAdd, method) > 0) return "coracle.add_server";
+  if (method == "coracle.remove_directory") return "coracle.remove_server";
   return method == "coracle.watch" ? kWatching : method;
 }
 

@@ -6,9 +6,9 @@
 #include <map>
 
 #include <coracle/raft/client_codec.h>
+#include <coracle/raft/service/layout.h>
 #include <coracle/raft/service/migration_commands.h>
 #include <coracle/raft/service/sim/crash_report.h>
-#include <coracle/raft/service/sim/layout.h>
 #include <coracle/raft/service/sim/model.h>
 #include <coracle/raft/service/sim/report.h>
 #include <coracle/raft/service/sim/simulated_program.h>
@@ -43,6 +43,7 @@ void check_commands(const Definition& service, const Baseline& baseline) {
   auto added = commands_of(service);
   for (const auto& [name, since] : baseline.commands) {
     const auto kept = added.extract(name);
+    if (!kept && is_for_migrations(name) && since <= service.retired) continue;
     if (!kept && is_for_migrations(name))
       throw Mistake(
           fmt::format("logs contain the migration to version {}, so it must stay", since));
@@ -205,7 +206,9 @@ std::string check_baseline(const Definition& service, std::string_view content, 
         std::ranges::all_of(baseline->runs, &std::vector<Logged>::empty))
       throw Mistake("the baseline has no commands");
     check_commands(service, *baseline);
-    check_layout(service, baseline->layout);
+    if (const std::string why = misfit(service, baseline->layout); !why.empty()) throw Mistake(why);
+    if (const std::string why = unreadable_choice(service, baseline->layout); !why.empty())
+      throw Mistake(why);
   });
   for (std::size_t run = 0; run < baseline->runs.size() && mistake.empty(); ++run) {
     const std::string prefix = author == Author::release ? "" : seed_prefix(seed + run);
@@ -215,8 +218,7 @@ std::string check_baseline(const Definition& service, std::string_view content, 
     if (mistake.empty()) mistake = check_migrations(service, *baseline, baseline->runs[run]);
     if (!mistake.empty()) mistake.insert(0, prefix);
   }
-  const std::string cause = mistake.empty() ? "" : moved_field(service, baseline->layout);
-  return cause.empty() ? mistake : cause + "\n  The check has found: " + mistake;
+  return mistake;
 }
 
 std::set<std::string> commands_without_success(const Definition& service,

@@ -249,13 +249,14 @@ Task<ServerStatuses> ask_all(std::span<const net::HostPort> servers, Duration ti
   co_return answers;
 }
 
-void check_one_cluster(std::span<const net::HostPort> servers, const ServerStatuses& answers) {
+raft::ClusterId check_one_cluster(std::span<const net::HostPort> servers,
+                                  const ServerStatuses& answers) {
   std::map<raft::ClusterId, std::vector<std::string>> clusters;
   for (std::size_t i = 0; i < servers.size(); ++i) {
     const raft::ClusterId cluster = answers[i].value_or(ServerStatus()).cluster;
     if (cluster != 0) clusters[cluster].push_back(servers[i].to_string());
   }
-  if (clusters.size() < 2) return;
+  if (clusters.size() < 2) return clusters.empty() ? 0 : clusters.begin()->first;
   std::string found;
   for (const auto& [id, addresses] : clusters)
     found += fmt::format("cluster {} at {}; ", id, fmt::join(addresses, ","));

@@ -60,8 +60,10 @@ using ServerStatuses = std::vector<std::optional<ServerStatus>>;
 [[nodiscard]] Task<ServerStatuses> ask_all(std::span<const net::HostPort> servers, Duration timeout,
                                            const net::Encryption* encryption);
 
-//   Throws     Error if those that have answered belong to different clusters.
-void check_one_cluster(std::span<const net::HostPort> servers, const ServerStatuses& answers);
+// Returns    the cluster of those that have answered; 0 if they have none.
+//   Throws     Error if they belong to different clusters.
+raft::ClusterId check_one_cluster(std::span<const net::HostPort> servers,
+                                  const ServerStatuses& answers);
 // Both together, if there are several servers.
 [[nodiscard]] Task<> demand_one_cluster(std::vector<net::HostPort> servers, Duration timeout,
                                         const net::Encryption* encryption);

@@ -65,6 +65,8 @@ class StallingStorage final : public raft::Storage {
   [[nodiscard]] raft::SnapshotFolder* snapshots() override { return inner_.snapshots(); }
   [[nodiscard]] raft::Space space() const override { return inner_.space(); }
   [[nodiscard]] std::uint64_t used_percent() const override { return inner_.used_percent(); }
+  [[nodiscard]] std::uint64_t spare_bytes() const override { return inner_.spare_bytes(); }
+  [[nodiscard]] Task<> record_clean_stop() override { return inner_.record_clean_stop(); }
   [[nodiscard]] Task<> reserve() override { return inner_.reserve(); }
   [[nodiscard]] bool needs_reserve() const override { return inner_.needs_reserve(); }
   void set_database_reserve(std::uint64_t bytes) override { inner_.set_database_reserve(bytes); }
@@ -104,6 +106,7 @@ class StallingMachine final : public raft::StateMachine {
   [[nodiscard]] raft::StateMachineKind state_machine_kind() const override {
     return inner_.state_machine_kind();
   }
+  [[nodiscard]] raft::LayoutRules layout_rules() const override { return inner_.layout_rules(); }
 
   [[nodiscard]] const raft::StateMachine& inner() const { return inner_; }
 

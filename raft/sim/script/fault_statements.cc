@@ -331,6 +331,16 @@ Action flip_bit(ServerId id, const std::string& file, std::uint64_t byte, unsign
   };
 }
 
+Action zero_log(ServerId id, std::uint64_t from) {
+  return [id, from](ScenarioRun& run) {
+    const std::string file = "/data/log/" + segment_name(1);
+    std::optional<std::string> bytes = run.cluster().disk(id).read_file(file);
+    demand(bytes && bytes->size() > from, file + " has no such byte");
+    bytes->replace(from, bytes->npos, bytes->size() - from, '\0');
+    run.cluster().disk(id).write_file(file, *bytes);
+  };
+}
+
 Action parse_disk(Words& words) {
   const ServerId id = words.server();
   if (words.take("fail")) {
@@ -358,6 +368,10 @@ Action parse_disk(Words& words) {
       flip_bit(id, newest, byte, static_cast<unsigned>(bit))(run);
     };
   }
+  if (words.take("zero")) {
+    if (!words.take("log")) words.fail("write `disk A zero log BYTE`");
+    return zero_log(id, words.count());
+  }
   if (words.take("lost")) return on_directory<&RaftCluster::lose_directory>(id);
   if (words.take("copied")) return [id](ScenarioRun& run) { run.cluster().copy_directory(id); };
   if (words.take("latest")) return put_back_directory(id);
@@ -365,6 +379,7 @@ Action parse_disk(Words& words) {
   if (words.take("hold")) return on_disk(id, [](Disk& disk) { disk.hold(); });
   if (words.take("release")) return on_disk(id, [](Disk& disk) { disk.release(); });
   if (words.take("full")) return on_disk(id, [](Disk& disk) { disk.set_capacity(0); });
+  if (words.take("tight")) return [id](ScenarioRun& run) { run.cluster().tighten_disk(id); };
   if (words.take("heal")) return on_disk(id, [](Disk& disk) { disk.heal(); });
   words.fail("missing: what happens to the disk");
 }
@@ -432,8 +447,10 @@ constexpr std::array<Statement, 23> kFaultStatements = {{
     {"clock", "clock A rate=1.5 | clock A jump=1s | clock A time_of_day=+5s|-5s", parse_clock},
     {"disk",
      "disk A fail datasync [new]|write|any|... [nth=N] [error=EIO|ENOSPC] | disk A slow 50ms | "
-     "disk A hold | release | full | heal | flip BYTE   (of hard_state) | flip log BYTE   (of its "
-     "first segment) | flip snapshot BYTE   (of its newest one) | disk A lost   (its next start "
+     "disk A hold | release | full | tight   (as small as the manual allows for the present state) "
+     "| heal | flip BYTE   (of hard_state) | flip log BYTE   (of its "
+     "first segment) | flip snapshot BYTE   (of its newest one) | zero log BYTE   (and all after "
+     "it) | disk A lost   (its next start "
      "finds an empty directory) | copied   (also "
      "while it runs) | restored   (from the copy) | latest   (undoes restored)",
      parse_disk},

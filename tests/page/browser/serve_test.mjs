@@ -55,17 +55,17 @@ test('the page says whom the next release waits for', async () => {
   try {
     await untilServed(links[0]);
     await visit(links[0], async (page) => {
-      await see(page, '#release:not([hidden])', 'The cluster works by release 1, and goes on to release 4 ' +
+      await see(page, '#release:not([hidden])', 'The cluster works by release 1, and goes on to release 5 ' +
         'once server 3 runs without --keep-release.');
-      await see(page, '#server p', 'Its program knows release 4.');
+      await see(page, '#server p', 'Its program knows release 5.');
 
       await end(servers[2]);
       kept = [];
       servers[2] = start(3);
-      await see(page, '#timing', 'release 4');
+      await see(page, '#timing', 'release 5');
       await see(page, '#release[hidden]');
       await see(page, '#caption, #timeline li[data-about=members]',
-        'From the next entry on, server 1 works by the rules of release 4.');
+        'From the next entry on, server 1 works by the rules of release 5.');
     });
   } finally {
     await Promise.all(servers.map(end));

@@ -409,7 +409,7 @@ TEST(DiskLogTest, GoesOnInANewFormatFromAChangeOfTheReleaseOn) {
       if (has_reserved) co_await log.reserve();
       EXPECT_EQ(formats_on(host), (has_reserved ? Formats{3, 3} : Formats{3}));
       co_await append(log, change);
-      EXPECT_EQ(formats_on(host), (Formats{3, 6}));
+      EXPECT_EQ(formats_on(host), (Formats{3, 7}));
     });
     world.run();
     EXPECT_EQ(host.failure(), nullptr);
@@ -417,7 +417,7 @@ TEST(DiskLogTest, GoesOnInANewFormatFromAChangeOfTheReleaseOn) {
       DiskLog log = co_await DiskLog::open("/data", kServer, kSmall);
       EXPECT_EQ(log.last_index(), 2U);
       while (formats_on(host).size() == 2) co_await append(log, command);
-      EXPECT_EQ(formats_on(host), (Formats{3, 6, 6}));
+      EXPECT_EQ(formats_on(host), (Formats{3, 7, 7}));
     });
     world.run();
     EXPECT_EQ(host.failure(), nullptr);

@@ -347,6 +347,57 @@ TEST(DiskStorageTest, AnOlderHardStateIsRefused) {
 // ---- Damage (B57) ----
 
 // B57: the same byte is damaged, once in the middle and once at the end of otherwise equal logs.
+// Stores a vote and two entries, damages a file, and returns why the next start is refused.
+std::string refusal_after(bool is_clean, const std::string& file,
+                          const std::function<void(std::string&)>& damage) {
+  sim::Simulation world(1);
+  sim::Host& host = world.add_host("a");
+  run_on(world, host, [&]() -> Task<> {
+    DiskStorage storage = co_await DiskStorage::open(kDirectory, kSelf);
+    const std::vector<Change> changes{vote(1, 1, 2), append(2, 1, 1), append(3, 2, 1)};
+    co_await storage.write(changes);
+    if (is_clean) co_await storage.record_clean_stop();
+  });
+  std::string content = host.disk().read_file("/srv/data/" + file).value();
+  damage(content);
+  host.disk().write_file("/srv/data/" + file, content);
+  std::string why;
+  run_on(world, host, [&]() -> Task<> {
+    why = co_await why_refused<DiskStorage>(std::string(kDirectory), kSelf);
+    if (!why.empty() || !is_clean) co_return;
+    const DiskStorage storage = co_await DiskStorage::open(kDirectory, kSelf);
+    EXPECT_EQ(storage.recovered().hard_state, (HardState{.term = 1, .vote = 2}));
+    EXPECT_EQ(storage.recovered().log.last().index, 2U);
+  });
+  return why;
+}
+
+TEST(DiskStorageTest, AfterACleanStopNoDamageIsATornWrite) {
+  const std::string log = "log/" + segment_name(1);
+  const auto zeros = [](std::string& file) { file.replace(4096, 4096, 4096, '\0'); };
+  EXPECT_EQ(refusal_after(/*is_clean=*/false, log, zeros), "");
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "change 3 of the log was durable",
+                      refusal_after(/*is_clean=*/true, log, zeros));
+  for (const std::size_t pair : {std::size_t{0}, kPairBytes}) {
+    const auto both_slots = [pair](std::string& file) {
+      file[pair + 600] = file[pair + kSlotBytes + 600] = 'x';
+    };
+    EXPECT_EQ(refusal_after(/*is_clean=*/true, "hard_state", both_slots), "") << "nothing is lost";
+  }
+}
+
+TEST(DiskStorageTest, AfterACrashGarbageIsNoTornWrite) {
+  const auto garbage_at = [](std::size_t offset, std::size_t bytes) {
+    return [=](std::string& file) { file.replace(offset, bytes, bytes, 'x'); };
+  };
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "is damaged: a write that a crash interrupts",
+                      refusal_after(false, "log/" + segment_name(1), garbage_at(4096, 4096)));
+  for (const std::size_t pair : {std::size_t{0}, kPairBytes}) {
+    EXPECT_PRED_FORMAT2(testing::IsSubstring, "and its copy are damaged",
+                        refusal_after(false, "hard_state", garbage_at(pair, kPairBytes)));
+  }
+}
+
 TEST(DiskStorageTest, ADamagedMiddleIsNoTornTail) {
   for (const bool is_tail : {true, false}) {
     sim::Simulation world(1);

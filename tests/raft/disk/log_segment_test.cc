@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -171,6 +172,46 @@ TEST(LogScanTest, ABatchThatReachedTheDiskOutOfOrderIsATear) {
   EXPECT_EQ(found.scan.tail().end, second);
   EXPECT_TRUE(found.scan.tail().torn());
   EXPECT_EQ(found.scan.repairs().size(), 1U);
+}
+
+// Both get a log of two batches, each with records of any size, and the size of the first batch.
+void with_any_last_batch(const std::function<void(const Bytes&, std::size_t, Random&)>& check) {
+  Random random(1);
+  for (int round = 0; round < 2000 && !testing::Test::HasFailure(); ++round) {
+    SegmentWriter writer(1);
+    std::size_t synced = 0;
+    for (LogIndex index = 1; index <= 4; ++index) {
+      if (index % 2 == 1) writer.begin_batch();
+      if (index == 3) synced = writer.size();
+      writer.entry(index, 1, std::string(1 + random.below(900), 'x'));
+    }
+    check(writer.file(), synced, random);
+  }
+}
+
+TEST(LogScanTest, NoInterruptedWriteCountsAsDamage) {
+  with_any_last_batch([](Bytes file, std::size_t synced, Random& random) {
+    const bool is_killed = random.chance(0.3);
+    const std::size_t cut = is_killed ? synced + random.below(2000) : file.size();
+    bool is_lost = random.chance(0.5);
+    for (std::size_t at = synced; at < file.size(); ++at) {
+      if (at % 512 == 0) is_lost = random.chance(0.3);
+      if (is_lost || at >= cut) file[at] = std::byte{0};
+    }
+    const Scanned found = scan({file});
+    EXPECT_TRUE(found.good && !found.scan.tail().is_garbled) << found.scan.refusal();
+  });
+}
+
+TEST(LogScanTest, AGarbledSectorIsNoTear) {
+  with_any_last_batch([](Bytes file, std::size_t synced, Random& random) {
+    const std::size_t end = scan({file}).scan.tail().end;
+    const std::size_t sector = (synced + random.below(end - 8 - synced)) / 512 * 512;
+    for (std::size_t at = sector; at < sector + 512; ++at)
+      file[at] = static_cast<std::byte>(1 + random.below(255));
+    const Scanned found = scan({file});
+    EXPECT_TRUE(!found.good || found.scan.tail().is_garbled) << sector;
+  });
 }
 
 // D4: a damaged record is not cut off if another batch was written after it was synced.

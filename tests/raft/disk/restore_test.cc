@@ -90,10 +90,10 @@ Task<LogIndex> check_new_directory(ServerId self) {
   EXPECT_EQ(found.configurations.at(6).release, kUnnamedRelease) << "as in the old cluster (U1)";
   EXPECT_EQ(restored.identity().cluster, 0U);
   EXPECT_EQ(found.snapshot, (LogPosition{2, 6}));
-  EXPECT_EQ(found.hard_state, (HardState{.term = 2, .vote = kNobody}));
+  EXPECT_EQ(found.hard_state, (HardState{.term = 2 + kFounders.size(), .vote = kNobody}));
   EXPECT_GE(found.log.last_log_time(), 6);
   EXPECT_EQ(co_await clock_in(*restored.snapshots()), clock_of_the_sessions());
-  const LogIndex last = found.log.last().index;
+  const LogIndex last = found.log.last().index - 2;  // the next raise the version and the tokens
   if (last > 6) {
     const std::vector<Entry> entries = co_await restored.read(7, last, 1000);
     EXPECT_EQ(entries,

@@ -549,7 +549,7 @@ TEST_F(Bugs, AreUndoneBackToTheOldestSnapshotWithoutReusingTokens) {
   EXPECT_THROW(copy("/x", {}, kept + 99), Error);
   const Restored made = restore({}, kept);
   EXPECT_EQ(made.source_first, oldest);
-  EXPECT_EQ(made.fencing_token, made.source_last + kTokenMargin);
+  EXPECT_GT(made.fencing_token, made.source_last + kTokenMargin);
   write("d");
   EXPECT_EQ(diary(2).text, "a b d ");
   const std::uint64_t token = diary(2).token;

@@ -164,25 +164,91 @@ TEST_F(Migration, ForAnOldVersionGivesTheSameStateAfterAReplayAndAfterASnapshot)
   EXPECT_EQ(settled().sum, 10 * (kRecords + 1));
 }
 
-TEST_F(Migration, ThatIsAddedBeforeAFinishedOneNeverRuns) {
+TEST_F(Migration, CannotBeAddedToAVersionThatCountsAsMigrated) {
   const Service<Current> only_3 = current(3, {3});
   begin_with(v1_);
   cluster_.start_all(only_3);
   EXPECT_EQ(settled().sum, 2 * kRecords);
-  take_snapshot(2);
-  cluster_.start_all(v3_);
-  EXPECT_EQ(settled().sum, 2 * kRecords);
+  EXPECT_TRUE(says(cluster_.refusal_of(3, v4_), "version 2 was released without a migration"));
 }
 
-TEST_F(Migration, StopsAServerThatLacksIt) {
+TEST_F(Migration, CannotBeDropped) {
+  const Service<Current> only_3 = current(3, {3});
   begin_with(v1_);
   cluster_.start_all(v2_);
   settled();
-  cluster_.start(3, v2_without_);
-  cluster_.world.run_for(2s);
-  ASSERT_FALSE(cluster_.host(3).running());
-  EXPECT_PRED_FORMAT2(IsSubstring, "this binary lacks the migration to version 2",
-                      describe_exception(cluster_.host(3).failure()));
+  EXPECT_TRUE(says(cluster_.refusal_of(3, only_3), "version 2 was released with a migration"));
+  EXPECT_TRUE(says(cluster_.refusal_of(3, v2_without_), "version 2 was released with a migration"));
+}
+
+TEST_F(Migration, StopsAServerThatLacksItIfNoLayoutIsRecorded) {
+  cluster_.options.keep_release = 4;
+  begin_with(v1_);
+  cluster_.start_all(v2_);
+  settled();
+  EXPECT_TRUE(says(cluster_.refusal_of(3, v2_without_), "lacks the migration to version 2"));
+}
+
+TEST_F(Migration, MustBeNamedForEachVersion) {
+  Service<Current> service = current(1, {});
+  service.version(20'270'105);
+  service.migration(3, plus_one);
+  EXPECT_TRUE(says(cluster_.refusal_of(1, service), "how data gets to version 2"));
+  service.no_migration(2);
+  EXPECT_TRUE(says(cluster_.refusal_of(1, service), "how data gets to version 4"));
+  service.no_migration(4, 20'270'105);
+  EXPECT_EQ(cluster_.refusal_of(1, service), "");
+}
+
+class RetiredMigration : public Migration {
+ protected:
+  RetiredMigration() {
+    retired_.version(3);
+    retired_.retire_migrations(2);
+    retired_.migration(3, plus_one);
+  }
+  ~RetiredMigration() override {
+    for (ServerId id = 1; id <= 3; ++id) cluster_.host(id).end_all();
+  }
+
+  Service<Current> retired_ = current(1, {});
+};
+
+TEST_F(RetiredMigration, IsNotNeededOnceSnapshotsIncludeIt) {
+  begin_with(v1_);
+  cluster_.start_all(v2_);
+  settled();
+  EXPECT_TRUE(says(cluster_.refusal_of(3, retired_), "has retired")) << "its log has the parts";
+  cluster_.start(3, v2_);
+  settled();
+  for (ServerId id = 1; id <= 3; ++id) take_snapshot(id);
+  cluster_.start_all(retired_);
+  EXPECT_EQ(settled().sum, 11 * kRecords);
+}
+
+TEST_F(RetiredMigration, IsOneThatThereWas) {
+  const Service<Current> only_3 = current(3, {3});
+  cluster_.start_all(only_3);
+  settled();
+  EXPECT_TRUE(says(cluster_.refusal_of(3, retired_), "the last version that had one"));
+}
+
+TEST_F(RetiredMigration, IsNotNeededByANewCluster) {
+  cluster_.options.keep_behaviour = 2;
+  cluster_.start_all(retired_);
+  EXPECT_TRUE(cluster_.call(v2_, Fill{kRecords}).has_2) << cluster_.error;
+}
+
+TEST_F(RetiredMigration, KeepsTheBinaryFromDataThatNeedsIt) {
+  constexpr const char* kRefusal = "has not finished the migration to version 2";
+  begin_with(v1_);
+  EXPECT_TRUE(says(cluster_.refusal_of(3, retired_), kRefusal));
+  cluster_.start_all(v2_without_);
+  settled();
+  EXPECT_TRUE(says(cluster_.refusal_of(3, retired_), kRefusal)) << "at its first command";
+  cluster_.call(v1_, Fill{kRecords});
+  take_snapshot(2);
+  EXPECT_TRUE(says(cluster_.refusal_of(2, retired_), kRefusal)) << "in its snapshot";
 }
 
 class FailedMigration : public Migration {

@@ -257,7 +257,9 @@ TEST(MovedField, IsExplainedByABaseline) {
                    "^the new field `state.cards.note` was inserted before `owner`"));
   EXPECT_TRUE(says(check_baseline(board_of<Swapped>().definition(), baseline),
                    "^the field `state.cards.title` has moved"));
-  EXPECT_EQ(check_baseline(board_of<Renamed>().definition(), baseline), "");
+  auto renamed = board_of<Renamed>();
+  renamed.renamed_field("owner", "author");
+  EXPECT_EQ(check_baseline(renamed.definition(), baseline), "");
 }
 
 TEST(ChangedUnitOfADate, IsExplainedByABaseline) {
@@ -267,13 +269,14 @@ TEST(ChangedUnitOfADate, IsExplainedByABaseline) {
   const std::string baseline = make_baseline(released.definition(), {load.log()});
   EXPECT_EQ(check_baseline(released.definition(), baseline), "");
   EXPECT_TRUE(says(check_baseline(board_of<DueAtSecond>().definition(), baseline),
-                   "^stored data contains `state.cards.due`, .* with the unit of the date"));
+                   "^stored data contains `state.cards.due`, .* with its unit of time"));
 }
 
 TEST(MovedField, IsExplainedByAServerThatCannotReadItsSnapshot) {
   const auto released = board_of<Card>();
   const auto changed = board_of<WithNumber>();
   TypedWorld cluster;
+  cluster.options.keep_release = 4;  // which records no layout
   cluster.start_all(released);
   ASSERT_EQ(cluster.run([&]() -> Task<> {
     ServiceClient client(released, {cluster.servers[0]});

@@ -133,6 +133,9 @@ Service<State> with_methods(Service<State> service, std::uint64_t version,
   });
   if constexpr (requires(State state) { state.migrations; }) {
     if (migrations.contains(2)) service.migration(2, times_ten<State>, 8);
+    for (int each = 2; std::cmp_less_equal(each, version); ++each) {
+      if (!migrations.contains(each)) service.no_migration(static_cast<std::uint64_t>(each));
+    }
   }
   if constexpr (std::is_same_v<State, Current>) {
     if (migrations.contains(3)) service.migration(3, plus_one);

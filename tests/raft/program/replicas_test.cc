@@ -361,6 +361,39 @@ TEST_F(Replicas, AreReplacedAtAnotherAddressOnlyByAnOperatorAndOnceTheyAreSilent
   EXPECT_EQ(members(), "voter voter voter learner@elsewhere ");
 }
 
+// M15: `replace` has seen the old member, and the new server has taken its place since.
+TEST_F(Replicas, AreNotRemovedInPlaceOfAnEarlierMemberWithTheirId) {
+  std::uint64_t directory = 0;
+  const auto look = [&](Client& client) -> Task<> {
+    const std::vector<MemberInfo> found = co_await client.members();
+    directory = found.back().directory;
+  };
+  const auto remove = [&](Client& client) { return client.remove_server(4, directory); };
+  ASSERT_EQ(with({1}, look), "");
+  hosts_[4]->crash();
+  start(4, 5, JoinAs::learner);
+  const std::string spare = address(5).to_string();
+  ASSERT_EQ(with({1}, [&](Client& client) { return client.replace_server(4, spare); }), "");
+  EXPECT_EQ(with({1}, remove), "");
+  EXPECT_EQ(members(), "voter voter voter learner@elsewhere ");
+  ASSERT_EQ(with({1}, look), "");
+  denied_ = "coracle.remove_server";
+  EXPECT_SAYS(with({1}, remove), "forbidden");
+  denied_ = "";
+  EXPECT_EQ(with({1}, remove), "");
+  EXPECT_EQ(members(), "voter voter voter ");
+}
+
+TEST_F(Replicas, AreNotUsedByAClientOfAnotherCluster) {
+  const std::vector<net::HostPort> servers{address(4)};
+  const ClientOptions other{.timeout = 1s, .cluster = 1};
+  const auto ask = [&](auto&) -> Task<> {
+    Client client(servers, other);
+    co_await client.members();
+  };
+  EXPECT_SAYS(with({4}, ask), "does not belong to this cluster");
+}
+
 TEST_F(Replicas, KeepTheirAddressFromAServerWithAnotherId) {
   hosts_[4]->crash();
   start(7, 4, JoinAs::voter);

@@ -43,6 +43,15 @@ class TypedWorld {
     for (ServerId id = 1; id <= 3; ++id) start(id, binary);
   }
 
+  // Returns why the server ends within two seconds, or else kills it.
+  std::string refusal_of(ServerId id, const Program& binary) {
+    start(id, binary);
+    world.run_for(std::chrono::seconds(2));
+    if (!host(id).running()) return describe_exception(host(id).failure());
+    host(id).crash();
+    return "";
+  }
+
   // Returns what `work` has thrown.
   std::string run(const std::function<Task<>()>& work) {
     client_.start([&work] { return work(); });

@@ -56,6 +56,19 @@ TEST(SteadyTime, KeepsItsPaceAcrossBurstsOfTicks) {
   expect_steady_pace_with("set a 100 set b 100");
 }
 
+TEST(LogTime, ThatIsFarAheadOfTheClocksIsLogged) {
+  ServiceWorld service;
+  for (ServerId id = 1; id <= 3; ++id) service.host(id).set_wall_time(-30s);
+  service.world.run_for(5s);
+  EXPECT_EQ(service.warnings, "");
+  for (ServerId id = 1; id <= 3; ++id) service.host(id).set_wall_time(-kYear);
+  service.world.run_for(5s);
+  EXPECT_TRUE(mentions(service.warnings, "event=log_time_ahead by=315")) << service.warnings;
+  service.warnings.clear();
+  service.world.run_for(1min);
+  EXPECT_EQ(service.warnings, "") << "once an hour";
+}
+
 TEST(LogTime, DoesNotFollowOneClockAgainstTwo) {
   for (const Duration step : {kYear, -kYear}) {
     ServiceWorld service;

@@ -72,5 +72,19 @@ TEST(LocalWaits, AFollowerKnowsItsClusterAndItsMembers) {
   EXPECT_EQ(status.configuration[2].address, service.addresses[2].to_string());
 }
 
+TEST(LocalRead, GetsItsTurnWhileASlowStateMachineCatchesUp) {
+  ServiceWorld service;
+  service.host(3).pause();
+  for (int i = 0; i < 320; ++i) service.propose("slow");
+  service.machine(3).delay = 200ms;  // for each call, of 16 commands
+  service.host(3).resume();
+  ASSERT_TRUE(service.world.run_until([&] { return service.machine(3).seen.size() > 40; }, 5s));
+  std::size_t applied = 0;
+  const auto read = [&] { applied = service.machine(3).seen.size(); };
+  EXPECT_EQ(service.run(3, [&](Node& node) -> Task<> { co_await node.read_local_state(read); }),
+            "");
+  EXPECT_LT(applied, 150U);
+}
+
 }  // namespace
 }  // namespace coracle::raft

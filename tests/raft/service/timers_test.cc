@@ -136,6 +136,10 @@ std::string restore_service(ServiceWorld& service, const std::string& from, cons
   return "";
 }
 
+std::uint64_t microseconds_of(const coracle::sim::Host& host) {
+  return static_cast<std::uint64_t>(host.wall_time().time_since_epoch() / 1us);
+}
+
 // A snapshot's header has the log time of the last entry in the log, which may be much later.
 TEST(AfterARestore, TheSteadyClockContinuesWhereTheBackupEnds) {
   ServiceWorld service;
@@ -161,23 +165,75 @@ TEST(AfterARestore, TokensAreHigherTimersFireAgainAndWatchesExpire) {
   until_fired(service, 1, "lease");
   service.propose("lost");
 
-  ASSERT_EQ(restore_service(service, backup, "second", kTokenMargin), "");
+  const std::uint64_t date = microseconds_of(service.host(1));
+  ASSERT_EQ(restore_service(service, backup, "second", 0), "");
   EXPECT_EQ(service.machine(2).count("lost"), 0);
   EXPECT_EQ(service.machine(2).count("!lease"), 1);
   service.watch(2, position);
   EXPECT_TRUE(mentions(service.error, "before a restore")) << service.error;
   service.take_snapshot(1);
   const ScriptedMachine::Seen second = service.propose("second");
-  EXPECT_EQ(second.token, second.index + kTokenMargin);
+  EXPECT_GT(second.token, date);
+  EXPECT_LT(second.token, microseconds_of(service.host(1)));
 
   service.world.run_for(100ms);
-  ASSERT_EQ(restore_service(service, "second", "third", 500), "");
+  ASSERT_EQ(restore_service(service, "second", "third", 2 * kTokenMargin), "");
   EXPECT_EQ(service.machine(3).seen.back(), second) << "old entries must keep their tokens";
   const ScriptedMachine::Seen third = service.propose("third");
-  EXPECT_EQ(third.token, third.index + kTokenMargin + 500);
+  EXPECT_EQ(third.token, second.token + (third.index - second.index) + 2 * kTokenMargin);
 
   const std::string error = restore_service(service, "third", "fourth", 7999 * kTokenMargin);
   EXPECT_TRUE(mentions(error, "must stay below 2^53")) << error;
+}
+
+// Each restore takes any earlier backup, also one of a restored cluster.
+TEST(AfterARestore, TokensRiseAcrossAnyNumberOfRestores) {
+  ServiceWorld service;
+  Random random(1);
+  std::vector<std::string> backups;
+  std::string directory = "data";
+  std::uint64_t highest = 0;
+  for (int round = 0; round < 6; ++round) {
+    service.transfer_to(1);
+    EXPECT_GT(service.propose("first").token, highest) << round;
+    service.take_snapshot(1);
+    backups.push_back(directory + "/snapshots/" + snapshot_name(service.status(1).snapshot_index));
+    for (int lost = 0; lost < 5; ++lost) highest = service.propose("lost").token;
+    directory = "restored-" + std::to_string(round);
+    const std::string& source = backups[round < 2 ? 0 : random.below(backups.size())];
+    ASSERT_EQ(restore_service(service, source, directory, 0), "");
+  }
+}
+
+TEST(AfterARestore, ServersWithOtherClocksAgreeOnTheTokens) {
+  ServiceWorld service;
+  const std::uint64_t before = service.propose("before").token;
+  service.take_snapshot(1);
+  const std::string backup =
+      service.host(1)
+          .disk()
+          .read_file("data/snapshots/" + snapshot_name(service.status(1).snapshot_index))
+          .value();
+  for (ServerId id = 1; id <= 3; ++id) service.host(id).crash();
+  for (ServerId id = 1; id <= 3; ++id) {
+    service.host(id).disk().write_file("backup", backup);
+    service.host(id).start([id]() -> Task<> { co_await restore_backup("backup", {"new", id}); });
+    service.world.run_for(1s);
+  }
+  for (ServerId id = 1; id <= 3; ++id) service.start(id, "new");
+  service.world.run_for(3s);
+  const ScriptedMachine::Seen after = service.propose("after");
+  service.world.run_for(1s);
+  EXPECT_GT(after.token, before + kTokenMargin);
+  for (ServerId id = 1; id <= 3; ++id) EXPECT_EQ(service.machine(id).seen.back(), after) << id;
+}
+
+TEST(AfterARestore, TokensRiseEvenIfTheClockWasNeverSet) {
+  ServiceWorld service;
+  const std::uint64_t before = service.propose("before").token;
+  service.host(1).set_wall_time(-service.host(1).wall_time().time_since_epoch());
+  ASSERT_EQ(restore_service(service, "data", "second", 0), "");
+  EXPECT_GT(service.propose("after").token, before + kTokenMargin);
 }
 
 }  // namespace

@@ -27,7 +27,8 @@ class LogBeginning : public testing::Test {
 
   // Takes a snapshot up to `index`; the one before ended at `before`.
   void snapshot(LogIndex index, LogIndex before) {
-    server_.state.took_snapshot({1, index}, 100, {1, before}, now_);
+    server_.state.took_snapshot({1, index}, 100, {1, before});
+    server_.state.shorten_log({1, before}, /*has_space=*/true, now_);
     server_.sync(now_);
   }
 
@@ -78,6 +79,13 @@ TEST_F(LogBeginning, WaitsForThreeMoreSnapshotsAtMost) {
   }
   snapshot(14, 13);
   EXPECT_EQ(begin(), 13U);
+}
+
+// S6: that needs no further snapshot, for which there may be no space.
+TEST_F(LogBeginning, WaitsForNoFollowerWhileSpaceIsShort) {
+  snapshot(10, 9);
+  server_.state.shorten_log({1, 9}, /*has_space=*/false, now_);
+  EXPECT_EQ(begin(), 9U);
 }
 
 TEST_F(LogBeginning, WaitsForNoFollowerThatHasGone) {

@@ -255,7 +255,7 @@ TEST(RestoredCluster, HasTheMembersOfItsDataWhateverTheOthersWereStartedWith) {
               .voters = {},
               .hard_state = {.term = 4},
               .beginning = {4, 9},
-              .started_with = {{1, "a:1"}},
+              .started_with = {{1, "a:1"}, {2, "b:1"}},
               .source = 7,
               .restored_for = kThree});
   Server two({.id = 2, .voters = {}, .started_with = {{1, "a:1"}, {2, "b:1"}}});
@@ -268,6 +268,22 @@ TEST(RestoredCluster, HasTheMembersOfItsDataWhateverTheOthersWereStartedWith) {
   EXPECT_EQ(one.state.configuration(), Configuration({1}, {2, 3}));
   EXPECT_EQ(introduce(two, one), Meeting::accepted);
   EXPECT_EQ(introduce(three, one), Meeting::accepted);
+}
+
+// M9
+TEST(LoneCommand, IsOnlyForTheOnlyMember) {
+  const Addresses alone = {{1, "a:1"}};
+  Options joins;
+  joins.joins = true;
+  const auto dismissal = [](const Server& server) { return server.state.dismissal(); };
+  EXPECT_EQ(dismissal(Server({.id = 1, .voters = {1}, .started_with = alone})), "");
+  EXPECT_EQ(dismissal(Server({.id = 1, .voters = {1}, .started_with = kThree})), "");
+  EXPECT_EQ(dismissal(Server({.id = 1, .options = joins, .started_with = alone})), "");
+  EXPECT_NE(dismissal(Server({.id = 1, .started_with = alone})), "");
+  EXPECT_PRED_FORMAT2(
+      testing::IsSubstring, "names only this server",
+      dismissal(Server(
+          {.id = 1, .voters = {}, .started_with = alone, .source = 7, .restored_for = kThree})));
 }
 
 TEST(RestoredCluster, DoesNotTakeAServerThatIsMeantForAnother) {
@@ -285,7 +301,7 @@ TEST(RestoredCluster, BeginsWithAllThatWasRestored) {
                     .started_with = kThree,
                     .source = 7,
                     .restored_for = kThree});
-  EXPECT_EQ(one.state.commit_index(), 3U) << "so that it can be looked at before";
+  EXPECT_EQ(one.state.commit_index(), 2U) << "all but the entry that raises the tokens";
 }
 
 TEST(RestoredCluster, IsNeverMixedWithAnExistingOne) {
