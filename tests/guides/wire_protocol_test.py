@@ -333,7 +333,7 @@ class Protocol(WithCluster):
 
     def test_results_of_reserved_methods(self):
         members = [[server, self.cluster.address(server), "voter"] for server in SERVERS]
-        self.assertEqual(self.result("coracle.members"), members)
+        self.assertEqual([each[:3] for each in self.result("coracle.members")], members)
         self.assert_fails("unknown_method", "members")
         self.assertEqual(self.result("coracle.cluster", server=2)[2], 2)
         snapshot, _, size = self.result("coracle.take_backup")
