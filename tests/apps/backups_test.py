@@ -116,6 +116,15 @@ class Backups(unittest.TestCase):
         self.shell(f"$C restore new --from 1 {re.search('--until [0-9]+', said)[0]}")
         self.check_and_remove_new()
 
+    def test_log_names_a_flipped_bit_that_a_start_corrects(self):
+        self.cluster.stop(1)
+        [segment] = [each for each in self.folder.glob("1/log/*") if b"kept" in each.read_bytes()]
+        whole = bytearray(segment.read_bytes())
+        whole[len(whole.rstrip(b"\0")) - 1] ^= 0x40
+        segment.write_bytes(whole)
+        self.shell("$C log 1 >said; grep ^flipped: said")
+        self.start()
+
     def test_a_closed_pipe_and_a_full_disk_are_failures(self):
         self.assertIn("Broken pipe", self.shell("$C backup - $S | head -c 1", status=1))
         self.assertIn("Broken pipe", self.shell("$C backup >(true) $S", status=1))

@@ -2,7 +2,7 @@
 //
 // `tickets_1 write COUNT SERVER...` opens COUNT tickets, prints `ready`, and goes on writing until
 // standard input ends. With FAULTY set, the program is a version 2 whose migration throws;
-// with STUCK as well, its cursor never advances.
+// with STUCK as well, its cursor never advances; with RETIRED, it has retired that migration.
 #include <cstdio>
 #include <cstdlib>
 
@@ -170,6 +170,10 @@ int main(int argc, char** argv) {
   if (std::getenv("FAULTY") == nullptr) return make_tracker<Released>().main(argc, argv);
   auto tracker = make_tracker<Faulty>();
   tracker.version(2);
-  tracker.migration(2, &Faulty::check_next);
+  if (std::getenv("RETIRED") == nullptr) {
+    tracker.migration(2, &Faulty::check_next);
+  } else {
+    tracker.retire_migrations(2);
+  }
   return tracker.main(argc, argv);
 }

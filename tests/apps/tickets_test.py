@@ -115,6 +115,36 @@ class Tickets(WithTickets):
         [state] = self.lines("replay", "--state")
         self.assertEqual(len(state["by_assignee"]), 3)
 
+    def test_restore_and_replay_refuse_a_binary_with_a_moved_field(self):
+        self.begin("", program=TICKETS)
+        self.command("backup", self.folder / "backup", *self.servers)
+        self.program = TICKETS_1
+        with unittest.mock.patch.dict(os.environ, FAULTY="1"):
+            for words in (["restore", self.folder / "copy", "--from", self.folder / "backup",
+                           "--id", 1], ["replay", self.folder / "1"]):
+                self.assertIn("`state.migrations` has moved", self.command(*words, status=1))
+        self.assertEqual(list(self.folder.glob("copy*")), [])
+
+    def test_restore_refuses_a_backup_from_within_a_retired_migration(self):
+        def restore(status):
+            self.command("backup", self.folder / "backup", *self.servers)
+            with unittest.mock.patch.dict(os.environ, FAULTY="1", RETIRED="1"):
+                said = self.command("restore", self.folder / "copy", "--from",
+                                    self.folder / "backup", "--id", 1, status=status)
+            self.assertEqual(len(list(self.folder.glob("copy*"))), 1 - status)
+            return said
+
+        self.begin("", program=TICKETS_1)
+        self.post("/open", title="a", assignee="")
+        self.assertIn("has retired", restore(1))
+        with unittest.mock.patch.dict(os.environ, FAULTY="1"):
+            self.upgrade(TICKETS_1)
+        self.until(lambda: self.migration(1)["state"] == "failed")
+        self.assertIn("has retired", restore(1))
+        self.post("/assign", id=1, assignee="ann")
+        self.await_migration()
+        restore(0)
+
     def test_a_failed_migration_is_cured_as_the_manual_says(self):
         self.begin("", program=TICKETS_1)
         self.post("/open", title="a", assignee="")
