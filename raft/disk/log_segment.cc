@@ -48,12 +48,10 @@ std::optional<std::size_t> find_survivor(std::span<const std::byte> file, std::s
   return std::nullopt;
 }
 
-// Returns whether some of the bytes from the end of the records up to `to` may never have been
-// written. A power failure leaves out whole sectors; a process that is killed, all from any byte
-// on.
-bool lacks_bytes(std::span<const std::byte> file, const SegmentTail& tail, std::size_t to) {
+// Returns whether a sector with bytes from the end of the records up to `to` may never have been
+// written.
+bool lacks_sector(std::span<const std::byte> file, const SegmentTail& tail, std::size_t to) {
   constexpr std::size_t kSector = 512;
-  if (tail.used_end < to) return true;
   for (std::size_t from = tail.end; from < to;) {
     const std::size_t next = std::min((from / kSector + 1) * kSector, file.size());
     if (end_of_use(file.first(next), from) == from) return true;
@@ -63,10 +61,10 @@ bool lacks_bytes(std::span<const std::byte> file, const SegmentTail& tail, std::
 }
 
 bool is_garbled(std::span<const std::byte> file, const SegmentTail& tail) {
-  if (lacks_bytes(file, tail, tail.end + kRecordHeaderBytes)) return false;
+  if (lacks_sector(file, tail, tail.end + kRecordHeaderBytes)) return false;
   const std::span<const std::byte> rest = file.subspan(tail.end);
   return !has_sound_header(rest, tail.end) ||
-         !lacks_bytes(file, tail, tail.end + claimed_bytes_unpadded(rest));
+         !lacks_sector(file, tail, tail.end + claimed_bytes_unpadded(rest));
 }
 
 }  // namespace

@@ -79,7 +79,7 @@ Objection Objection::to_lone_start(const std::vector<ServerId>& members) {
           "the members of its cluster are " + print_ids(members) +
               ", but --members names only this server. With an empty directory, as when a volume "
               "is not mounted, that command would bootstrap a second cluster: list the other "
-              "members, too"};
+              "members, too. For a cluster of one from this data, use `coracle restore --members`"};
 }
 
 bool Verdict::raise(ServerId member, Objection objection) {

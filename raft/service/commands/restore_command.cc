@@ -24,6 +24,8 @@
 namespace coracle::service_detail {
 namespace {
 
+constexpr Duration kClockSkewMax = std::chrono::minutes(1);
+
 struct RestoreFlags {
   std::string directory;
   std::string from;
@@ -87,6 +89,12 @@ void print_what_was_made(const RestoreFlags& flags, const raft::Restored& made) 
   fmt::print("{}: server {} of {}, with all entries up to {}\n", flags.directory, made.self,
              raft::print_ids(all), made.last.index);
   if (made.log_time > 0) fmt::print("The last entry is from {}.\n", print_seconds(made.log_time));
+  if (std::chrono::nanoseconds(made.log_time) >
+      wall_time_now().time_since_epoch() + kClockSkewMax) {
+    fmt::print(
+        "That is ahead of this machine's clock. If the clock is wrong, fencing tokens may repeat: "
+        "set it, delete the new directory, and restore again.\n");
+  }
   if (flags.until || !flags.skipped.empty()) print_what_is_lost(flags, made);
   if (made.last.index == made.committed + 1) {
     fmt::print(
@@ -217,7 +225,8 @@ void add_restore(Flags& program, const Definition& service) {
   command.explain(
       "Run it on one machine, and start the other servers with empty directories: they get the\n"
       "data from this one. docs/operate/restore.md shows each step.\n"
-      "Exit codes: 0 done; 1 not done, and there is no new directory.");
+      "Exit codes: 0 done; 1 not done, and there is no new directory; 78 the same, because the\n"
+      "old directory is damaged.");
   command.on_chosen([flags, &service] {
     run_command(restore(service, *flags));
     return 0;

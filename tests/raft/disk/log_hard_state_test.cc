@@ -77,11 +77,12 @@ TEST(LogBesideHardState, WhatNoCrashLeavesIsRefused) {
       << cut;
 }
 
-// D4, B55: if hard_state shows that a record was durable, its damage does not count as a torn
+// D4, B55: if hard_state shows that a record was durable, its loss does not count as a torn
 // write.
-TEST(LogBesideHardState, AFlippedBitInTheLastBatchIsRefusedOnceItIsKnownToBeDurable) {
+TEST(LogBesideHardState, ALostLastBatchIsRefusedOnceItIsKnownToBeDurable) {
   Bytes log = log_of_two_terms();
-  log[kSegmentHeaderBytes + 2 * record_bytes(1) + 9] ^= std::byte{1};
+  std::ranges::fill(std::span(log).subspan(kSegmentHeaderBytes + 2 * record_bytes(1)),
+                    std::byte{0});
   EXPECT_EQ(beside(server_with(2, 3, {.made = true, .change = 2}), {log}), "");
   EXPECT_NE(beside(server_with(2, 3, {.made = true, .change = 5}), {log}), "");
 }

@@ -191,16 +191,22 @@ void with_any_last_batch(const std::function<void(const Bytes&, std::size_t, Ran
 
 TEST(LogScanTest, NoInterruptedWriteCountsAsDamage) {
   with_any_last_batch([](Bytes file, std::size_t synced, Random& random) {
-    const bool is_killed = random.chance(0.3);
-    const std::size_t cut = is_killed ? synced + random.below(2000) : file.size();
     bool is_lost = random.chance(0.5);
     for (std::size_t at = synced; at < file.size(); ++at) {
       if (at % 512 == 0) is_lost = random.chance(0.3);
-      if (is_lost || at >= cut) file[at] = std::byte{0};
+      if (is_lost) file[at] = std::byte{0};
     }
     const Scanned found = scan({file});
     EXPECT_TRUE(found.good && !found.scan.tail().is_garbled) << found.scan.refusal();
   });
+}
+
+TEST(LogScanTest, DamageToARecordThatEndsWithZerosIsNoTear) {
+  SegmentWriter writer(1);
+  writer.entry(1, 1, std::string("data") + std::string(12, '\0'));
+  Bytes file = writer.file();
+  std::fill_n(file.begin() + kSegmentHeaderBytes + kRecordHeaderBytes, 4, std::byte{'x'});
+  EXPECT_TRUE(scan({file}).scan.tail().is_garbled);
 }
 
 TEST(LogScanTest, AGarbledSectorIsNoTear) {
