@@ -108,6 +108,7 @@ coracle_library(raft
     client/auto_join.cc
     client/backup_stream.cc
     client/client_backup.cc
+    client/one_cluster.cc
     client/operator_calls.cc
     client/operator_methods.cc
     client/server_status.cc
@@ -285,6 +286,7 @@ coracle_library(raft_sim
     sim/simulated_server.cc
     sim/slow_readers.cc
     sim/strangers.cc
+    sim/tight_disks.cc
     sim/watcher.cc
     sim/wire_tap.cc
   HEADERS

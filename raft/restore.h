@@ -56,10 +56,15 @@ class NewServer {
   void stop_at(LogIndex entry) { until_ = entry; }
   [[nodiscard]] std::optional<LogIndex> until() const { return until_; }
 
-  // Refuses data for whose configuration `objection` returns a text.
-  using Objection = std::function<std::string(const Membership& configuration)>;
-  void refuse_if(Objection objection) { objection_ = std::move(objection); }
-  [[nodiscard]] const Objection& objection() const { return objection_; }
+  // Mechanism: these refuse data that a program cannot serve, before the directory gets its name.
+  struct Checks {
+    // Returns    why data of this configuration is refused; an empty text if it is not.
+    std::function<std::string(const Membership& configuration)> objection{};
+    // Gets the path of the new snapshot, and throws to refuse it.
+    std::function<Task<>(std::string path)> check_snapshot{};
+  };
+  void set_checks(Checks checks) { checks_ = std::move(checks); }
+  [[nodiscard]] const Checks& checks() const { return checks_; }
 
   [[nodiscard]] const std::string& directory() const { return directory_; }
   [[nodiscard]] ServerId self() const { return self_; }
@@ -73,7 +78,7 @@ class NewServer {
   ServerId self_;
   Addresses members_;
   std::uint64_t token_margin_ = 0;
-  Objection objection_;
+  Checks checks_;
   std::vector<LogIndex> skipped_;
   std::optional<LogIndex> until_;
 };

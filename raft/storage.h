@@ -113,8 +113,7 @@ class Storage {
   // that a crash has interrupted.
   //   Throws     Error when it fails.
   //   Requires   no call in progress; no write that has failed, although one may have been
-  //   canceled;
-  //              no write afterwards.
+  //              canceled; no write afterwards.
   [[nodiscard]] virtual Task<> record_clean_stop() { co_return; }
 
   // Reads entries back, even while a write is in progress.

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <cerrno>
 #include <functional>
-#include <set>
 #include <vector>
 
 #include <coracle/raft/client.h>
+#include <coracle/raft/client/one_cluster.h>
 #include <coracle/raft/node.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/combinators.h>
@@ -28,32 +28,28 @@ struct Applicant {
   JoinAs role;
 };
 
-Task<> ask_for_cluster(net::HostPort server, const net::Encryption* encryption,
-                       std::set<ClusterId>& found) {
+Task<> ask_for_cluster(net::HostPort server, const net::Encryption* encryption, ClusterId& found) {
   const net::RpcClientOptions options{
       .connect_timeout = 1s, .call_timeout = 1s, .encryption = encryption};
   try {
     net::RpcClient client = co_await net::RpcClient::connect(server, options);
     const ClusterInfo cluster = co_await client.call_reserved<ClusterInfo>("cluster");
-    if (cluster.id != 0) found.insert(cluster.id);
+    found = cluster.id;
   } catch (const Error&) {  // NOLINT(bugprone-empty-catch): the request to join reports that
   }
 }
 
 // A client would use whichever cluster answers first.
 //   Returns    0 if no server has answered.
-Task<ClusterId> only_cluster_of(const std::vector<net::HostPort>& servers,
-                                const net::Encryption* encryption) {
-  std::set<ClusterId> found;
+Task<ClusterId> find_cluster(const std::vector<net::HostPort>& servers,
+                             const net::Encryption* encryption) {
+  std::vector<ClusterId> found(servers.size());
   co_await task_group([&](TaskGroup& group) -> Task<> {
-    for (const net::HostPort& server : servers)
-      group.spawn("ask_for_cluster", ask_for_cluster, server, encryption, std::ref(found));
+    for (std::size_t i = 0; i < servers.size(); ++i)
+      group.spawn("ask_for_cluster", ask_for_cluster, servers[i], encryption, std::ref(found[i]));
     co_return;
   });
-  if (found.size() < 2) co_return found.empty() ? 0 : *found.begin();
-  throw Error(EINVAL, "join",
-              "(the servers in --members belong to different clusters: see \"Two clusters\" in "
-              "docs/operate/restore.md)");
+  co_return only_cluster(servers, found);
 }
 
 Task<> ask_to_join(Client& cluster, const Applicant& applicant) {
@@ -87,7 +83,7 @@ Task<> keep_asking_to_join(const std::vector<net::HostPort>& servers,
                            const net::Encryption* encryption, const Applicant& self) {
   for (LogThrottle failures;;) {
     try {
-      const ClusterId id = co_await only_cluster_of(servers, encryption);
+      const ClusterId id = co_await find_cluster(servers, encryption);
       Client cluster(servers, {.encryption = encryption, .cluster = id});
       co_await ask_to_join(cluster, self);
     } catch (const Error& error) {

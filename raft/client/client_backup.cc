@@ -52,26 +52,32 @@ Task<std::optional<SnapshotHeader>> header_of_backup(std::string path) {
   File file = co_await File::open(path, OpenMode::read);
   const std::uint64_t size = co_await file.size();
   if (size == 0) co_return std::nullopt;
+  std::optional<SnapshotHeader> header;
   try {
-    const SnapshotFileReader backup = co_await SnapshotFileReader::open(path);
-    co_return backup.header();
+    header = (co_await SnapshotFileReader::open(path)).header();
   } catch (const Error& error) {
     if (error.code() != std::errc::bad_message) throw;
+    refuse_to_replace(path, "it is no backup, or is damaged");
   }
-  refuse_to_replace(path, "it is no backup, or is damaged");
+  const std::string folder = parent_directory(co_await real_path(path));
+  if (folder.ends_with("/snapshots")) {
+    const bool is_of_server = co_await file_exists(parent_directory(folder) + "/hard_state");
+    if (is_of_server)
+      throw Error(EEXIST, "replace", path + " (it is a server's snapshot: choose another folder)");
+  }
+  co_return header;
 }
 
 // The file may be the only copy of a cluster that has been lost.
-Task<> demand_earlier_backup(std::string path, std::string draft) {
-  const std::optional<SnapshotHeader> old = co_await header_of_backup(path);
-  if (!old) co_return;
-  const SnapshotFileReader next = co_await SnapshotFileReader::open(draft);
-  if (old->cluster != next.header().cluster) {
+void demand_earlier(const std::string& path, const std::optional<SnapshotHeader>& old,
+                    const SnapshotHeader& next) {
+  if (!old) return;
+  if (old->cluster != next.cluster) {
     refuse_to_replace(path, "it is a backup of cluster " + std::to_string(old->cluster) +
                                 ", but the server belongs to cluster " +
-                                std::to_string(next.header().cluster));
+                                std::to_string(next.cluster));
   }
-  if (old->position.index > next.header().position.index)
+  if (old->position.index > next.position.index)
     refuse_to_replace(path, "it has later entries than the cluster");
 }
 
@@ -115,20 +121,24 @@ Task<> receive_all(net::RpcClient& client, Download& download) {
 Task<BackupInfo> download_backup(net::HostPort server, std::string path, Duration timeout,
                                  const net::Encryption* encryption) {
   path = co_await file_to_replace(path);
-  static_cast<void>(co_await header_of_backup(path));  // before it costs the server a snapshot
+  // Before it costs the server a snapshot.
+  std::optional<SnapshotHeader> old = co_await header_of_backup(path);
+  SnapshotHeader next;
   File draft = co_await make_draft_file(path);
   std::uint64_t offset = 0;
   const WriteBackup write = [&](std::span<const std::byte> piece) -> Task<> {
     const std::uint64_t begin = std::exchange(offset, offset + piece.size());
     co_await draft.write_at(piece, begin);
-    const bool completes_header = begin < kSnapshotHeaderBytes && offset >= kSnapshotHeaderBytes;
-    if (completes_header) co_await demand_earlier_backup(path, draft.path());
+    if (begin >= kSnapshotHeaderBytes || offset < kSnapshotHeaderBytes) co_return;
+    next = (co_await SnapshotFileReader::open(draft.path())).header();
+    demand_earlier(path, old, next);
   };
   BackupInfo backup;
   const auto save = [&]() -> Task<> {
     backup = co_await stream_backup(server, write, timeout, encryption);
     co_await draft.datasync();
-    co_await demand_earlier_backup(path, draft.path());  // another one may have come meanwhile
+    old = co_await header_of_backup(path);  // another one may have come meanwhile
+    demand_earlier(path, old, next);
     co_await shielded(std::chrono::minutes(1), publish(draft.path(), path));  // all, or nothing
   };
   co_await finish_draft(draft.path(), save());

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <coracle/net/rpc_fault.h>
+#include <coracle/raft/client/one_cluster.h>
 #include <coracle/raft/client/refusals.h>
 #include <coracle/raft/client_service.h>
 #include <coracle/runtime/combinators.h>
@@ -119,8 +120,7 @@ void Dispatcher::give_up(Operation& operation, const Attempt& attempt,
 
 // A restored cluster may know the session, but not what was done in it since the backup.
 bool Dispatcher::admits(Operation& operation, KnownServer& server) {
-  const bool is_excluded =
-      options_.cluster != 0 && server.cluster_id() != 0 && server.cluster_id() != options_.cluster;
+  const bool is_excluded = clusters_differ(options_.cluster, server.cluster_id());
   const KnownServers::Admission admission =
       is_excluded ? KnownServers::Admission::foreign : servers_.admit(server);
   if (admission == KnownServers::Admission::foreign) {

@@ -143,17 +143,17 @@ Task<DiskLog> DiskLog::open(std::string_view server_directory, const HardStateRe
   CORACLE_CHECK(options.segment_bytes > kSegmentHeaderBytes,
                 "a segment must have room for records");
   CORACLE_CHECK(options.segment_bytes <= std::size_t{1} << 30, "a segment must not exceed 1 GiB");
-  return open_path(std::string(server_directory), server, options, /*cleans_up=*/true,
-                   LostEnd::refuse);
+  return open_path(std::string(server_directory), server, options, Purpose::serve);
 }
 
 Task<DiskLog> DiskLog::open_to_copy(std::string_view server_directory,
                                     const HardStateRecord& server, LostEnd lost_end) {
-  return open_path(std::string(server_directory), server, {}, /*cleans_up=*/false, lost_end);
+  return open_path(std::string(server_directory), server, {},
+                   lost_end == LostEnd::accept ? Purpose::copy_despite_lost_end : Purpose::copy);
 }
 
 Task<DiskLog> DiskLog::open_path(std::string above, HardStateRecord server, DiskLogOptions options,
-                                 bool cleans_up, LostEnd lost_end) {
+                                 Purpose purpose) {
   SegmentFiles files(above + "/log");
   // If there was a log and it is missing, the scan must refuse before a new folder is made.
   const bool exists = co_await file_exists(files.directory());
@@ -161,24 +161,25 @@ Task<DiskLog> DiskLog::open_path(std::string above, HardStateRecord server, Disk
     LogScan nothing(server);
     if (!nothing.finish(server)) throw MustNotRun(files.directory(), nothing.refusal());
   }
-  if (cleans_up) {
+  if (purpose == Purpose::serve) {
     co_await make_directory(files.directory());
     co_await sync_directory(above);
   }
   DiskLog log(std::move(files), server, options);
   if (options.quick_start) co_await log.summary_.emplace(log.files_.directory(), server).load();
-  const bool is_recovered = co_await log.recover(cleans_up, lost_end);
+  const bool is_recovered = co_await log.recover(purpose);
   if (!is_recovered) {
     co_await log.summary_.emplace(log.files_.directory(), server).discard();
-    co_await log.recover(cleans_up, lost_end);
+    co_await log.recover(purpose);
   }
   co_return log;
 }
 
-Task<bool> DiskLog::recover(bool cleans_up, LostEnd lost_end) {
+Task<bool> DiskLog::recover(Purpose purpose) {
   const SegmentNames names = co_await files_.list();
   // Only the current segment and the reserved one are ever written.
-  const std::size_t written = cleans_up ? std::min<std::size_t>(names.segments.size(), 2) : 0;
+  const std::size_t written =
+      purpose == Purpose::serve ? std::min<std::size_t>(names.segments.size(), 2) : 0;
   for (const std::string& name : std::span(names.segments).last(written))
     co_await LogWriter::take_over(files_.directory() + "/" + name);
   const std::uint64_t summarized = summary_ ? summary_->last() : 0;
@@ -209,12 +210,13 @@ Task<bool> DiskLog::recover(bool cleans_up, LostEnd lost_end) {
     cures.push_back("a bit of the record at byte " + std::to_string(end) + " of " + current +
                     " was wrong and has been corrected");
   }
-  const bool is_whole = scan.finish(server_, lost_end);
+  const bool is_whole = scan.finish(
+      server_, purpose == Purpose::copy_despite_lost_end ? LostEnd::accept : LostEnd::refuse);
   if (summarized > 0 && !(is_whole && has_its_segments(scan, names))) co_return false;
   if (!is_whole) throw MustNotRun(files_.directory(), scan.refusal());
   if (!names.segments.empty()) adopt(scan);
   repairs_.insert(repairs_.end(), cures.begin(), cures.end());
-  if (!cleans_up) {
+  if (purpose != Purpose::serve) {
     if (names.segments.empty())
       throw Error(ENOENT, "read", files_.directory() + " (it has no segments)");
     current_ = scan.current();

@@ -108,12 +108,14 @@ class DiskLog {
   [[nodiscard]] Task<std::vector<Entry>> read(LogIndex first, LogIndex last, std::size_t bytes_max);
 
  private:
+  enum class Purpose : std::uint8_t { serve, copy, copy_despite_lost_end };
+
   DiskLog(SegmentFiles files, const HardStateRecord& server, DiskLogOptions options);
 
   static Task<DiskLog> open_path(std::string above, HardStateRecord server, DiskLogOptions options,
-                                 bool cleans_up, LostEnd lost_end);
+                                 Purpose purpose);
   //   Returns    false if the summary does not fit the segments; then nothing has been changed.
-  [[nodiscard]] Task<bool> recover(bool cleans_up, LostEnd lost_end);
+  [[nodiscard]] Task<bool> recover(Purpose purpose);
   [[nodiscard]] bool can_summarize() const;
   void adopt(const LogScan& found);
   [[nodiscard]] Task<> recover_current(const LogScan& found, std::span<std::byte> current);

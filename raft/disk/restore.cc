@@ -51,20 +51,15 @@ class StreamedBackup final : public SnapshotSource {
   }
 
   Task<bool> read_block(std::vector<std::byte>& out) override {
-    while (ready_bytes() == 0 && !has_ended_) co_await read_piece();
-    if (data_.empty()) co_return false;
-    const auto end = data_.begin() + static_cast<std::ptrdiff_t>(ready_bytes());
+    while (ready_bytes_ == 0 && !has_ended_) co_await read_piece();
+    if (ready_bytes_ == 0) co_return false;
+    const auto end = data_.begin() + static_cast<std::ptrdiff_t>(std::exchange(ready_bytes_, 0));
     out.insert(out.end(), data_.begin(), end);
     data_.erase(data_.begin(), end);
     co_return true;
   }
 
  private:
-  [[nodiscard]] std::size_t ready_bytes() const {
-    if (data_.size() > kUncheckedBytesMax) return data_.size();
-    return data_.size() - std::min<std::uint64_t>(data_.size(), decoder_.unchecked_bytes());
-  }
-
   Task<> read_piece() {
     const std::size_t count = co_await read_(piece_);
     has_ended_ = count == 0;
@@ -75,12 +70,16 @@ class StreamedBackup final : public SnapshotSource {
       if (error.code() != std::errc::bad_message) throw;
       refuse_backup(error.subject());
     }
+    ready_bytes_ = data_.size();
+    if (ready_bytes_ <= kUncheckedBytesMax)
+      ready_bytes_ -= std::min<std::uint64_t>(ready_bytes_, decoder_.unchecked_bytes());
   }
 
   SnapshotDecoder decoder_;
   const ReadBackup& read_;
   std::vector<std::byte> piece_ = std::vector<std::byte>(std::size_t{64} << 10);
   std::vector<std::byte> data_;
+  std::size_t ready_bytes_ = 0;  // at the front of `data_`
   bool has_ended_ = false;
 };
 
@@ -141,21 +140,35 @@ void check_can_skip(const Configurations& old, LogIndex first) {
 }
 
 void demand_fit(const NewServer& server, const Membership& old) {
-  const std::string why = server.objection() ? server.objection()(old) : "";
+  const std::string why = server.checks().objection ? server.checks().objection(old) : "";
   if (!why.empty()) throw Error(ENOTSUP, "restore", server.directory() + " (" + why + ")");
 }
 
 // Returns    a token above all that the old cluster has given out, and all that clusters have which
 //            were restored earlier: none appends a million entries a second. (R11)
 std::uint64_t token_after(std::uint64_t highest, std::uint64_t margin) {
-  constexpr std::int64_t kEarliestDate =
-      100'000'000'000'000;  // 1973: an earlier clock was never set
+  // 1973: a clock that shows an earlier date was never set.
+  constexpr std::int64_t kEarliestDate = 100'000'000'000'000;
   const std::int64_t date =
       std::chrono::floor<std::chrono::microseconds>(wall_time_now().time_since_epoch()).count();
   const bool follows_clock = date > kEarliestDate && std::cmp_greater(date, highest);
   return std::max(follows_clock ? static_cast<std::uint64_t>(date) : highest + kTokenMargin,
                   highest + std::min(margin, kRestoredTokenMax + 1));
 }
+
+// Each restored server reads its own clock, so the entry that raises the tokens has a term of its
+// own on each, at most the term that all begin in. Like any entry that is not committed, it is
+// replaced by the first leader's. (R11)
+struct NewTerms {
+  NewTerms(const NewServer& server, Term last_old) : first(last_old + server.members().size()) {
+    const auto place =
+        std::distance(server.members().begin(), server.members().find(server.self()));
+    of_tokens = first - static_cast<Term>(place);
+  }
+
+  Term first;
+  Term of_tokens;
+};
 
 // The directory while it is being made, under another name.
 class Making {
@@ -169,10 +182,10 @@ class Making {
     DiskLog log = co_await DiskLog::open(path, hard_state.record());
     const LogMark made{.made = true, .change = 0};
     co_await hard_state.start(made);
-    const HardState begin{.term = term + server.members().size(),
-                          .vote = kNobody};  // raise_tokens()
+    const NewTerms terms(server, term);
+    const HardState begin{.term = terms.first, .vote = kNobody};
     co_await hard_state.save(begin, 1, 0);
-    co_return Making(std::move(server), members, std::move(hard_state), std::move(log));
+    co_return Making(std::move(server), members, terms, std::move(hard_state), std::move(log));
   }
 
   // Stores a snapshot, and lets the log begin after it.
@@ -183,6 +196,8 @@ class Making {
     SnapshotFolder folder = co_await SnapshotFolder::open(path(), 0, log_.terms());
     image.set_configuration(members_);
     co_await folder.save(header, image);
+    if (const auto& check = server_.checks().check_snapshot)
+      co_await check(folder.path_of(folder.kept().back()));
     token_offset_ = image.token_offset();
     co_await begin_log(header.position, header.log_time);
   }
@@ -192,7 +207,6 @@ class Making {
                               .configuration = encode(members_),
                               .log_time = log_time,
                               .emptied = position.index > 0};
-    last_log_time_ = log_time;
     std::vector<Change> changes;
     changes.push_back({.number = ++change_, .what = beginning});
     co_await append(std::move(changes));
@@ -209,7 +223,6 @@ class Making {
         latest_ = with_version_of(old, members_);
         entry.data = encode(latest_);
       }
-      last_log_time_ = entry.log_time;
       has_skipped_ = has_skipped_ || entry.kind == EntryKind::skipped;
       if (entry.kind == EntryKind::restore) {
         token_offset_ += decode_token_margin(entry.data).value_or(0);
@@ -248,7 +261,7 @@ class Making {
     while (!has_token_margin(needed) || (has_skipped_ && !has_skipped_entries(needed)))
       ++needed.number;
     made.was_upgraded = needed != latest_.release;
-    if (made.was_upgraded) co_await raise_version(needed, made.committed);
+    if (made.was_upgraded) co_await raise_version(needed, made);
     made.configuration = latest_;
     made.fencing_token =
         token_after(token_offset_ + made.last.index + lost_margin_, server_.token_margin());
@@ -258,46 +271,39 @@ class Making {
   }
 
  private:
-  Making(NewServer server, Membership members, HardStateFile hard_state, DiskLog log)
+  Making(NewServer server, Membership members, NewTerms terms, HardStateFile hard_state,
+         DiskLog log)
       : server_(std::move(server)),
         members_(std::move(members)),
+        terms_(terms),
         hard_state_(std::move(hard_state)),
         log_(std::move(log)) {}
 
   [[nodiscard]] std::string path() const { return hard_state_.directory(); }
   // Binaries that do not know the entries of this restore must refuse the data. As in any upgrade,
   // the entries before this one keep their version, and so their results.
-  Task<> raise_version(Release needed, LogIndex committed) {
+  Task<> raise_version(Release needed, const Restored& made) {
     Membership upgraded = latest_;
     upgraded.release = needed;
     const LogPosition last = log_.terms().last();
     std::vector<Entry> entries;
     entries.push_back({.term = std::max<Term>(last.term, 1),
                        .kind = EntryKind::configuration,
-                       .log_time = last_log_time_,
+                       .log_time = made.log_time,
                        .data = encode(upgraded)});
-    co_await add_entries(last.index + 1, std::move(entries), committed);
+    co_await add_entries(last.index + 1, std::move(entries), made.committed);
   }
   // The entries before this one keep the tokens that they had in the old cluster. (R11)
-  //
-  // Each restored server reads its own clock, so this entry has a term of its own on each, below
-  // the term that all begin in. Like any entry that is not committed, it is replaced by the first
-  // leader's.
   Task<> raise_tokens(const Restored& made) {
     const std::uint64_t before = token_offset_ + made.last.index;
     if (made.fencing_token > kRestoredTokenMax) {
       const std::uint64_t room = kRestoredTokenMax - std::min(before, kRestoredTokenMax);
-      throw Error(
-          ERANGE, "restore",
-          server_.directory() +
-              " (fencing tokens must stay below 2^53: check the clock; the margin may be at "
-              "most " +
-              std::to_string(room) + ")");
+      throw Error(ERANGE, "restore",
+                  server_.directory() + " (fencing tokens must stay below 2^53: check the clock; " +
+                      "the margin may be at most " + std::to_string(room) + ")");
     }
-    const Addresses& members = server_.members();
-    const auto place = std::distance(members.begin(), members.find(server_.self()));
     std::vector<Entry> entries;
-    entries.push_back({.term = hard_state_.hard_state().term - static_cast<Term>(place),
+    entries.push_back({.term = terms_.of_tokens,
                        .kind = EntryKind::restore,
                        .log_time = made.log_time,
                        .data = encode_token_margin(made.fencing_token - before)});
@@ -321,12 +327,12 @@ class Making {
 
   NewServer server_;
   Membership members_;
+  NewTerms terms_;
   HardStateFile hard_state_;
   DiskLog log_;
   std::uint64_t lost_margin_ = 0;
   ChangeNumber change_ = 1;
   Membership latest_ = members_;
-  std::int64_t last_log_time_ = 0;
   bool has_skipped_ = false;  // perhaps by an earlier restore
   std::uint64_t token_offset_ = 0;
 };
@@ -356,7 +362,10 @@ Task<Restored> make_from_storage(DiskStorage& old, NewServer server, std::string
   if (found.first_release_cluster) first.release = release_0_0::kRelease;
   if (!found.configurations.empty() || found.configurations.is_restored()) {
     first = found.configurations.at(start.index);
-    demand_fit(server, found.configurations.at(until));
+    Membership served = found.configurations.at(until);
+    demand_fit(server, served);
+    served.release = first.release;  // the entries in between may need a retired migration
+    demand_fit(server, served);
   }
   // Servers that have left out other entries must not bootstrap a cluster together.
   std::uint64_t source =
@@ -419,7 +428,7 @@ NewServer complete(const NewServer& given, ServerId owner, const Membership& old
   }
   NewServer server(given.directory(), self, given.members().empty() ? members : given.members());
   server.set_token_margin(given.token_margin());
-  server.refuse_if(given.objection());
+  server.set_checks(given.checks());
   for (const LogIndex entry : skipped) server.skip(entry);
   if (const std::optional<LogIndex> until = given.until()) server.stop_at(*until);
   if (server.members().contains(server.self())) return server;

@@ -44,13 +44,7 @@ SnapshotHeader read_header(std::span<const std::byte> block, const std::string& 
           .release = release};
 }
 
-std::uint64_t checksum_of(std::span<const std::byte> block, std::uint64_t id,
-                          std::uint64_t number) {
-  const auto checked = block.subspan(kBlockData);
-  return XXH3_64bits_withSeed(checked.data(), checked.size(), id ^ number);
-}
-
-// Checks a block whose data comes in pieces.
+// Computes the checksum of a block, whose data may come in pieces.
 class BlockCheck {
  public:
   BlockCheck(std::span<const std::byte> header, std::uint64_t id, std::uint64_t number)
@@ -68,7 +62,8 @@ class BlockCheck {
   }
   [[nodiscard]] std::size_t added() const { return added_; }
   [[nodiscard]] std::size_t missing() const { return bytes_ - added_; }
-  [[nodiscard]] bool is_sound() const { return XXH3_64bits_digest(state_.get()) == expected_; }
+  [[nodiscard]] std::uint64_t checksum() const { return XXH3_64bits_digest(state_.get()); }
+  [[nodiscard]] bool is_sound() const { return checksum() == expected_; }
   [[nodiscard]] bool is_last() const { return is_last_; }
 
  private:
@@ -112,7 +107,9 @@ void frame_snapshot_block(std::span<const std::byte> block, bool is_last, std::u
   put_little_endian(out, kBlockData, static_cast<std::uint32_t>(block.size()));
   put_little_endian(out, kBlockIsLast, std::uint32_t{is_last});
   bytes_detail::copy_bytes(block, out.data() + kBlockHeaderBytes);
-  put_little_endian(out, 0, checksum_of(out, id, number));
+  BlockCheck check(out, id, number);
+  check.add(block);
+  put_little_endian(out, 0, check.checksum());
 }
 
 Task<SnapshotFileWriter> SnapshotFileWriter::make(std::string path, SnapshotHeader header) {
@@ -148,7 +145,8 @@ Task<bool> SnapshotFileReader::read_block(std::vector<std::byte>& out) {
   block_.resize(kBlockHeaderBytes);
   std::size_t read = co_await file_.read_at(block_, offset_);
   if (read < block_.size()) throw Error(EBADMSG, "read", place);
-  const std::size_t bytes = get_little_endian<std::uint32_t>(block_, kBlockData);
+  BlockCheck check(block_, header_.id, blocks_);
+  const std::size_t bytes = check.missing();
   if (bytes > size_ - offset_ - kBlockHeaderBytes) throw Error(EBADMSG, "read", place);
   if (bytes > kUncheckedBytesMax) {
     const bool is_sound = co_await is_sound_block();
@@ -157,12 +155,11 @@ Task<bool> SnapshotFileReader::read_block(std::vector<std::byte>& out) {
   block_.resize(kBlockHeaderBytes + bytes);
   const auto rest = std::span(block_).subspan(kBlockHeaderBytes);
   read = co_await file_.read_at(rest, offset_ + kBlockHeaderBytes);
-  const bool is_valid = read == rest.size() && get_little_endian<std::uint64_t>(block_, 0) ==
-                                                   checksum_of(block_, header_.id, blocks_);
-  if (!is_valid) throw Error(EBADMSG, "read", place);
+  check.add(rest);
+  if (read < rest.size() || !check.is_sound()) throw Error(EBADMSG, "read", place);
   ++blocks_;
   offset_ += block_.size();
-  is_over_ = get_little_endian<std::uint32_t>(block_, kBlockIsLast) == 1;
+  is_over_ = check.is_last();
   out.insert(out.end(), rest.begin(), rest.end());
   co_return true;
 }

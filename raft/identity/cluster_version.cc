@@ -5,6 +5,7 @@
 
 #include <coracle/raft/log/version_rules.h>
 #include <coracle/raft/peers/liveness.h>
+#include <coracle/raft/state_machine.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/quote.h>
 
@@ -21,32 +22,42 @@ std::string text_of_kind(StateMachineKind kind) {
 
 }  // namespace
 
-ClusterVersion::ClusterVersion(const Options& options, std::uint64_t newest_behaviour,
-                               std::string state_machine, StateMachineKind kind, LayoutRules layout)
-    : own_{.knows = {.number = options.newest_release, .behaviour = newest_behaviour},
+MachineTraits traits_of(const StateMachine& machine) {
+  return {.newest_behaviour = machine.newest_behaviour(),
+          .name = machine.state_machine_name(),
+          .kind = machine.state_machine_kind(),
+          .layout = machine.layout_rules()};
+}
+
+ClusterVersion::ClusterVersion(const Options& options, MachineTraits machine)
+    : own_{.knows = {.number = options.newest_release, .behaviour = machine.newest_behaviour},
            .accepts = {.number = std::min(options.newest_release, options.keep_release),
-                       .behaviour = newest_behaviour}},
-      layout_(std::move(layout)) {
-  CORACLE_CHECK(state_machine.size() <= kStateMachineNameBytesMax,
+                       .behaviour = machine.newest_behaviour}},
+      layout_(std::move(machine.layout)) {
+  CORACLE_CHECK(machine.name.size() <= kStateMachineNameBytesMax,
                 "the name of a state machine must have at most 255 bytes");
   if (options.keep_behaviour > 0)
-    own_.accepts.behaviour = std::min(newest_behaviour, options.keep_behaviour);
+    own_.accepts.behaviour = std::min(machine.newest_behaviour, options.keep_behaviour);
   if (!names_service_version(own_.accepts)) own_.accepts = common(own_.accepts, kUnnamedRelease);
-  own_.state_machine = std::move(state_machine);
-  own_.state_machine_kind = kind;
+  own_.state_machine = std::move(machine.name);
+  own_.state_machine_kind = machine.kind;
   own_.layout = layout_.own.hash;
 }
 
-// A cluster without a name gets one with its next upgrade.
 std::optional<Objection> ClusterVersion::objection_to(const Membership& members) const {
   if (!own_.knows.includes(members.release)) {
     return Objection{MessageFault::outdated, advice_for(own_.knows, members.release)};
   }
+  std::optional<Objection> objection = objection_to_machine(members);
+  return objection ? objection : objection_to_layout(members);
+}
+
+// A cluster without a name gets one with its next upgrade.
+std::optional<Objection> ClusterVersion::objection_to_machine(const Membership& members) const {
   const std::string& name = state_machine_of(members);
   const bool gives_name = name.empty() && own_.knows.behaviour > members.release.behaviour;
   if (name == own_.state_machine || gives_name) {
-    if (!kinds_differ(members.state_machine_kind, own_.state_machine_kind))
-      return objection_to_layout(members);
+    if (!kinds_differ(members.state_machine_kind, own_.state_machine_kind)) return std::nullopt;
     return Objection{MessageFault::other_state_machine,
                      "its data is for " + text_of_kind(members.state_machine_kind) +
                          ", but this program has " + text_of_kind(own_.state_machine_kind) +

@@ -23,11 +23,21 @@ namespace coracle::raft {
 [[nodiscard]] std::string why_cannot_join(const Binary& newcomer, const Release& version,
                                           const std::string& name, StateMachineKind kind = {});
 
+// What a StateMachine says of itself.
+struct MachineTraits {
+  std::uint64_t newest_behaviour = 1;
+  std::string name{};
+  StateMachineKind kind{};
+  LayoutRules layout{};
+};
+
+class StateMachine;
+[[nodiscard]] MachineTraits traits_of(const StateMachine& machine);
+
 class ClusterVersion {
  public:
   //   Requires   a name of at most kStateMachineNameBytesMax bytes.
-  ClusterVersion(const Options& options, std::uint64_t newest_behaviour, std::string state_machine,
-                 StateMachineKind kind = {}, LayoutRules layout = {});
+  ClusterVersion(const Options& options, MachineTraits machine);
 
   // Returns    the binary of this server.
   [[nodiscard]] const Binary& binary() const { return own_; }
@@ -36,6 +46,8 @@ class ClusterVersion {
   //            configuration may be from a later version.
   [[nodiscard]] std::optional<Objection> objection_to(const Membership& members) const;
   [[nodiscard]] std::optional<Objection> objection_to(const SharedBytes& configuration) const;
+  // The same for only the name and the kind of the state machine.
+  [[nodiscard]] std::optional<Objection> objection_to_machine(const Membership& members) const;
 
   // Returns    the name of the cluster's state machine; this server's, while the cluster has none.
   [[nodiscard]] const std::string& state_machine_of(const Membership& members) const {

@@ -65,7 +65,11 @@ void Handshake::start(const Addresses& started_with, const Recovered& recovered,
   }
   const Configurations& found = server.configurations;
   if (!found.empty() || found.is_restored()) {
-    const std::optional<Objection> objection = objection_to(found.at(found.latest_index()), server);
+    Membership served = found.at(found.latest_index());
+    std::optional<Objection> objection = objection_to(served, server);
+    // The entries after the snapshot may need a migration that this binary has retired.
+    served.release = found.at(std::max(recovered.snapshot.index, found.first_index())).release;
+    if (!objection) objection = version_.objection_to(served);
     if (objection) dismiss(*objection, self, server);
   }
   if (std::ranges::count(recovered.starts.known, self, &KnownStart::server) > 0) {

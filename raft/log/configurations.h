@@ -37,6 +37,7 @@ class Configurations {
   //            where the log begins.
   [[nodiscard]] const Membership& latest() const;
   [[nodiscard]] LogIndex latest_index() const { return all_.empty() ? 0 : all_.back().index; }
+  [[nodiscard]] LogIndex first_index() const { return all_.empty() ? 0 : all_.front().index; }
   // Returns    the versions of the latest one, also in a restored log.
   [[nodiscard]] const Release& release() const {
     return (all_.empty() ? latest() : all_.back().membership).release;

@@ -190,6 +190,12 @@ Task<std::size_t> ApplyLoop::apply_next(std::span<const Entry> entries) {
   node_.admission->end_applying(has_run ? applied.size() : 0, ended - applied_at, ended);
   node_.statistics.applied_entries += entries.size();
   state_.applied_up_to(first + entries.size() - 1);
+  if (state_.role() == Role::leader && first <= state_.first_index_of_term() &&
+      state_.first_index_of_term() <= state_.applied_index()) {
+    const LogIndex last = state_.log().last().index;
+    state_.finalize_upgrade(ended);
+    if (state_.log().last().index > last) node_.state_changed();
+  }
   snapshots_.applied(bytes_of(entries));
   for (std::size_t i = 0; i < applied.size(); ++i) {
     const Outcome outcome = applied[i].expired ? Outcome::expired : Outcome::applied;

@@ -20,8 +20,7 @@ NodeCore::NodeCore(Storage& storage_of_node, const Addresses& members, Transport
       state(
           storage.identity(), options, members, storage.recovered(), rng(),
           [this](const Event& event) { record(event); }, now(), std::move(timeouts),
-          machine.newest_behaviour(), machine.state_machine_name(), machine.state_machine_kind(),
-          machine.layout_rules()) {
+          traits_of(machine)) {
   transport.use_sizes(options.replication);
 }
 

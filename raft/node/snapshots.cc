@@ -285,7 +285,10 @@ Task<LogPosition> Snapshots::earliest_needed() {
   try {
     const std::string damage = co_await find_damage(folder.path_of(newest));
     if (damage.empty()) co_return newest.header.position;
-    if (folder.kept().back().header.id == newest.header.id) note_damage(newest, damage);
+    if (folder.kept().back().header.id == newest.header.id) {
+      note_damage(newest, damage);
+      static_cast<void>(want_next());
+    }
   } catch (const Error&) {  // NOLINT(bugprone-empty-catch): it is tried again at the next look
   }
   co_return position_before_newest();
@@ -351,10 +354,13 @@ Task<Snapshot> Snapshots::take() {
 
 Task<> Snapshots::await_next() {
   if (node_.ended) throw Error(ECANCELED, "take a snapshot", "(the server has ended)");
-  const auto taken = std::make_shared<Completion<>>();
-  wanted_.push_back(taken);
-  node_.committed.notify_one();
+  const Wanted taken = want_next();
   co_await taken->wait();
+}
+
+Snapshots::Wanted Snapshots::want_next() {
+  node_.committed.notify_one();
+  return wanted_.emplace_back(std::make_shared<Completion<>>());
 }
 
 Task<bool> Snapshots::replace_if_damaged(Snapshot snapshot) {

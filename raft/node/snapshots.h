@@ -69,6 +69,7 @@ class Snapshots {
 
  private:
   using Wanted = std::shared_ptr<Completion<>>;
+  [[nodiscard]] Wanted want_next();
   struct Taken {  // an image that is being written
     SnapshotHeader header{};
     std::unique_ptr<StateImage> image;

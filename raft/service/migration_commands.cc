@@ -45,7 +45,7 @@ void check_all_versions_named(const Definition& service) {
 std::string needs_retired_migration(const Definition& service) {
   return fmt::format(
       "the data has not finished the migration to version {}, which this binary has retired: first "
-      "run a binary that has it",
+      "run a binary that has it, until a snapshot includes its end",
       service.retired);
 }
 

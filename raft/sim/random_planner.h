@@ -198,33 +198,6 @@ class RandomScript::Planner {
     return text;
   }
 
-  // The state keeps its size, while a follower needs a snapshot over a link that is slower than the
-  // writes. No server may run out of space for good.
-  std::string draw_tight_disks() {
-    const ServerId slow = any_server();
-    const ServerId asked = slow % setup_.servers + 1;
-    const auto overwrite = [asked](std::uint64_t times) {
-      return fmt::format("propose {} room0=1 bytes=4000 times={} every=20ms\nrun {}\n", asked,
-                         times, milliseconds(20ms * static_cast<int>(times + 10)));
-    };
-    std::string text = fmt::format("stop {0}\nrun until down {0} within 10s\nrun 2s\n", slow);
-    for (std::uint64_t key = 8 + random_.below(8); key > 0; --key)
-      text += fmt::format("propose {} room{}=1 bytes=4000\n", asked, key);
-    text += overwrite(60);
-    for (const ServerId id : all()) text += fmt::format("disk {} tight\n", id);
-    const std::uint64_t rate = 10'000 + random_.below(100'000);
-    for (const ServerId id : all()) {
-      if (id != slow) text += fmt::format("link {},{} bytes_per_second={}\n", slow, id, rate);
-    }
-    text += fmt::format("start {}\n{}link all\n", slow, overwrite(100 + random_.below(200)));
-    text += fmt::format(
-        "run until agreed on {0} within 60s\nrun until applied equal on {0} within 30s\n"
-        "propose {1} room0=2 as room\nrun until answer room is=done within 10s\n",
-        list_of(all()), asked);
-    for (const ServerId id : all()) text += fmt::format("disk {} heal\n", id);
-    return text;
-  }
-
   // Puts the servers in random order. The first majority stays connected; some of the other cables
   // are cut.
   std::vector<std::string> draw_partial_partition() {

@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include <coracle/raft/sim/random_planner.h>
+#include <coracle/raft/sim/tight_disks.h>
 #include <coracle/runtime/random.h>
 
 namespace coracle::raft::sim {
@@ -68,12 +69,13 @@ RandomScript::RandomScript(const RandomSetup& setup)
   if (setup.kinds.contains(FaultKind::priority) && (setup.kinds.size() == 1 || one_in(5))) {
     add_before_restore({.kind = FaultKind::priority, .preamble = planner.draw_priorities()});
   }
-  // Without pre-vote, the slow follower causes elections, and then batches of many small segments.
+  // Without pre-vote, the slow follower causes elections, and then batches that fill many of the
+  // simulator's small segments. A real segment is as large as Options::proposal_bytes_max.
   const bool may_fill = setup.kinds.contains(FaultKind::space) && !is_service_ && servers_ > 2 &&
                         options_.pre_vote &&
                         options_.snapshot_log_bytes < Options().snapshot_log_bytes;
   if (may_fill && (setup.kinds.size() == 1 || one_in(8)))
-    add_before_restore({.kind = FaultKind::space, .finale = planner.draw_tight_disks()});
+    add_before_restore({.kind = FaultKind::space, .finale = draw_tight_disks(servers_, random)});
   const bool may_slow_down =
       setup.kinds.contains(FaultKind::slowness) && options_.adaptive_timeouts;
   if (may_slow_down && (setup.kinds.size() == 1 || one_in(5))) {

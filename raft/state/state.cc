@@ -12,8 +12,7 @@ namespace coracle::raft {
 
 State::State(const Identity& identity, const Options& options, const Addresses& started_with,
              Recovered recovered, Random& random, EventSink sink, TimePoint now,
-             TimeoutSource timeouts, std::uint64_t newest_behaviour, std::string state_machine,
-             StateMachineKind kind, LayoutRules layout)
+             TimeoutSource timeouts, MachineTraits machine)
     : identity_(identity),
       options_(options),
       configurations_(std::move(recovered.configurations)),
@@ -42,9 +41,7 @@ State::State(const Identity& identity, const Options& options, const Addresses& 
                              .liveness = *liveness_,
                              .timer = *timer_},
           peers_)),
-      handshake_(identity, recovered.starts,
-                 ClusterVersion(options, newest_behaviour, std::move(state_machine), kind,
-                                std::move(layout))) {
+      handshake_(identity, recovered.starts, ClusterVersion(options, std::move(machine))) {
   commit_index_ = std::max(recovered.snapshot.index, recovered.committed);
   // The new cluster begins with all that was restored (M13). The last entry raises the fencing
   // tokens, and differs from server to server (R11).

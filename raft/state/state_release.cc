@@ -25,7 +25,11 @@ void State::finalize_upgrade(TimePoint now) {
   const ClusterVersion& version = handshake_.version();
   if (!version.is_ahead_of(members()) || !may_change_members() || space_ != Space::enough) return;
   std::optional<Membership> next = version.finalized(members(), peers_, now);
-  if (next) change_members(*std::move(next), now);
+  if (!next) return;
+  // A binary that turns out to be unable to apply the log must not have locked out the earlier one.
+  const bool has_applied_log = applied_index_ >= first_index_of_term_;
+  if (has_applied_log || next->release.behaviour == release().behaviour)
+    change_members(*std::move(next), now);
 }
 
 // A server that has only gone back to an earlier program gets the entries once it runs a newer one.

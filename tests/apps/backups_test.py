@@ -89,6 +89,14 @@ class Backups(unittest.TestCase):
                 self.assertLess(os.wait4(restore.pid, 0)[2].ru_maxrss, 100 << 10, "KiB")
             self.assertEqual(list(self.folder.glob("new*")), [])
 
+    def test_no_snapshot_of_a_server_is_replaced(self):
+        self.shell("mkdir snapshots 1/backups; for n in 1 2; do $C set key $n $S; "
+                   "$C backup snapshots/file $S; $C backup 1/backups/file $S; done")
+        newest = max(self.folder.glob("1/snapshots/*.snapshot"))
+        (self.folder / "link").symlink_to(newest)
+        for name in (newest, "link"):
+            self.assertIn("a server's snapshot", self.shell(f"$C backup {name} $S", status=1))
+
     def test_repeated_signals_and_a_hangup_leave_no_draft(self):
         self.shell("$C backup file $S")
         for number in (signal.SIGTERM, signal.SIGHUP):

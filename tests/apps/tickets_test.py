@@ -145,6 +145,18 @@ class Tickets(WithTickets):
         self.await_migration()
         restore(0)
 
+    def test_restore_refuses_a_log_that_needs_a_retired_migration(self):
+        self.begin("", program=TICKETS_1)
+        with unittest.mock.patch.dict(os.environ, FAULTY="1"):
+            self.upgrade(TICKETS_1)
+        self.until(lambda: self.cluster.metric(1, "coracle_service_migrated_version") == [2])
+        self.cluster.stop(1)
+        with unittest.mock.patch.dict(os.environ, FAULTY="1", RETIRED="1"):
+            said = self.command("restore", self.folder / "copy", "--from", self.folder / "1",
+                                status=1)
+        self.assertIn("has retired", said)
+        self.assertEqual(list(self.folder.glob("copy*")), [])
+
     def test_a_failed_migration_is_cured_as_the_manual_says(self):
         self.begin("", program=TICKETS_1)
         self.post("/open", title="a", assignee="")

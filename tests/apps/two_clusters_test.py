@@ -7,6 +7,7 @@ import os
 import pathlib
 import re
 import signal
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -98,6 +99,21 @@ class TwoClusters(unittest.TestCase):
         self.assertIn("it is no backup", self.command("backup", backup, on=[1], status=1).stderr)
         self.assertEqual(backup.read_text(), "a key")
         self.assertEqual(list(self.folder.glob("backup.*")), [])
+
+    def test_a_server_on_an_old_disk_image_replaces_no_later_backup(self):
+        self.serve(1, [1])
+        self.servers.stop(1)
+        shutil.copytree(self.folder / "1", self.folder / "image")
+        self.serve(1, [1])
+        for value in range(5):
+            self.command("set", "key", value, on=[1])
+        self.command("backup", self.folder / "backup", on=[1])
+        self.servers.stop(1)
+        shutil.rmtree(self.folder / "1")
+        (self.folder / "image").rename(self.folder / "1")
+        self.serve(1, [1])
+        self.assertIn("it has later entries",
+                      self.command("backup", self.folder / "backup", on=[1], status=1).stderr)
 
     def test_status_and_backup_refuse_servers_of_different_clusters(self):
         [port] = free_ports(1)

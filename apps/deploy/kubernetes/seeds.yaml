@@ -75,3 +75,7 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: tmp, mountPath: /tmp}  # for the databases of simulated servers
+      volumes:
+        - {name: tmp, emptyDir: {}}

@@ -65,12 +65,11 @@ Task<bool> is_ready_for_backup(const BackupFlags& flags, const net::HostPort& se
 // A backup is only copied, so any version of the service can save it.
 Task<> demand_own_service(const BackupFlags& flags, const net::HostPort& server) {
   if (flags.service->handles_any_data) co_return;
-  const raft::Binary own = binary_of(*flags.service).binary();
   const ServerStatus status = co_await ask_status(server, flags.timeout, flags.tls.encryption());
-  const bool gets_name =
-      status.state_machine.empty() && own.knows.behaviour > status.release.behaviour;
-  const bool has_name = status.state_machine == own.state_machine || gets_name;
-  if (has_name && !raft::kinds_differ(status.state_machine_kind, own.state_machine_kind)) co_return;
+  raft::Membership cluster{.release = status.release};
+  cluster.state_machine = status.state_machine;
+  cluster.state_machine_kind = status.state_machine_kind;
+  if (!binary_of(*flags.service).objection_to_machine(cluster)) co_return;
   throw Error(EINVAL, "back up",
               fmt::format("{} (it runs another service, {}: check --servers)", server.to_string(),
                           quote(status.state_machine)));
@@ -167,9 +166,8 @@ void add_backup(Flags& program, const Definition& service) {
   command.explain(named(
       "The backup includes every write that was acknowledged before this command started. The\n"
       "cluster keeps working meanwhile. `coracle restore` starts a new cluster from it.\n"
-      "It fails if the servers belong to different clusters. It replaces only an empty file, or "
-      "an\n"
-      "earlier backup of the same cluster.\n"
+      "It fails if the servers belong to different clusters. It replaces only an empty file, or\n"
+      "an earlier backup of the same cluster.\n"
       "With a pipe, all messages go to standard error; after a failure, discard what it got.\n"
       "Exit codes: 0 done; 1 not done, and FILE is as before, unless the error says otherwise."));
   run_when_chosen(command, flags, back_up);

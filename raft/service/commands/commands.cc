@@ -83,15 +83,12 @@ int parse_and_run(const raft::Program& whole, int argc, char** argv,
 }  // namespace
 
 raft::ClusterVersion binary_of(const Definition& service) {
-  if (service.state != nullptr) {
-    return {
-        {}, service.version, service.name, raft::StateMachineKind::typed, layout_rules_of(service)};
-  }
-  const std::unique_ptr<raft::StateMachine> machine = service.make_machine("");
+  if (service.state == nullptr) return {{}, raft::traits_of(*service.make_machine(""))};
   return {{},
-          machine->newest_behaviour(),
-          machine->state_machine_name(),
-          machine->state_machine_kind()};
+          {.newest_behaviour = service.version,
+           .name = service.name,
+           .kind = raft::StateMachineKind::typed,
+           .layout = layout_rules_of(service)}};
 }
 
 int run_program(const raft::Program& service, int argc, char** argv, AddCommands add_simulations) {

@@ -6,6 +6,7 @@
 #include <set>
 #include <vector>
 
+#include <coracle/raft/client/one_cluster.h>
 #include <coracle/raft/service/commands/members_flag.h>
 #include <coracle/raft/service/program_name.h>
 #include <coracle/runtime/error.h>
@@ -58,16 +59,12 @@ raft::Client MemberFlags::client() const {
   return raft::Client(addresses(), options);
 }
 
-Task<ServerStatuses> MemberFlags::ask_servers() const {
+Task<MemberFlags> MemberFlags::with_cluster() const {
   const std::vector<net::HostPort> listed = addresses();
   const Duration patience = listed.size() == 1 ? std::min(kStatusTimeout, timeout) : kStatusTimeout;
-  co_return co_await ask_all(listed, patience, tls.encryption());
-}
-
-Task<MemberFlags> MemberFlags::with_cluster() const {
-  const ServerStatuses answers = co_await ask_servers();
   MemberFlags flags = *this;
-  flags.cluster = check_one_cluster(addresses(), answers);
+  flags.answers = co_await ask_all(listed, patience, tls.encryption());
+  flags.cluster = check_one_cluster(listed, flags.answers);
   co_return flags;
 }
 
@@ -116,8 +113,7 @@ Task<ServerStatus> meet_server(const MemberFlags& flags, const std::string& addr
     if (!found.empty()) co_await sleep_for(kPause);
     try {
       ServerStatus status = co_await ask_status(server, kStatusTimeout, flags.tls.encryption());
-      const bool is_foreign =
-          flags.cluster != 0 && status.cluster != 0 && status.cluster != flags.cluster;
+      const bool is_foreign = raft::clusters_differ(flags.cluster, status.cluster);
       if (status.id == id && !is_foreign) co_return status;
       found = fmt::format("server {}{} answers there", status.id,
                           is_foreign ? " of another cluster" : "");

@@ -19,13 +19,13 @@ inline constexpr Duration kCatchUpTimeout = std::chrono::minutes(10);
 struct MemberFlags : raft::ServersFlags {
   std::uint64_t id = 0;
   std::string address;
+  ServerStatuses answers;       // of the listed servers that have answered soon
   raft::ClusterId cluster = 0;  // of the servers, if that is known
 
   // It tells the user what it waits for, and uses no server of another cluster.
   [[nodiscard]] raft::Client client() const;
-  // Returns    the status of each listed server that answers soon.
-  [[nodiscard]] Task<ServerStatuses> ask_servers() const;
-  // Returns    these flags with `cluster`. Without it, a client uses whichever answers first.
+  // Returns    these flags with `answers` and `cluster`. Without the cluster, a client uses
+  //            whichever answers first.
   //   Throws     Error if the servers belong to different clusters.
   [[nodiscard]] Task<MemberFlags> with_cluster() const;
 };

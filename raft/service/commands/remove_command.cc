@@ -20,16 +20,13 @@ bool is_unknown_to_leader(raft::ServerId id, const ServerStatuses& answers) {
 
 // If the only server that this command knows is removed, nobody can list the members afterwards.
 Task<> remove_server(const MemberFlags& parsed) {
-  const std::vector<net::HostPort> servers = parsed.addresses();
-  const ServerStatuses asked = co_await parsed.ask_servers();
-  MemberFlags flags = parsed;
-  flags.cluster = check_one_cluster(servers, asked);
+  const MemberFlags flags = co_await parsed.with_cluster();
   raft::Client client = flags.client();
   std::vector<raft::MemberInfo> members;
-  if (servers.size() == 1 && asked.front().value_or(ServerStatus()).id == flags.id)
+  if (flags.answers.size() == 1 && flags.answers.front().value_or(ServerStatus()).id == flags.id)
     members = co_await client.members();
   co_await client.remove_server(flags.id);
-  if (is_unknown_to_leader(flags.id, asked))
+  if (is_unknown_to_leader(flags.id, flags.answers))
     fmt::print(stderr, "Server {} was not a member.\n", flags.id);
   if (members.empty()) co_return co_await show_members(flags);
   for (const raft::MemberInfo& member : members) {
@@ -46,9 +43,8 @@ void add_remove(Flags& program) {
   flags->add_to(command);
   run_when_chosen(command, flags, remove_server);
   command.explain(
-      "It may be down. If it runs, it exits with status 78 and says why; if it leads, another "
-      "server\n"
-      "takes over first. The command may be repeated.");
+      "It may be down. If it runs, it exits with status 78 and says why; if it leads, another\n"
+      "server takes over first. The command may be repeated.");
 }
 
 }  // namespace coracle::service_detail

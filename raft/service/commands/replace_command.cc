@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include <coracle/raft/client/one_cluster.h>
 #include <coracle/raft/identity/cluster_version.h>
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/commands/membership_flags.h>
@@ -29,8 +30,8 @@ Task<> check_program(const MemberFlags& flags, const ServerStatus& newcomer) {
     } catch (const Error&) {
       continue;  // it may be the server that has failed
     }
-    const bool is_foreign = flags.cluster != 0 && member.cluster != flags.cluster;
-    if (member.leader == raft::kNobody || is_foreign) continue;
+    if (member.leader == raft::kNobody || raft::clusters_differ(flags.cluster, member.cluster))
+      continue;
     const std::string refusal = raft::why_cannot_join(binary, member.release, member.state_machine,
                                                       member.state_machine_kind);
     if (refusal.empty()) co_return;

@@ -3,12 +3,14 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include <coracle/raft/disk/snapshot_folder.h>
+#include <coracle/raft/disk/snapshot_file.h>
+#include <coracle/raft/durable_state_machine.h>
 #include <coracle/raft/identity/cluster_version.h>
 #include <coracle/raft/machine/applier.h>
 #include <coracle/raft/restore.h>
@@ -17,7 +19,6 @@
 #include <coracle/raft/service/program_name.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
-#include <coracle/runtime/files/draft.h>
 #include <coracle/runtime/files/named_stream.h>
 #include <coracle/runtime/wall_time.h>
 
@@ -158,10 +159,22 @@ Task<raft::Restored> restore_from(std::string source, raft::NewServer server) {
 // Only the state knows whether it has finished the migrations that this binary has retired.
 Task<> load_state(const Definition& service, std::string snapshot) {
   const std::unique_ptr<raft::StateMachine> machine = service.make_machine("");
+  if (auto* const durable = machine->as_durable())
+    static_cast<void>(co_await durable->load_progress());
   raft::SnapshotFileReader file = co_await raft::SnapshotFileReader::open(snapshot);
   raft::SnapshotReader in(file, file.header().release.behaviour);
   raft::Applier applier(*machine);
   co_await applier.restore(in);
+}
+
+raft::NewServer::Checks checks_of(const Definition& service) {
+  raft::NewServer::Checks checks;
+  checks.objection = [binary = binary_of(service)](const raft::Membership& old) {
+    const std::optional<raft::Objection> objection = binary.objection_to(old);
+    return objection ? "this program cannot serve it: " + objection->advice : "";
+  };
+  if (service.retired > 1) checks.check_snapshot = std::bind_front(load_state, std::cref(service));
+  return checks;
 }
 
 Task<> restore(const Definition& service, const RestoreFlags& flags) {
@@ -175,17 +188,8 @@ Task<> restore(const Definition& service, const RestoreFlags& flags) {
   server.set_token_margin(flags.token_margin);
   for (const raft::LogIndex entry : flags.skipped) server.skip(entry);
   if (flags.until) server.stop_at(*flags.until);
-  if (!service.handles_any_data) {
-    server.refuse_if([binary = binary_of(service)](const raft::Membership& old) {
-      const std::optional<raft::Objection> objection = binary.objection_to(old);
-      return objection ? "this program cannot serve it: " + objection->advice : "";
-    });
-  }
+  if (!service.handles_any_data) server.set_checks(checks_of(service));
   const raft::Restored made = co_await restore_from(flags.from, std::move(server));
-  if (service.retired > 1 && service.has_struct() && made.snapshot.index > 0) {
-    const std::string name = "/snapshots/" + raft::snapshot_name(made.snapshot.index);
-    co_await finish_draft(flags.directory, load_state(service, flags.directory + name));
-  }
   print_what_was_made(flags, made);
 }
 

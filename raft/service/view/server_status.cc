@@ -9,6 +9,7 @@
 #include <sstream>
 #include <utility>
 
+#include <coracle/raft/client/one_cluster.h>
 #include <coracle/raft/client_service.h>
 #include <coracle/raft/machine/result_sums.h>
 #include <coracle/raft/service/page/json.h>
@@ -251,18 +252,10 @@ Task<ServerStatuses> ask_all(std::span<const net::HostPort> servers, Duration ti
 
 raft::ClusterId check_one_cluster(std::span<const net::HostPort> servers,
                                   const ServerStatuses& answers) {
-  std::map<raft::ClusterId, std::vector<std::string>> clusters;
-  for (std::size_t i = 0; i < servers.size(); ++i) {
-    const raft::ClusterId cluster = answers[i].value_or(ServerStatus()).cluster;
-    if (cluster != 0) clusters[cluster].push_back(servers[i].to_string());
-  }
-  if (clusters.size() < 2) return clusters.empty() ? 0 : clusters.begin()->first;
-  std::string found;
-  for (const auto& [id, addresses] : clusters)
-    found += fmt::format("cluster {} at {}; ", id, fmt::join(addresses, ","));
-  throw Error(EINVAL, "use",
-              "these servers (they belong to different clusters: " + found +
-                  "see \"Two clusters\" in docs/operate/restore.md)");
+  std::vector<raft::ClusterId> clusters;
+  for (const std::optional<ServerStatus>& answer : answers)
+    clusters.push_back(answer ? answer->cluster : 0);
+  return raft::only_cluster(servers, clusters);
 }
 
 Task<> demand_one_cluster(std::vector<net::HostPort> servers, Duration timeout,

@@ -447,12 +447,11 @@ constexpr std::array<Statement, 23> kFaultStatements = {{
     {"clock", "clock A rate=1.5 | clock A jump=1s | clock A time_of_day=+5s|-5s", parse_clock},
     {"disk",
      "disk A fail datasync [new]|write|any|... [nth=N] [error=EIO|ENOSPC] | disk A slow 50ms | "
-     "disk A hold | release | full | tight   (as small as the manual allows for the present state) "
-     "| heal | flip BYTE   (of hard_state) | flip log BYTE   (of its "
-     "first segment) | flip snapshot BYTE   (of its newest one) | zero log BYTE   (and all after "
-     "it) | disk A lost   (its next start "
-     "finds an empty directory) | copied   (also "
-     "while it runs) | restored   (from the copy) | latest   (undoes restored)",
+     "disk A hold | release | full | tight   (as small as the manual allows for the state) | "
+     "heal | flip BYTE   (of hard_state) | flip log BYTE   (of its first segment) | "
+     "flip snapshot BYTE   (of its newest one) | zero log BYTE   (and all after it) | "
+     "disk A lost   (its next start finds an empty directory) | copied   (also while it runs) | "
+     "restored   (from the copy) | latest   (undoes restored)",
      parse_disk},
     {"restore",
      "restore A,B from C [snapshot] [moved]   (all members are down; A and B begin a new cluster "

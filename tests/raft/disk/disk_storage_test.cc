@@ -346,7 +346,6 @@ TEST(DiskStorageTest, AnOlderHardStateIsRefused) {
 
 // ---- Damage (B57) ----
 
-// B57: the same byte is damaged, once in the middle and once at the end of otherwise equal logs.
 // Stores a vote and two entries, damages a file, and returns why the next start is refused.
 std::string refusal_after(bool is_clean, const std::string& file,
                           const std::function<void(std::string&)>& damage) {
@@ -398,6 +397,7 @@ TEST(DiskStorageTest, AfterACrashGarbageIsNoTornWrite) {
   }
 }
 
+// B57: the same byte is damaged, once in the middle and once at the end of otherwise equal logs.
 TEST(DiskStorageTest, ADamagedMiddleIsNoTornTail) {
   for (const bool is_tail : {true, false}) {
     sim::Simulation world(1);

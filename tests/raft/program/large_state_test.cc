@@ -605,7 +605,7 @@ TEST_F(LargeState, AnUpgradeRecordsTheKindOnceAllHaveTheSame) {
 }
 
 TEST(KindOfStateMachine, KeepsNewcomersOutAndIsAddedWhereItLacks) {
-  const ClusterVersion typed({}, 1, "shelf", StateMachineKind::typed);
+  const ClusterVersion typed({}, {.name = "shelf", .kind = StateMachineKind::typed});
   EXPECT_TRUE(why_cannot_join(typed.binary(), {}, "shelf", StateMachineKind::custom)
                   .starts_with("has a struct, but the cluster has a StateMachine"));
   EXPECT_EQ(why_cannot_join(typed.binary(), {}, "shelf", StateMachineKind::unknown), "");

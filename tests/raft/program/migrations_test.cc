@@ -226,6 +226,21 @@ TEST_F(RetiredMigration, IsNotNeededOnceSnapshotsIncludeIt) {
   EXPECT_EQ(settled().sum, 11 * kRecords);
 }
 
+TEST_F(RetiredMigration, TooEarlyIsRefusedBeforeAnyVoteAndLeavesTheWayBack) {
+  begin_with(v1_);
+  for (ServerId id = 1; id <= 3; ++id) take_snapshot(id);
+  cluster_.start_all(v2_);
+  settled();
+  cluster_.logged.clear();
+  cluster_.start_all(retired_);
+  cluster_.world.run_for(2s);
+  for (ServerId id = 1; id <= 3; ++id)
+    EXPECT_TRUE(says(describe_exception(cluster_.host(id).failure()), "has retired"));
+  EXPECT_PRED_FORMAT2(IsNotSubstring, "restored_snapshot", cluster_.logged);
+  cluster_.start_all(v2_);
+  EXPECT_EQ(settled().sum, 10 * kRecords);
+}
+
 TEST_F(RetiredMigration, IsOneThatThereWas) {
   const Service<Current> only_3 = current(3, {3});
   cluster_.start_all(only_3);

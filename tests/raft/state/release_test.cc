@@ -31,7 +31,12 @@ struct Leader : Server {
       const auto asked = state.compose_entries(follower);
       state.handle(asked, acknowledge(asked), now);
       state.entries_ended(asked);
+      apply();
     }
+  }
+  void apply() {
+    state.applied_up_to(state.commit_index());
+    state.finalize_upgrade(now);
   }
   void refuse_entries(ServerId follower) {
     const auto asked = state.compose_entries(follower);
@@ -92,8 +97,10 @@ TEST(ClusterRelease, StaysWhileAMemberKeepsIt) {
   EXPECT_EQ(one.state.knows().number, kNewestRelease);
 }
 
-TEST(ClusterRelease, ChangesInAClusterOfOne) {
+TEST(ClusterRelease, ChangesInAClusterOfOneOnceItsBinaryHasAppliedTheLog) {
   Leader leader({1});
+  EXPECT_EQ(leader.state.release(), kUnnamedRelease);
+  leader.apply();
   EXPECT_EQ(leader.state.release(), kNext);
 }
 

@@ -86,21 +86,20 @@ class Server {
  public:
   explicit Server(const Setup& setup = {}, TimePoint now = at({}))
       : random_(setup.seed),
-        state(
-            Identity{.cluster = setup.voters.empty() ? 0 : kCluster,
-                     .self = setup.id,
-                     .incarnation = life(setup.id, setup.start)},
-            setup.options, setup.started_with,
-            Recovered{
-                .hard_state = setup.hard_state,
-                .change = 0,
-                .log = setup.beginning.index > 0 ? Log(TermRuns(setup.beginning)) : Log(setup.log),
-                .configurations = configurations_of(setup),
-                .starts = setup.starts,
-                .snapshot = setup.beginning,
-                .committed = setup.committed},
-            random_, [this](const Event& event) { events.push_back(event); }, now, {},
-            setup.newest_behaviour) {}
+        state(Identity{.cluster = setup.voters.empty() ? 0 : kCluster,
+                       .self = setup.id,
+                       .incarnation = life(setup.id, setup.start)},
+              setup.options, setup.started_with,
+              Recovered{.hard_state = setup.hard_state,
+                        .change = 0,
+                        .log = setup.beginning.index > 0 ? Log(TermRuns(setup.beginning))
+                                                         : Log(setup.log),
+                        .configurations = configurations_of(setup),
+                        .starts = setup.starts,
+                        .snapshot = setup.beginning,
+                        .committed = setup.committed},
+              random_, [this](const Event& event) { events.push_back(event); }, now, {},
+              {.newest_behaviour = setup.newest_behaviour}) {}
 
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
