@@ -133,6 +133,15 @@ class Backups(unittest.TestCase):
         self.shell("$C log 1 >said; grep ^flipped: said")
         self.start()
 
+    def test_log_names_a_write_that_lacks_a_sector(self):
+        self.cluster.stop(1)
+        [segment] = [each for each in self.folder.glob("1/log/*") if b"kept" in each.read_bytes()]
+        whole = bytearray(segment.read_bytes())
+        whole[len(whole.rstrip(b"\0")) + 2048] = 0x7f
+        segment.write_bytes(whole)
+        self.shell("$C log 1 >said; grep ^torn: said")
+        self.start()
+
     def test_a_closed_pipe_and_a_full_disk_are_failures(self):
         self.assertIn("Broken pipe", self.shell("$C backup - $S | head -c 1", status=1))
         self.assertIn("Broken pipe", self.shell("$C backup >(true) $S", status=1))

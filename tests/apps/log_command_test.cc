@@ -159,8 +159,8 @@ TEST(LogCommand, LeavesTheDirectoryAsItIs) {
     file.close();
     const auto before = contents_of_files(directory);
     const Said said = coracle_log({directory, "--records"});
-    EXPECT_EQ(said.status, 0);
-    EXPECT_NE(said.text.find("torn: 000000000000002.log is cut at byte 4224"), std::string::npos)
+    EXPECT_EQ(said.status, 1);
+    EXPECT_NE(said.text.find("byte 4224 of 000000000000002.log is damaged"), std::string::npos)
         << said.text;
     EXPECT_TRUE(contents_of_files(directory) == before);
   });
