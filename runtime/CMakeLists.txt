@@ -51,6 +51,7 @@ coracle_library(runtime
     tasks/task_group.cc
     tasks/ticker.cc
     tasks/timeout.cc
+    uv/allocator.cc
     uv/blocking_log.cc
     uv/descriptor_limit.cc
     uv/failed_writes.cc
@@ -76,6 +77,7 @@ coracle_library(runtime
     uv/worker_threads.cc
     uv/write_ring.cc
   HEADERS
+    allocator.h
     backoff.h
     canceled.h
     channel.h

@@ -1,4 +1,4 @@
-// Awaiting several tasks or operations at once. Each branch runs in a child fiber of the caller.
+// Awaiting several tasks or operations at once. Each task runs in a child fiber of the caller.
 #pragma once
 
 #include <cstddef>
@@ -46,8 +46,9 @@ template <Awaitable... A>
 }
 
 // Runs all of them at the same time until the first has finished, then cancels the others and waits
-// for them. Several may finish, so look at all `results` that matter, not only at `index`. Between
-// channels, choose with select() (select.h), in which only one branch takes effect.
+// for them. If select() (select.h) takes all of them, as it does the operations of channels, this
+// works like select(): exactly one takes effect. Otherwise several may finish, so look at all
+// `results` that matter, and not only at `index`.
 //   Returns    which one was first, and the results of all that finished before they were canceled.
 //   Throws     the first exception, if no branch has finished. If one has, an Error of another one
 //              is logged instead, so that no result is lost; any other exception is still thrown.
@@ -55,7 +56,11 @@ template <Awaitable... A>
 template <Awaitable... A>
   requires(sizeof...(A) > 0)
 [[nodiscard]] Task<WhenAnyResult<AwaitedValue<A>...>> when_any(A... awaitables) {
-  return combinator_detail::Several<A...>::race(std::move(awaitables)...);
+  if constexpr ((Selectable<A> && ...)) {
+    return combinator_detail::Several<A...>::choose(std::move(awaitables)...);
+  } else {
+    return combinator_detail::Several<A...>::race(std::move(awaitables)...);
+  }
 }
 
 // The same for any number of awaitables of one type: `std::vector<Task<int>>`. At most `at_once` of
@@ -72,7 +77,12 @@ template <Awaitable A>
 //   Requires   one awaitable or more.
 template <Awaitable A>
 [[nodiscard]] Task<WhenAnyOfManyResult<AwaitedValue<A>>> when_any(std::vector<A> awaitables) {
-  return combinator_detail::Many<A>::race(std::move(awaitables));
+  CORACLE_CHECK(!awaitables.empty(), "a race must have a participant");
+  if constexpr (Selectable<A>) {
+    return combinator_detail::Many<A>::choose(std::move(awaitables));
+  } else {
+    return combinator_detail::Many<A>::race(std::move(awaitables));
+  }
 }
 
 }  // namespace coracle

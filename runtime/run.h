@@ -12,8 +12,6 @@
 // - The soft limit of open files becomes the hard limit. Child processes get the original limit.
 // - Standard output and standard error become blocking, also for the processes that share them.
 // - If standard input, output or error is closed, /dev/null takes its number; using it still fails.
-// - glibc returns freed blocks of 1 MiB and more to the system, keeps 4 MiB at the end of the heap,
-//   and uses no fast bins (mallopt).
 // - libuv keeps a pipe open. Both libuv and Coracle have handlers for fork() (pthread_atfork).
 // - Once a task starts a child process, SIGCHLD is no longer ignored, and has no SA_NOCLDWAIT.
 // - Once a task uses the network, the sockets of a service manager are duplicated, and get

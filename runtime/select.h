@@ -17,6 +17,10 @@
 
 namespace coracle {
 
+// An operation that can be a branch of select().
+template <class Operation>
+concept Selectable = requires { requires Operation::kSelectable; };
+
 namespace select_detail {
 template <class Given>
 class Branch;
@@ -99,6 +103,18 @@ class Choice : public Leaf {
   Slot* chosen_ = nullptr;
 };
 
+// For when_any(). Returns the index of the chosen branch, which still has its result.
+class [[nodiscard]] ChoiceOfSlots final : public Choice {
+ public:
+  explicit ChoiceOfSlots(std::span<Slot> slots) : all_(slots) {}
+
+  bool try_complete() { return try_each(all_); }
+  [[nodiscard]] std::size_t take() const { return chosen(); }
+
+ private:
+  std::span<Slot> all_;
+};
+
 // `Given` is a reference for an operation in a variable.
 template <class Given>
 class Branch {
@@ -106,7 +122,7 @@ class Branch {
   using Operation = std::remove_reference_t<Given>;
 
   static_assert(
-      requires { requires Operation::kSelectable; },
+      Selectable<Operation>,
       "select() takes only operations that it can withdraw without a loss, such as "
       "channel.receive(), channel.send(value) or sleep_for(span): let a child task send its result "
       "into a channel, or use when_any()");

@@ -11,6 +11,7 @@
 
 #include <coracle/runtime/core/pipe_end.h>
 #include <coracle/runtime/core/process_usage.h>
+#include <coracle/runtime/random.h>
 #include <coracle/runtime/time.h>
 #include <coracle/runtime/wall_time.h>
 
@@ -77,6 +78,11 @@ class BackEnd {
 
   // Reads the time of day.
   [[nodiscard]] virtual WallTime wall_time() = 0;
+
+  // Returns    a seed that nobody can work out from other random numbers. A simulation takes it
+  // from
+  //            `own`, so that it repeats.
+  [[nodiscard]] virtual std::uint64_t secret_seed(Random& own) { return own.next(); }
 
   // Returns    the time at the beginning of a log line: the time of day in UTC, so that the lines
   //            of several machines can be merged; in a simulation, virtual time.

@@ -120,7 +120,10 @@ void Fiber::tear_down() {
            fiber->opened_group_->opened_by(*fiber->innermost_)) {
       fiber = fiber->opened_group_->last_child();
     }
-    if (fiber->pending_ != nullptr) std::exchange(fiber->pending_, nullptr)->on_tear_down();
+    if (Leaf* const pending = std::exchange(fiber->pending_, nullptr)) {
+      pending->is_untaken_ = false;
+      pending->on_tear_down();
+    }
     if (!fiber->ended()) {
       fiber->destroy_innermost();
       continue;

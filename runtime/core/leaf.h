@@ -17,6 +17,10 @@ namespace select_detail {
 class Choice;
 }
 
+// To be called when an await has ended, and its result is destroyed unseen. Fails a check unless an
+// exception or a simulated crash is the reason.
+[[gnu::cold]] void check_may_drop_result() noexcept;
+
 // One leaf operation. A derived class `Op` implements:
 //   bool try_complete()        completes immediately if it need not wait. Called at most once.
 //   void start()               begins to wait: links its node, arms its timer, calls the back end.
@@ -54,7 +58,10 @@ class Leaf {
   Leaf() = default;
   Leaf(const Leaf&) = default;
   Leaf& operator=(const Leaf&) = default;
-  ~Leaf() = default;
+  ~Leaf() {
+    if (is_untaken_) [[unlikely]]
+      check_may_drop_result();
+  }
 
   // Makes the waiting fiber ready; its await returns take(). A later cancellation has no effect.
   void complete() { wake(Phase::completed); }
@@ -75,6 +82,7 @@ class Leaf {
   template <class Op>
   friend struct LeafAwaiter;
   friend class select_detail::Choice;
+  friend class Fiber;
 
   // `branch`: it waits as a branch of the select() in which its fiber is suspended.
   enum class Phase : std::uint8_t { idle, completed, canceled, waiting, branch };
@@ -90,6 +98,7 @@ class Leaf {
 
   Fiber* fiber_ = nullptr;
   Phase phase_ = Phase::idle;
+  bool is_untaken_ = false;  // it has been awaited, and the caller has not asked for the result
 };
 
 // For an operation that is a Task, and has found its buffer ready: counts as a ready result, so
@@ -128,6 +137,7 @@ struct LeafAwaiter {
     }
     if (op->try_complete()) {
       op->phase_ = Leaf::Phase::completed;
+      op->is_untaken_ = true;
       return !fiber->budget_exhausted();
     }
     if constexpr (!kIsJoin<Op>) {
@@ -143,11 +153,13 @@ struct LeafAwaiter {
       op->fiber_->yield_turn(/*gives_way=*/std::same_as<Op, YieldPoint>);
     } else {
       op->phase_ = Leaf::Phase::waiting;
+      op->is_untaken_ = true;
       op->start();
     }
   }
 
   decltype(auto) await_resume() {
+    op->is_untaken_ = false;
     if (op->phase_ == Leaf::Phase::canceled) [[unlikely]]
       Scope::throw_canceled(*op->fiber_);
     return op->take();
@@ -155,6 +167,7 @@ struct LeafAwaiter {
 
  protected:
   [[nodiscard]] bool count_if_canceled() const {
+    op->is_untaken_ = false;
     if (op->phase_ != Leaf::Phase::canceled) return false;
     Scope::count_canceled(*op->fiber_);
     return true;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <optional>
 #include <tuple>
@@ -9,6 +10,7 @@
 #include <vector>
 
 #include <coracle/runtime/check.h>
+#include <coracle/runtime/select.h>
 #include <coracle/runtime/task_group.h>
 #include <coracle/runtime/tasks/awaited.h>
 
@@ -95,6 +97,14 @@ void adopt_racers(std::index_sequence<I...>, TaskGroup& group, Result& result,
   (adopt_branch(group, awaitables, std::get<I>(result.results), ClaimWin{group, winner, I}), ...);
 }
 
+template <class Result, std::size_t... I, class... A>
+void take_chosen(std::index_sequence<I...>, Result& result, A&... operations) {
+  const auto take = [](auto& place, auto branch) { place.emplace(branch.take()); };
+  ((I == result.index ? take(std::get<I>(result.results), select_detail::Branch<A&>(operations))
+                      : void()),
+   ...);
+}
+
 // Awaitables of any types.
 template <Awaitable... A>
 struct Several {
@@ -121,6 +131,16 @@ struct Several {
     result.index = *winner;
     co_return result;
   }
+
+  static Task<WhenAnyResult<AwaitedValue<A>...>> choose(A... operations) {
+    std::size_t index = 0;
+    std::array<select_detail::Slot, sizeof...(A)> slots{
+        select_detail::Branch<A&>(operations).slot(index++)...};
+    WhenAnyResult<AwaitedValue<A>...> result;
+    result.index = co_await select_detail::ChoiceOfSlots(slots);
+    take_chosen(std::index_sequence_for<A...>(), result, operations...);
+    co_return result;
+  }
 };
 
 // Any number of awaitables of one type.
@@ -145,7 +165,6 @@ struct Many {
   }
 
   static Task<WhenAnyOfManyResult<AwaitedValue<A>>> race(std::vector<A> awaitables) {
-    CORACLE_CHECK(!awaitables.empty(), "a race must have a participant");
     WhenAnyOfManyResult<AwaitedValue<A>> result;
     result.results.resize(awaitables.size());
     std::optional<std::size_t> winner;
@@ -156,6 +175,18 @@ struct Many {
     co_await group.join();
     finish_race(group, winner.has_value());
     result.index = *winner;
+    co_return result;
+  }
+
+  static Task<WhenAnyOfManyResult<AwaitedValue<A>>> choose(std::vector<A> operations) {
+    using Chosen = select_detail::Branch<A&>;
+    std::vector<select_detail::Slot> slots;
+    slots.reserve(operations.size());
+    for (A& operation : operations) slots.push_back(Chosen(operation).slot(slots.size()));
+    WhenAnyOfManyResult<AwaitedValue<A>> result;
+    result.results.resize(operations.size());
+    result.index = co_await select_detail::ChoiceOfSlots(slots);
+    result.results[result.index].emplace(Chosen(operations[result.index]).take());
     co_return result;
   }
 };

@@ -8,9 +8,6 @@
 #if defined(__linux__)
 #include <sys/timerfd.h>
 #endif
-#if defined(__GLIBC__)
-#include <malloc.h>
-#endif
 
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/core/file_request.h>
@@ -39,27 +36,6 @@ Duration read_clock(clockid_t clock) {
   timespec time{};
   clock_gettime(clock, &time);
   return Duration(time.tv_sec * kNanosecondsPerSecond + time.tv_nsec);
-}
-
-// Makes glibc return large blocks (1 MiB and more) to the system when they are freed. By default,
-// it raises that threshold with each such block, up to 32 MiB, so after a burst of large messages
-// the process would keep most of their memory.
-void return_freed_memory() {
-#if defined(__GLIBC__)
-  constexpr int kLargeBytes = 1 << 20;
-  constexpr int kKeptBytes = 4 << 20;  // at the heap's end, so that it does not grow and shrink
-  ::mallopt(M_MMAP_THRESHOLD, kLargeBytes);
-  ::mallopt(M_TRIM_THRESHOLD, kKeptBytes);
-#endif
-}
-
-// glibc merges its "fast bins" all at once, in some later malloc(). After another thread has freed
-// a large state, that stops the loop for tens of milliseconds. Without them, free() does the
-// merging.
-void avoid_fast_bins() {
-#if defined(__GLIBC__)
-  ::mallopt(M_MXFAST, 0);
-#endif
 }
 
 void perform_file_request(Request& request) {
@@ -104,8 +80,6 @@ UvBackEnd::UvBackEnd(std::size_t blocking_threads)
   make_blocking(STDOUT_FILENO);
   make_blocking(STDERR_FILENO);
   raise_descriptor_limit();
-  return_freed_memory();
-  avoid_fast_bins();
   throw_on_error(uv_loop_init(&uv_loop_), "create a loop");
   open_wake_up();
   open_timer();

@@ -38,6 +38,7 @@ class UvBackEnd final : public BackEnd {
     polls_.serve(loop);
   }
   void poll(TimePoint earliest, bool may_wait) override;
+  [[nodiscard]] std::uint64_t secret_seed(Random& /*own*/) override { return system_seed(); }
   [[nodiscard]] TimePoint now() override;
   [[nodiscard]] WallTime wall_time() override;
   [[nodiscard]] Duration coarse_now() override;

@@ -17,6 +17,7 @@
 #include <string>
 #include <vector>
 
+#include <coracle/runtime/allocator.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/run_on_threads.h>
@@ -286,21 +287,31 @@ TEST(Run, MayBeCalledAgain) {
 
 #if defined(__GLIBC__) && !defined(CORACLE_SANITIZED)
 #if __GLIBC_PREREQ(2, 33)
-// By default glibc takes them from its heap once a larger one was freed, and keeps most of that.
-TEST(Run, LargeBlocksGoBackToTheSystemWhenTheyAreFreed) {
-  run([]() -> Task<> {
-    {
-      const std::vector<std::byte> larger(30 << 20);
-    }
-    // Earlier tests may have left gaps in the heap that are large enough for a few blocks.
-    std::vector<std::unique_ptr<std::byte[]>> blocks;
-    const std::size_t mapped = ::mallinfo2().hblks;
-    while (blocks.size() < 50 && ::mallinfo2().hblks == mapped) {
-      blocks.push_back(std::make_unique_for_overwrite<std::byte[]>(25 << 20));
-    }
-    EXPECT_GT(::mallinfo2().hblks, mapped);
-    co_return;
-  }());
+// By default glibc takes large blocks from its heap once a larger one was freed.
+bool maps_large_blocks() {
+  void* volatile larger = std::malloc(30 << 20);
+  std::free(larger);
+  // Earlier tests may have left gaps in the heap that are large enough for a few blocks.
+  std::vector<std::unique_ptr<std::byte[]>> blocks;
+  const std::size_t mapped = ::mallinfo2().hblks;
+  while (blocks.size() < 50 && ::mallinfo2().hblks == mapped)
+    blocks.push_back(std::make_unique_for_overwrite<std::byte[]>(25 << 20));
+  return ::mallinfo2().hblks > mapped;
+}
+
+TEST(AllocatorDeathTest, IsTunedOnlyOnDemandAndNotAgainstTheEnvironment) {
+  const auto count_steps = [] {
+    ::mallopt(M_MMAP_THRESHOLD, 32 << 20);
+    run([]() -> Task<> { co_return; }());
+    if (maps_large_blocks()) return 0;
+    ::setenv("GLIBC_TUNABLES", "glibc.malloc.mmap_threshold=33554432", 1);
+    tune_allocator();
+    if (maps_large_blocks()) return 1;
+    ::setenv("GLIBC_TUNABLES", "glibc.malloc.hugetlb=1", 1);
+    tune_allocator();
+    return maps_large_blocks() ? 3 : 2;
+  };
+  EXPECT_EXIT(std::_Exit(count_steps()), testing::ExitedWithCode(3), "");
 }
 #endif
 #endif

@@ -339,6 +339,61 @@ TEST(Race, AValueIsNotLostToAFailureInTheSameTurn) {
   }
 }
 
+TEST(Race, OfChannelsTakesOnlyOneValue) {
+  run([]() -> Task<> {
+    Channel<int> orders(50);
+    Channel<int> refunds(50);
+    std::size_t handled = 0;
+    const auto fill = [&] { EXPECT_TRUE(orders.try_send(1) && refunds.try_send(2)); };
+    const auto take_all = [&]() -> Task<> {
+      while (handled < 100) {
+        const auto next = co_await when_any(orders.receive(), refunds.receive(), sleep_for(1h));
+        EXPECT_NE(std::get<0>(next.results).has_value(), std::get<1>(next.results).has_value());
+        std::vector<decltype(orders.receive())> both;
+        both.push_back(orders.receive());
+        both.push_back(refunds.receive());
+        const auto other = co_await when_any(std::move(both));
+        EXPECT_EQ(other.results[other.index].value(), static_cast<int>(other.index) + 1);
+        EXPECT_FALSE(other.results[1 - other.index].has_value());
+        handled += 2;
+      }
+    };
+    const auto fill_later = [&]() -> Task<> {
+      for (int round = 0; round < 25; ++round) {
+        co_await sleep_for(1us);
+        fill();
+      }
+    };
+    for (int round = 0; round < 25; ++round) fill();
+    co_await when_all(take_all(), fill_later());
+    EXPECT_EQ(orders.size() + refunds.size(), 0U);
+  }());
+}
+
+// It does what g++ does with an operand that is not needed: see tests/compiler/evaluation_test.cc.
+TEST(NeedlessOperandDeathTest, IsNotAwaitedUnnoticed) {
+  const auto main = []() -> Task<> {
+    Channel<int> jobs(1);
+    auto send = jobs.send(1);
+    static_cast<void>(LeafAwaiter(send, Fiber::running()).await_ready());
+    co_return;
+  };
+  EXPECT_DEATH(run(main()), "not needed must not be awaited");
+}
+
+TEST(NeedlessOperand, IsNotSuspectedWhenAnotherOperandThrows) {
+  run([]() -> Task<> {
+    Channel<int> jobs(1);
+    const auto add = [](bool a, int b, int c) { return int{a} + b + c; };
+    const auto sum = [&]() -> Task<int> {
+      co_return add(co_await jobs.send(1), co_await give_after(1, 1),
+                    co_await fail_after<int>(1, "operand"));
+    };
+    const std::string error = co_await error_of(sum());
+    EXPECT_NE(error.find("operand"), std::string::npos);
+  }());
+}
+
 TEST(Race, ABugPassesInSpiteOfAResult) {
   const auto main = []() -> Task<> {
     const auto fail_when_stopped = []() -> Task<int> {
