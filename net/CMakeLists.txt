@@ -124,6 +124,7 @@ if(DEFINED CORACLE_DEPENDENCY_openssl)
       tls/certificate_authority.cc
       tls/tls.cc
       tls/certificate.cc
+      tls/pem_file.cc
       tls/tls_core.cc
       tls/tls_files.cc
       uv/local_files.cc
@@ -224,6 +225,7 @@ if(DEFINED CORACLE_DEPENDENCY_llhttp AND DEFINED CORACLE_DEPENDENCY_zlib)
       http_version.h
       json.h
       json/shape.h
+      binary_string.h
       quoted_integer.h
       websocket.h
     USES net llhttp zlib spdlog json)
@@ -293,5 +295,6 @@ coracle_client_library(redis
     redis.h
     redis/link.h
     redis/session.h
+    redis/unconfirmed.h
     redis_reply.h
   USES hiredis)

@@ -11,7 +11,7 @@
 //   std::variant<T...>                                   array of the alternative's tag and value
 //   std::map<K, V>                                       map (in order: the same bytes each time)
 //   std::pair, std::tuple, structs with fields()         array, one element per field
-//   std::optional<T>                                     nil, or T
+//   std::optional<T>                                     nil, or T, which must not be nil itself
 //   std::monostate                                       nil
 //   Packed                                               any one value, as it is
 //
@@ -236,7 +236,7 @@ concept DateUnit =
 
 }  // namespace codec_detail
 
-// Stored data may have any date. A request may not, because JSON could not show it again.
+// Stored data may have any date. A request may not, because RFC 3339 has no other years.
 template <typename Count, typename Period>
   requires codec_detail::DateUnit<Count, Period>
 struct FallbackCodec<std::chrono::sys_time<std::chrono::duration<Count, Period>>> {
@@ -398,13 +398,28 @@ struct Codec<std::map<Key, Value>> {
 };
 
 template <typename T>
+inline constexpr bool is_optional = false;
+template <typename T>
+inline constexpr bool is_optional<std::optional<T>> = true;
+
+template <typename T>
 struct Codec<std::optional<T>> {
   static void pack(Packer& out, const std::optional<T>& value) {
+    check_is_never_nil();
     value ? pack_value(out, *value) : out.nil();
   }
   static bool unpack(Unpacker& in, std::optional<T>& value) {
+    check_is_never_nil();
     value.reset();
     return in.take_nil() || unpack_value(in, value.emplace());
+  }
+
+ private:
+  static void check_is_never_nil() {
+    static_assert(!is_optional<T> && !std::is_same_v<T, std::monostate>,
+                  "an empty optional is encoded as nil, so an optional of an optional or of "
+                  "std::monostate would lose its value: use a bool beside one optional, or a "
+                  "std::variant");
   }
 };
 
@@ -482,11 +497,6 @@ struct FallbackCodec<std::variant<T...>> {
 };
 
 // ---- Mechanism: the codecs of std::pair, std::tuple, structs with fields() ----
-
-template <typename T>
-inline constexpr bool is_optional = false;
-template <typename T>
-inline constexpr bool is_optional<std::optional<T>> = true;
 
 // Returns how many of these fields must be present: all but the optional ones at the end.
 template <typename... Field>

@@ -57,14 +57,13 @@ struct HttpClientOptions {
   TimeSpan age_max = std::chrono::minutes(1);
   // Whether the lines of a response may end with LF alone, as those of small devices do.
   bool accepts_bare_line_feeds = true;
-  // An https response with neither a length nor chunks ends with its connection. This option makes
-  // that an Error if TLS's close_notify is missing. Many servers do not send close_notify, and curl
-  // does not ask for it; but without it, whoever can end the connection can truncate such a
-  // response unnoticed.
-  bool needs_end_mark = false;
-  // Whether `http+unix://` URLs are allowed. Turn it off if URLs come from users, as those of
-  // webhooks do: they would reach every Unix socket that this process may use.
-  bool allows_unix_sockets = true;
+  // An https response with neither a length nor chunks ends with its connection, and is an Error if
+  // TLS's close_notify is missing (RFC 9112, section 9.8). Turn this off for a server that never
+  // sends close_notify: then whoever can end the connection can truncate such a response unnoticed.
+  bool needs_end_mark = true;
+  // Whether `http+unix://` URLs are allowed. They reach every Unix socket that this process may
+  // use, so turn this on only if no URL comes from users.
+  bool allows_unix_sockets = false;
   // Whether send() asks for gzip, and decompresses it up to `body_bytes_max`. Not for a request
   // with an Accept-Encoding or a Range of its own.
   bool decodes_gzip = true;

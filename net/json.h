@@ -8,6 +8,7 @@
 //   std::optional                            null, or the value
 //   integers of 64 bits                      number; a string of digits is accepted, too
 //   QuotedInteger (quoted_integer.h)         string; a number is accepted, too
+//   BinaryString (binary_string.h)           string; {"base64": "..."} if it is not UTF-8
 //   bytes                                    string in base64
 //   enums with CORACLE_ENUM                  string
 //   other enums; durations                   number; the count, in the type's own unit
@@ -35,8 +36,9 @@ class JsonError : public std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-// Returns    the value as one line of JSON. In strings, bytes that are not UTF-8 become U+FFFD.
-//            Numbers that are not finite become null, as do dates outside the years 0000 to 9999.
+// Returns    the value as one line of JSON. In a std::string, bytes that are not UTF-8 become
+//            U+FFFD. Numbers that are not finite become null. A year outside 0000 to 9999 has a
+//            sign and at least six digits, and parse_json() refuses it.
 template <class T>
 [[nodiscard]] std::string print_json(const T& value);
 

@@ -17,6 +17,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -43,9 +44,11 @@ namespace coracle::net {
 //
 // Connects when it is first used, and again after it was lost, for example because the server was
 // restarted, or has refused a write because it is no longer the primary. A failed statement is
-// never repeated. What SET has changed outside of a transaction is set again then. Temporary
-// tables, prepared statements and advisory locks are gone. If a transaction was open, statements
-// throw until it is ended or another one begins.
+// never repeated. Advisory locks, temporary tables and the like are gone with the connection, so a
+// statement throws before one runs on the next connection, unless `lifetime` has ended it; then
+// what SET has changed outside of a transaction is set again. If a transaction was open, statements
+// throw until it is ended or another one begins. For statements that need no session, use a
+// PostgresPool.
 class PostgresConnection {
  public:
   // `options` are those of libpq: "host=db dbname=shop", or "postgresql://me@db/shop". Of several
@@ -94,6 +97,8 @@ class PostgresConnection {
  private:
   friend class PostgresPool;
 
+  static constexpr std::string_view kLostSession = "08003";  // connection_does_not_exist
+
   template <class Work>
   struct Transaction {
     static Task<> run(PostgresConnection& connection, std::string begin, Work work) {
@@ -134,16 +139,35 @@ class PostgresConnection {
   }
 
   void close_if_spent() {
-    if (turn_.locked() || connecting_.locked() || is_working_ || link_.is_active() ||
-        link_.is_in_transaction())
+    if (turn_.locked() || connecting_.locked() || is_working_ || link_.is_resetting() ||
+        link_.is_active() || link_.is_in_transaction())
       return;
-    if (is_too_old() || !link_.is_usable()) link_.close();
+    if (!link_.is_usable()) link_.close();
+    close_if_too_old();
   }
 
+  // The user has asked for this, so it is no loss.
+  void close_if_too_old() {
+    if (!is_too_old() || !link_.is_usable()) return;
+    link_.close();
+    is_in_use_ = false;
+  }
+
+  // Any statement may have changed the session, if only through a function.
   void end_lease() {
-    session_.start_over();
-    abandon_transaction();
-    if (has_read_only_server() && !connecting_.locked()) link_.close();
+    if (std::exchange(is_in_use_, false)) {
+      abandon_transaction();
+      if (has_read_only_server()) link_.close();
+      if (link_.is_usable()) link_.begin_reset();
+    }
+    session_ = {};
+  }
+
+  // A lease does not go on with another connection.
+  void note_failure(const PostgresError& error) {
+    const bool tells_of_loss = error.sqlstate().empty() || error.sqlstate() == kLostSession;
+    if (tells_of_loss && !is_pooled() && !connecting_.locked() && !link_.is_usable())
+      is_in_use_ = false;
   }
 
   [[nodiscard]] Mutex::Guard take_turn() {
@@ -152,12 +176,15 @@ class PostgresConnection {
     return *std::move(turn);
   }
 
-  Task<PostgresResult> run(std::string sql, std::vector<PostgresValue> values) {
+  Task<PostgresResult> run(std::string sql, std::vector<PostgresValue> values) try {
     const Mutex::Guard turn = take_turn();
-    if (!connecting_.locked() && !is_working_ && link_.is_idle() &&
-        (has_former_primary() || (!is_pooled() && is_too_old())))
-      link_.close();
+    if (!connecting_.locked() && link_.is_resetting()) co_await link_.finish_reset();
+    if (!connecting_.locked() && !is_working_ && link_.is_idle()) {
+      if (has_former_primary()) link_.close();
+      if (!is_pooled()) close_if_too_old();
+    }
     if (connecting_.locked() || !link_.is_usable()) co_await connect_for(sql);
+    is_in_use_ = true;
     const ScopeGuard at_end([&] {
       used_at_ = now();
       if (!link_.is_idle() && !link_.is_in_transaction()) return session_.lost_during(sql);
@@ -167,10 +194,13 @@ class PostgresConnection {
     PostgresResult result = co_await with_cleanup(link_.receive(), link_.stop());
     if (link_.is_idle()) session_.note(sql, result.done());
     co_return result;
+  } catch (const PostgresError& error) {
+    note_failure(error);
+    throw;
   }
 
   // Never asks the server to stop: it may have committed, and only wait for a standby.
-  Task<> commit() {
+  Task<> commit() try {
     const Mutex::Guard turn = take_turn();
     if (!link_.is_usable()) throw postgres_detail::lost_transaction();
     link_.send("commit", {});
@@ -185,6 +215,9 @@ class PostgresConnection {
     if (ended->done() != "COMMIT") {
       throw PostgresError("nothing was committed, because a statement had failed", "25P02");
     }
+  } catch (const PostgresError& error) {
+    note_failure(error);
+    throw;
   }
 
   // Only saves the connection: closing it rolls back, too.
@@ -209,6 +242,13 @@ class PostgresConnection {
     if (link_.is_usable()) co_return;  // by the attempt of an earlier caller
     if (is_working_) throw postgres_detail::lost_transaction();
     session_.check_after_loss(sql);
+    if (is_in_use_) {
+      throw PostgresError(
+          std::string(
+              "the connection was lost, and with it the locks and settings of its session") +
+              (is_pooled() ? ": acquire another lease" : ""),
+          kLostSession);
+    }
     if (postgres_detail::Session::resets(sql)) session_.start_over();
     connects_since_ = now();
     const Connector::Attempt attempt = [this, turn] { return connect(); };
@@ -254,7 +294,7 @@ class PostgresConnection {
     });
     co_await link_.open(address);
     has_had_primary_ |= link_.is_writable().value_or(true);
-    const auto settings = session_.settings();  // the lease may end meanwhile
+    const auto settings = session_.settings();
     for (const postgres_detail::Session::Setting& setting : settings) {
       try {
         link_.send(setting.sql, {});
@@ -283,13 +323,15 @@ class PostgresConnection {
   TimePoint connects_since_{};
   bool has_had_primary_ = false;
   bool is_working_ = false;  // for transaction()
+  bool is_in_use_ = false;   // the user may rely on the session of the last statement
 };
 
 // Several connections, shared by the tasks of a loop.
 class PostgresPool {
  public:
   // Belongs to one task until it is destroyed. A transaction that is still open then is rolled
-  // back.
+  // back, and settings, locks and temporary tables are discarded. If its connection is lost after
+  // its first statement, all further ones throw.
   class Lease {
    public:
     Lease(PostgresPool& pool, Semaphore::Permit permit)
@@ -355,12 +397,13 @@ class PostgresPool {
   }
 
   // The better ones come first. An attempt that has lasted for a second may hang.
-  enum class Prospect : std::uint8_t { ready, connecting, closed, overdue };
+  enum class Prospect : std::uint8_t { ready, resetting, connecting, closed, overdue };
   static Prospect prospect_of(PostgresConnection& connection) {
     if (connection.connecting_.locked())
       return now() - connection.connects_since_ < std::chrono::seconds(1) ? Prospect::connecting
                                                                           : Prospect::overdue;
     if (connection.is_too_old()) connection.link_.close();
+    if (connection.link_.is_resetting()) return Prospect::resetting;
     return connection.link_.is_idle() ? Prospect::ready : Prospect::closed;
   }
 

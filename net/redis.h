@@ -7,10 +7,12 @@
 //   if (greeting.text()) std::cout << *greeting.text() << "\n";
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <cstdlib>
 #include <exception>
 #include <memory>
 #include <string>
@@ -25,8 +27,10 @@
 #include <coracle/net/host_port.h>
 #include <coracle/net/redis/link.h>
 #include <coracle/net/redis/session.h>
+#include <coracle/net/redis/unconfirmed.h>
 #include <coracle/net/redis_reply.h>
 #include <coracle/net/resolve.h>
+#include <coracle/runtime/combinators.h>
 #include <coracle/runtime/core/waiting_for.h>
 #include <coracle/runtime/mutex.h>
 #include <coracle/runtime/sleep.h>
@@ -42,7 +46,8 @@ namespace coracle::net {
 //
 // Connects at the first command; and again after the connection was lost, or the server has refused
 // a write because it is a replica now. It repeats SELECT, AUTH and the like then. If a WATCH or a
-// MULTI was lost, the next command throws instead: begin that transaction again.
+// MULTI was lost, the next command throws instead: begin that transaction again. WAIT throws
+// if commands that it has not confirmed went over a connection that is lost.
 class Redis {
  public:
   // A server that owes a reply and is silent for `patience` counts as lost, however long each
@@ -101,18 +106,61 @@ class Redis {
     const WaitingFor step("a connection to Redis");
     if (redis_detail::is_unsupported(words)) throw RedisError(words[0] + " is not supported", true);
     const std::shared_ptr<Link> link = co_await connected(words);
-    // WAIT is about the writes of its own connection, and in a transaction nothing blocks. Nothing
-    // may overtake a SELECT or a MULTI.
-    const bool blocks = redis_detail::blocking_time_of(words) && !link->session().is_queuing() &&
-                        !link->is_session_changing() &&
-                        !redis_detail::has_word(words, 0, {"WAIT", "WAITAOF"});
-    if (blocks) co_return co_await send_alone(std::move(words), link->session().settings());
+    // In a transaction nothing blocks. Nothing may overtake a SELECT or a MULTI.
+    if (redis_detail::has_word(words, 0, {"WAIT", "WAITAOF"})) {
+      if (!link->session().is_queuing()) co_return co_await await_replicas(link, std::move(words));
+    } else if (redis_detail::blocking_time_of(words) && !link->session().is_queuing() &&
+               !link->is_session_changing()) {
+      co_return co_await send_alone(std::move(words), link->session().settings());
+    }
+    unconfirmed_.add_command();
     try {
       co_return co_await link->command(std::move(words));
     } catch (const RedisError& error) {
       if (!error.is_refusal()) link->session().end_transaction();  // the caller knows now
       throw;
     }
+  }
+
+  // A server replicates all writes in one order, so of the other connections only the one that has
+  // written last needs a WAIT of its own.
+  Task<RedisReply> await_replicas(std::shared_ptr<Link> link, redis_detail::Words words) {
+    if (last_writer_ != nullptr && !last_writer_->is_usable()) lose_last_writer();
+    if (unconfirmed_.take_loss()) {
+      throw RedisError(
+          "the connection of earlier commands was lost: nobody knows whether a replica "
+          "has their writes",
+          false);
+    }
+    std::vector<Task<RedisReply>> waits;
+    const std::shared_ptr<Link> other = last_writer_;
+    waits.push_back(link->command(words));
+    if (other != nullptr) waits.push_back(wait_after_blocking(*other, words));
+    std::vector<RedisReply> replies = co_await when_all(std::move(waits));
+    RedisReply& least = *std::ranges::min_element(replies, {}, counts_in);
+    const bool is_confirmed = redis_detail::has_word(words, 0, {"WAIT"}) &&
+                              least.number() >= std::max(1L, std::atol(words[1].c_str()));
+    if (is_confirmed) unconfirmed_.confirm_own();
+    co_return std::move(least);
+  }
+
+  // Up to Redis 7.0, a command that has blocked counts for WAIT only once another one has followed.
+  static Task<RedisReply> wait_after_blocking(Link& link, redis_detail::Words words) {
+    const redis_detail::Words ping(1, "PING");
+    co_await link.command(ping);
+    co_return co_await link.command(std::move(words));
+  }
+
+  // WAITAOF has two counts.
+  static std::int64_t counts_in(const RedisReply& reply) {
+    if (reply.raw()->type != REDIS_REPLY_ARRAY) return reply.number();
+    std::int64_t sum = 0;
+    for (const RedisReply& count : reply.as_list()) sum += count.number();
+    return sum;
+  }
+
+  void lose_last_writer() {
+    if (std::exchange(last_writer_, nullptr) != nullptr) unconfirmed_.lose_connection();
   }
 
   // If this fails or is canceled, its connection is closed.
@@ -134,8 +182,14 @@ class Redis {
       co_await connector_.carry_out("Redis", attempt);
       link = *made;
     }
+    const bool only_reads = redis_detail::has_word(words, 0, {"XREAD"});
     RedisReply reply = co_await link->command(std::move(words));
-    keep_spare(std::move(link));
+    if (!only_reads && !reply.is_nil()) {
+      if (last_writer_ != nullptr && !last_writer_->is_usable()) lose_last_writer();
+      unconfirmed_.add_command();
+      link.swap(last_writer_);
+    }
+    if (link != nullptr && !link->awaits_replies()) keep_spare(std::move(link));
     co_return reply;
   }
 
@@ -148,9 +202,15 @@ class Redis {
   // A lost transaction stays, because the next command must hear of it.
   void close_spent() {
     std::erase_if(spare_, [](const auto& each) { return is_spent(*each); });
+    if (last_writer_ != nullptr && is_spent(*last_writer_)) lose_last_writer();
     if (link_ == nullptr || connecting_.locked() || !is_spent(*link_)) return;
-    if (!link_->awaits_replies() && !link_->session().has_transaction())
-      lost_session_ = std::exchange(link_, nullptr)->session();
+    if (!link_->awaits_replies() && !link_->session().has_transaction()) lose_link();
+  }
+
+  void lose_link() {
+    lost_session_ = std::exchange(link_, nullptr)->session();
+    last_writer_ = nullptr;  // the next connection may lead to another server
+    unconfirmed_.lose_connection();
   }
 
   // Tasks that still use an earlier connection keep it until they have thrown. Those that wait for
@@ -167,8 +227,7 @@ class Redis {
       std::rethrow_exception(last_failure_);
     }
     if (link_ != nullptr) {
-      const std::shared_ptr<Link> lost = std::exchange(link_, nullptr);
-      lost_session_ = lost->session();
+      lose_link();
       spare_.clear();
       if (lost_session_.has_transaction()) {
         throw RedisError("the connection was lost during the transaction", false);
@@ -223,8 +282,10 @@ class Redis {
   Mutex connecting_;
   std::shared_ptr<Link> link_;
   std::vector<std::shared_ptr<Link>> spare_;  // for commands that block
-  redis_detail::Session lost_session_;        // of the last connection that was lost
-  std::uint64_t failures_ = 0;                // of attempts to connect
+  std::shared_ptr<Link> last_writer_;         // of those; it is not spare, so that WAIT can use it
+  redis_detail::Unconfirmed unconfirmed_;
+  redis_detail::Session lost_session_;  // of the last connection that was lost
+  std::uint64_t failures_ = 0;          // of attempts to connect
   std::exception_ptr last_failure_;
 };
 

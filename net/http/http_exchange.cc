@@ -67,6 +67,7 @@ Task<> HttpExchange::refuse(int status, std::string_view reason, HttpHeaders kno
 }
 
 void HttpExchange::begin_request() {
+  is_body_taken_ = false;
   request_.route_ = registered_route_ = {};
   request_.names_ = nullptr;
   request_.arrived_ = Loop::current().work_began();

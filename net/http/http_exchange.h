@@ -43,6 +43,9 @@ class HttpExchange {
   [[nodiscard]] virtual std::string_view version() const = 0;
   [[nodiscard]] virtual Task<std::size_t> read_body(std::span<std::byte> into) = 0;
   [[nodiscard]] Task<std::string> read_whole_body();
+  // Whether somebody has asked for a body that is not known to be empty.
+  void note_read_of_body() { is_body_taken_ = head_.content_length != 0; }
+  [[nodiscard]] bool is_body_taken() const { return is_body_taken_; }
   [[nodiscard]] virtual HttpHeaders request_trailers() const = 0;
   [[nodiscard]] Event& leave_stopping_to_handler() {
     handler_sees_stop_ = true;
@@ -173,6 +176,7 @@ class HttpExchange {
 
   HttpHead head_;
   HttpRequest request_;
+  bool is_body_taken_ = false;
   Duration patience_{};         // how long to wait for the next bytes of the body
   bool must_continue_ = false;  // the client waits for `100 Continue`
 

@@ -81,6 +81,9 @@ void errors_as_json(const HttpRequest& /*request*/, HttpResponse& response) {
 
 Task<std::vector<std::byte>> json_detail::pack_body(HttpRequest& request, const Shape& shape) {
   check_is_json(request);
+  // What is left of it would count as an object without fields.
+  if (HttpExchange::of(request).is_body_taken())
+    throw std::logic_error("the body has been read before: it cannot be read as JSON, too");
   std::string text = co_await request.body();
   if (text.find_first_not_of(" \t\r\n") == std::string::npos) text = "{}";
   try {

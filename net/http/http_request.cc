@@ -76,7 +76,10 @@ HttpHeaders HttpRequest::trailers() const { return exchange_.request_trailers();
 
 Event& HttpRequest::stopping() { return exchange_.leave_stopping_to_handler(); }
 
-Task<std::string> HttpRequest::body() { return exchange_.read_whole_body(); }
+Task<std::string> HttpRequest::body() {
+  exchange_.note_read_of_body();
+  return exchange_.read_whole_body();
+}
 
 Task<> HttpRequest::reserve_response(std::size_t bytes) {
   return exchange_.reserve_response(bytes);
@@ -84,6 +87,7 @@ Task<> HttpRequest::reserve_response(std::size_t bytes) {
 
 Task<std::size_t> HttpRequest::read(std::span<std::byte> into) {
   CORACLE_CHECK(!into.empty(), "the buffer of a read must not be empty");
+  exchange_.note_read_of_body();
   return exchange_.read_body(into);
 }
 

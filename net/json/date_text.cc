@@ -92,19 +92,25 @@ std::string unit_of(const Shape& date) {
 
 }  // namespace
 
-std::optional<std::string> print_date(std::int64_t ticks, const Shape& date) {
-  const std::optional<UnixTime> time = codec_detail::time_of_ticks(ticks, date.tick_nanoseconds);
-  if (!time) return std::nullopt;
-  const std::chrono::sys_seconds second(std::chrono::seconds(time->seconds));
+// The calendar repeats every 400 years, so only the date within such an era is looked up.
+std::string print_date(std::int64_t ticks, const Shape& date) {
+  __extension__ using Wide = __int128;
+  constexpr Wide kEra = Wide{146'097} * 86'400 * std::nano::den;
+  const Wide since_1970 = Wide{ticks} * date.tick_nanoseconds;
+  const Wide in_era = (since_1970 % kEra + kEra) % kEra;
+  const std::chrono::sys_seconds second(
+      std::chrono::seconds(static_cast<std::int64_t>(in_era / std::nano::den)));
   const auto midnight = std::chrono::floor<std::chrono::days>(second);
   const std::chrono::year_month_day day(midnight);
+  const Wide year = static_cast<int>(day.year()) + (since_1970 - in_era) / kEra * 400;
   std::string text =
-      fmt::format("{:04}-{:02}-{:02}", static_cast<int>(day.year()),
-                  static_cast<unsigned>(day.month()), static_cast<unsigned>(day.day()));
+      year >= 0 && year <= 9999 ? fmt::format("{:04}", year) : fmt::format("{:+07}", year);
+  text += fmt::format("-{:02}-{:02}", static_cast<unsigned>(day.month()),
+                      static_cast<unsigned>(day.day()));
   if (date.has_whole_days()) return text;
   const std::chrono::hh_mm_ss clock(second - midnight);
   text += fmt::format("T{:02}:{:02}:{:02}.{:09}", clock.hours().count(), clock.minutes().count(),
-                      clock.seconds().count(), time->nanoseconds);
+                      clock.seconds().count(), static_cast<int>(in_era % std::nano::den));
   for (const std::int64_t unit : {1'000, 1'000'000, 1'000'000'000}) {
     if (date.tick_nanoseconds % unit == 0) text.resize(text.size() - 3);
   }
@@ -137,7 +143,8 @@ std::optional<std::int64_t> parse_date(std::string_view text, const Shape& date,
       codec_detail::time_of_ticks(*ticks, date.tick_nanoseconds))
     return ticks;
   const auto year_of = [&date](std::int64_t limit, const char* otherwise) {
-    return print_date(limit, date).value_or(otherwise).substr(0, 4);
+    const bool is_usual = codec_detail::time_of_ticks(limit, date.tick_nanoseconds).has_value();
+    return is_usual ? print_date(limit, date).substr(0, 4) : otherwise;
   };
   return refuse(fmt::format("is out of range: this field reaches from the year {} to {}",
                             year_of(date.lowest, "0000"),

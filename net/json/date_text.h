@@ -11,9 +11,9 @@
 namespace coracle::net::json_detail {
 
 // Returns    `2027-01-04T08:30:00.250Z`, with as many digits as the ticks need, so that texts sort
-//            as their dates do; `2027-01-04` for whole days. Nothing outside the years 0000 to
-//            9999.
-[[nodiscard]] std::optional<std::string> print_date(std::int64_t ticks, const Shape& date);
+//            as their dates do; `2027-01-04` for whole days. Outside the years 0000 to 9999, the
+//            year has a sign and at least six digits, as in ISO 8601 and JavaScript.
+[[nodiscard]] std::string print_date(std::int64_t ticks, const Shape& date);
 
 // Takes any offset, and also `t`, `z`, and a space in place of `T`. It never rounds.
 //   Returns    the ticks; nothing if `why` says what is wrong.

@@ -1,6 +1,9 @@
 // From JSON to MessagePack. It builds no tree of values, which would take 30 times the text's size.
+#include <spdlog/fmt/fmt.h>
+
 #include <algorithm>
 #include <charconv>
+#include <cmath>
 #include <nlohmann/json.hpp>
 
 #include <coracle/net/json.h>
@@ -11,6 +14,14 @@
 
 namespace coracle::net::json_detail {
 namespace {
+
+// Returns    "105" for "-0.010500e7".
+std::string significant_digits(std::string_view number) {
+  std::string digits(number.substr(0, number.find_first_of("eE")));
+  std::erase_if(digits, [](char letter) { return letter < '0' || letter > '9'; });
+  digits.erase(digits.find_last_not_of('0') + 1);
+  return digits.erase(0, digits.find_first_not_of('0'));
+}
 
 class JsonReader final : public nlohmann::json_sax<nlohmann::json> {
  public:
@@ -27,7 +38,12 @@ class JsonReader final : public nlohmann::json_sax<nlohmann::json> {
   bool boolean(bool value) override { return check_kind("boolean") && add(value); }
   bool number_integer(std::int64_t value) override { return check_kind("number") && add(value); }
   bool number_unsigned(std::uint64_t value) override { return check_kind("number") && add(value); }
-  bool number_float(double value, const std::string& /*text*/) override {
+  bool number_float(double value, const std::string& text) override {
+    const bool is_rounded =
+        expected().without_optional().kind == Kind::integer && std::trunc(value) == value &&
+        std::abs(value) < 0x1p64 &&
+        significant_digits(text) != significant_digits(fmt::format("{:.0f}", value));
+    if (is_rounded) fail("expected integer, got a number that would be rounded to one");
     return check_kind("number") && add(value);
   }
   bool binary(binary_t& /*value*/) override { return false; }  // JSON has none
@@ -83,6 +99,7 @@ class JsonReader final : public nlohmann::json_sax<nlohmann::json> {
   // Fields are sorted, so that their order does not change the bytes.
   bool end_object() override {
     Container object = close();
+    if (object.shape->may_be_binary) return add(binary_in(object));
     const bool is_variant = object.shape->kind == Kind::variant;
     if (is_variant && object.count != 1)
       fail("expected an object with one field, such as " + quote(object.shape->names[0]));
@@ -153,6 +170,16 @@ class JsonReader final : public nlohmann::json_sax<nlohmann::json> {
     const std::optional<std::int64_t> ticks = parse_date(text, date, why);
     if (!ticks) fail(why);
     return *ticks;
+  }
+
+  [[nodiscard]] std::string binary_in(const Container& object) const {
+    Unpacker in(object.bytes);
+    std::string_view text;
+    std::optional<std::string> bytes;
+    if (object.count == 1 && object.key == "base64" && in.skip() && in.string(text))
+      bytes = decode_base64(text);
+    if (!bytes) fail(R"(expected string, or {"base64": "..."})");
+    return *std::move(bytes);
   }
 
   // Returns    false if the text is not an integer.

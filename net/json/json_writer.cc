@@ -13,6 +13,13 @@
 namespace coracle::net::json_detail {
 namespace {
 
+bool is_json_text(std::string_view text) try {
+  const auto is_ascii = [](unsigned char byte) { return byte < 0x80; };
+  return std::ranges::all_of(text, is_ascii) || !nlohmann::json(text).dump().empty();
+} catch (const nlohmann::json::type_error&) {
+  return false;
+}
+
 class JsonWriter {
  public:
   explicit JsonWriter(std::span<const std::byte> packed) : in_(packed) {}
@@ -28,19 +35,14 @@ class JsonWriter {
     if (read_head(in_.rest(), head) != HeadStatus::whole) throw JsonError("not MessagePack");
     if (head.type == ValueType::array) return array(shape.without_optional());
     if (head.type == ValueType::map) return map(shape.without_optional());
-    if (head.type == ValueType::string) return string(take_string());
+    if (head.type == ValueType::string) return string(take_string(), shape.without_optional());
     if (head.type == ValueType::bytes) return string(encode_base64(take_string()));
     demand(in_.skip());
     if (head.type == ValueType::integer && shape.without_optional().is_quoted)
       return string(scalar(head));
     if (head.type == ValueType::integer && shape.without_optional().is_date())
-      return date(head, shape.without_optional());
+      return string(print_date(static_cast<std::int64_t>(head.number), shape.without_optional()));
     out_ += scalar(head);
-  }
-
-  void date(const ValueHeader& head, const Shape& shape) {
-    const auto text = print_date(static_cast<std::int64_t>(head.number), shape);
-    out_ += text ? '"' + *text + '"' : "null";
   }
 
   static std::string scalar(const ValueHeader& head) {
@@ -96,7 +98,7 @@ class JsonWriter {
     const Shape& shape = expected.kind == Shape::Kind::map ? expected : shape_of<Packed>();
     std::uint32_t count = 0;
     demand(in_.map(count));
-    const bool is_object = shape.has_plain_keys();
+    const bool is_object = shape.has_plain_keys() && !has_binary_key(shape, count);
     out_ += is_object ? '{' : '[';
     for (std::size_t at = 0; at < count; ++at) {
       if (at > 0) out_ += ',';
@@ -115,6 +117,21 @@ class JsonWriter {
     if (out_[begin] == '"') return;
     if (out_[begin] == '[' || out_[begin] == '{') throw JsonError("a key is an array or a map");
     out_.insert(begin, 1, '"') += '"';
+  }
+
+  void string(std::string_view text, const Shape& shape) {
+    if (!shape.may_be_binary || is_json_text(text)) return string(text);
+    out_.append(R"({"base64":")").append(encode_base64(text)).append(R"("})");
+  }
+
+  // Returns    whether one of the next pairs has a key that is written as an object.
+  [[nodiscard]] bool has_binary_key(const Shape& shape, std::size_t count) const {
+    if (!shape.part(0).may_be_binary) return false;
+    Unpacker pairs(in_.rest());
+    for (std::string_view key; count > 0 && pairs.string(key) && pairs.skip(); --count) {
+      if (!is_json_text(key)) return true;
+    }
+    return false;
   }
 
   void string(std::string_view text) {

@@ -16,6 +16,7 @@
 #include <variant>
 #include <vector>
 
+#include <coracle/net/binary_string.h>
 #include <coracle/net/fields.h>
 #include <coracle/net/quoted_integer.h>
 
@@ -59,7 +60,8 @@ struct Shape {
   std::int64_t tick_nanoseconds = 0;                       // of an integer that is a date
   double tick_seconds = 0;                                 // of an integer that is a duration
   int digits = 0;                                          // binary ones, of a real
-  bool is_set = false;  // a list that keeps neither the order nor repeated elements
+  bool is_set = false;         // a list that keeps neither the order nor repeated elements
+  bool may_be_binary = false;  // a string that JSON has in base64 unless it is UTF-8
 
   // Returns    `any` if there is no such part.
   [[nodiscard]] const Shape& part(std::size_t index) const;
@@ -179,6 +181,10 @@ constexpr Shape describe(Is<QuotedInteger<T>>) {
   Shape shape = describe(Is<T>());
   shape.is_quoted = true;
   return shape;
+}
+
+constexpr Shape describe(Is<BinaryString>) {
+  return {.kind = Shape::Kind::string, .may_be_binary = true};
 }
 
 template <class T>

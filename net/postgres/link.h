@@ -79,12 +79,39 @@ class Link {
     socket_.close();
     connection_.reset();
     last_ = PostgresResult();
+    has_refused_write_ = is_resetting_ = false;
+  }
+
+  // Has the server drop all that belongs to this session, and does not wait for that.
+  //   Requires   is_idle().
+  void begin_reset() {
+    set_user_timeout(true);
+    is_resetting_ = PQsendQuery(raw(), "discard all") != 0 && PQflush(raw()) == 0;
     has_refused_write_ = false;
+    if (!is_resetting_) close();
+  }
+  // Takes the server's answer if it has arrived, and closes the connection unless it is a success.
+  //   Returns    whether that answer is still missing.
+  bool is_resetting() {
+    if (is_resetting_ && (!is_own() || PQconsumeInput(raw()) == 0)) close();
+    while (is_resetting_ && PQisBusy(raw()) == 0) {
+      const PostgresResult next(PQgetResult(raw()));
+      if (next.raw() == nullptr) {
+        is_resetting_ = false;
+      } else if (PQresultStatus(next.raw()) != PGRES_COMMAND_OK) {
+        close();
+      }
+    }
+    return is_resetting_;
+  }
+  [[nodiscard]] Task<> finish_reset() {
+    const WaitingFor step("a result from PostgreSQL");
+    while (is_resetting()) co_await readable(raw(), socket_);
   }
 
   // Notices that the server has closed the connection meanwhile, however much it has said before.
   [[nodiscard]] bool is_usable() {
-    if (connection_.get_deleter().opener != getpid()) return false;
+    if (!is_own()) return false;
     if (PQstatus(raw()) != CONNECTION_OK || PQconsumeInput(raw()) == 0) return false;
     pollfd end{.fd = PQsocket(raw()), .events = POLLRDHUP, .revents = 0};
     return poll(&end, 1, 0) <= 0 && PQstatus(raw()) == CONNECTION_OK && !is_active();
@@ -193,6 +220,7 @@ class Link {
   static constexpr std::size_t kFitsInWindowBytes = std::size_t{16} << 10;
 
   [[nodiscard]] PGconn* raw() const { return connection_.get(); }
+  [[nodiscard]] bool is_own() const { return connection_.get_deleter().opener == getpid(); }
   [[nodiscard]] PostgresError last_error() const { return PostgresError(PQerrorMessage(raw())); }
 
   static void log_notice(void* /*context*/, const char* text) {
@@ -274,6 +302,7 @@ class Link {
   int user_timeout_ms_ = 0;
   bool has_user_timeout_ = true;
   bool has_refused_write_ = false;
+  bool is_resetting_ = false;
 };
 
 }  // namespace coracle::net::postgres_detail

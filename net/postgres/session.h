@@ -85,7 +85,7 @@ class Session {
   }
 
   // The server has refused one of them on a new connection, such as a role that is gone. Statements
-  // must not run without it, unless the user or the pool starts over.
+  // must not run without it, unless the user starts over.
   bool has_refused_setting = false;
   void start_over() {
     if (std::exchange(has_refused_setting, false)) settings_.clear();

@@ -33,12 +33,13 @@ inline bool has_word(const Words& words, std::size_t index,
                                      });
 }
 
-// After these, replies no longer match commands one to one.
+// After these, replies no longer match commands one to one, or the server sends messages that
+// nobody would get.
 inline bool is_unsupported(const Words& words) {
   return has_word(words, 0,
                   {"SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE", "UNSUBSCRIBE", "PUNSUBSCRIBE",
                    "SUNSUBSCRIBE", "MONITOR", "SYNC", "PSYNC"}) ||
-         (has_word(words, 0, {"CLIENT"}) && has_word(words, 1, {"REPLY"}));
+         (has_word(words, 0, {"CLIENT"}) && has_word(words, 1, {"REPLY", "TRACKING"}));
 }
 
 // Returns    how long a healthy server may keep the reply back; nullopt if it does not block.
@@ -71,6 +72,8 @@ inline std::string_view setting_of(const Words& words) {
   }
   if (has_word(words, 0, {"READONLY", "READWRITE"})) return "access";
   if (has_word(words, 0, {"CLIENT"}) && has_word(words, 1, {"SETNAME"})) return "name";
+  if (has_word(words, 0, {"CLIENT"}) && has_word(words, 1, {"NO-EVICT"})) return "eviction";
+  if (has_word(words, 0, {"CLIENT"}) && has_word(words, 1, {"NO-TOUCH"})) return "touching";
   return {};
 }
 
@@ -120,6 +123,9 @@ class Session {
     std::erase_if(settings_,
                   [&](const Words& each) { return setting_of(each) == setting_of(words); });
     settings_.insert(setting_of(words) == "user" ? settings_.begin() : settings_.end(), words);
+    // The protocol outlasts this user.
+    if (setting_of(words) == "user" && has_word(words, 0, {"HELLO"}))
+      set(Words{words[0], words[1]});
   }
 
  private:

@@ -19,4 +19,7 @@ struct FileStamp {
 //   Throws     Error if the file does not exist or may not be read.
 void check_readable(const std::string& path);
 
+// Blocks, as OpenSSL does when it reads the file.
+[[nodiscard]] std::string content_of(const std::string& path);
+
 }  // namespace coracle::net

@@ -10,6 +10,7 @@
 
 #include <coracle/net/tls/certificate.h>
 #include <coracle/net/tls/local_files.h>
+#include <coracle/net/tls/pem_file.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/log.h>
@@ -352,6 +353,8 @@ void TlsFiles::load_authorities(SSL_CTX* context) const {
   if (SSL_CTX_load_verify_file(context, authorities.c_str()) != 1) {
     throw_unusable(authorities, "it must contain certificates in PEM format");
   }
+  if (const std::string why = tls_detail::skipped_part_of(content_of(authorities)); !why.empty())
+    throw_unusable(authorities, why);
   complete_chain(context);
   SSL_CTX_set_cert_verify_callback(context, verify_with_revocation, nullptr);
   X509_STORE_set_flags(SSL_CTX_get_cert_store(context), X509_V_FLAG_PARTIAL_CHAIN);

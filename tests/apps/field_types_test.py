@@ -15,6 +15,8 @@ ADVICE = {
     "std::list<int>": "use std::deque",
     "char": "neither a text nor a number.* use std::string",
     "std::wstring": "UTF-8: use std::string",
+    "std::optional<std::optional<int>>": "would lose its value",
+    "std::optional<std::monostate>": "would lose its value",
     "std::filesystem::path": "a path has no codec.* std::string",
     "Text": "C array",
     "std::unique_ptr<int>": "a pointer means nothing",

@@ -42,6 +42,11 @@ Task<> terminate_backend(std::string pid) {
   co_await administrator.query("select pg_terminate_backend($1::int, 60000)", pid);
 }
 
+Task<> expect_lost_session(PostgresConnection& database) {
+  const std::string why = co_await error_of(database.query("select 1"));
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "with it the locks and settings", why);
+}
+
 Task<> until_postgres_says(std::string sql, std::string expected) {
   PostgresConnection observer(options());
   for (;;) {
@@ -60,6 +65,7 @@ TEST_F(PostgresTest, EndsAStatementOfAFrozenServer) {
       const auto result = co_await try_for(50ms, database.query("select 'old'"));
       EXPECT_FALSE(result.has_value());
     }
+    co_await expect_lost_session(database);
     const std::string after = co_await pid_of(database);
     EXPECT_NE(after, before) << "a late request would stop the next statement";
   }());
@@ -100,6 +106,7 @@ TEST_F(PostgresTest, FindsThePromotedStandby) {
     co_await of_standby.query("select pg_promote()");
     const auto lost = co_await try_for(50ms, writer.query("select 1"));
     EXPECT_FALSE(lost.has_value());
+    co_await expect_lost_session(writer);
     co_await writer.query("create table after_failover (id int)");
     port = co_await ask_postgres(writer, "show port");
     EXPECT_EQ(port, standby);
@@ -248,6 +255,7 @@ TEST_F(PostgresTest, RepeatsSettingsOnANewConnection) {
     }
     const std::string pid = co_await pid_of(database);
     co_await terminate_backend(pid);
+    co_await expect_lost_session(database);
     const std::string path = co_await ask_postgres(database, "show search_path");
     EXPECT_EQ(path, "second");
     const std::string memory = co_await ask_postgres(database, "show work_mem");
@@ -265,6 +273,7 @@ TEST_F(PostgresTest, KeepsSettingsWithSimilarNamesApart) {
     }
     const std::string pid = co_await pid_of(database);
     co_await terminate_backend(pid);
+    co_await expect_lost_session(database);
     const std::string both = co_await ask_postgres(
         database,
         "select current_setting('transaction_read_only') || current_setting('app.tenant')");
@@ -274,23 +283,59 @@ TEST_F(PostgresTest, KeepsSettingsWithSimilarNamesApart) {
 
 TEST_F(PostgresTest, RecoversFromASettingThatIsRefusedLater) {
   run([]() -> Task<> {
-    PostgresPool pool(options(), 1);
     PostgresConnection own(options());
     PostgresConnection administrator(options());
     co_await administrator.query("create role tenant");
-    co_await pool.query("set role tenant");
     co_await own.query("set role tenant");
-    const PostgresResult of_pool = co_await pool.query("select pg_backend_pid()");
-    const std::string of_own = co_await pid_of(own);
-    co_await when_all(terminate_backend(only_value(of_pool)), terminate_backend(of_own));
+    const std::string pid = co_await pid_of(own);
+    co_await terminate_backend(pid);
     co_await administrator.query("drop role tenant");
-    for (const bool is_first : {true, false}) {
-      const auto errors =
-          co_await when_all(error_of(pool.query("select 1")), error_of(own.query("select 1")));
-      EXPECT_EQ(std::get<0>(errors) != "no error", is_first);
-      EXPECT_NE(std::get<1>(errors).find("\"tenant\" does not exist"), std::string::npos);
+    co_await expect_lost_session(own);
+    for (int attempt = 0; attempt < 2; ++attempt) {
+      const std::string why = co_await error_of(own.query("select 1"));
+      EXPECT_NE(why.find("\"tenant\" does not exist"), std::string::npos);
     }
     co_await own.query("discard all");
+  }());
+}
+
+TEST_F(PostgresTest, NothingOfASessionReachesTheNextCaller) {
+  run([]() -> Task<> {
+    PostgresPool pool(options() + " options='-c app.pool=kept'", 1);
+    const std::string look =
+        "select concat(pg_backend_pid(), ' ', current_user, current_setting('app.pool'), "
+        "current_setting('app.tenant', true), to_regclass('pg_temp.mine'), "
+        "(select count(*) from pg_prepared_statements), (select count(*) from pg_cursors "
+        "where name = 'mine'), (select count(*) from pg_listening_channels()))";
+    const PostgresResult before = co_await pool.query(look);
+    for (const char* sql :
+         {"set app.tenant = 'ann'", "select set_config('app.tenant', 'bob', false)",
+          "set app.pool = 'changed'", "set role pg_monitor", "create temp table mine (id int)",
+          "prepare mine as select 1", "declare mine cursor with hold for select 1",
+          "listen mine"}) {
+      co_await pool.query(sql);
+      const PostgresResult after = co_await pool.query(look);
+      EXPECT_EQ(only_value(after), only_value(before)) << sql;
+    }
+    co_await pool.query("select pg_advisory_lock(99)");
+    PostgresConnection other(options());
+    co_await with_timeout(1min, other.query("select pg_advisory_lock(99)"));
+  }());
+}
+
+TEST_F(PostgresTest, ALeaseDoesNotGoOnWithoutItsLock) {
+  run([]() -> Task<> {
+    PostgresPool pool(options(), 1);
+    {
+      const PostgresPool::Lease lease = co_await pool.acquire();
+      co_await lease->query("select pg_advisory_lock(98)");
+      const std::string pid = co_await pid_of(*lease);
+      co_await terminate_backend(pid);
+      for (int attempt = 0; attempt < 3; ++attempt) co_await expect_lost_session(*lease);
+    }
+    const PostgresResult pid = co_await pool.query("select pg_backend_pid()");
+    co_await terminate_backend(only_value(pid));
+    co_await pool.query("select 'between leases, nobody notices'");
   }());
 }
 
@@ -334,13 +379,18 @@ TEST_F(PostgresTest, LeavesAFormerPrimaryAndRepeatsNothing) {
     PostgresConnection own(options());
     co_await own.query("create table switched (n int)");
     co_await own.query("reset default_transaction_read_only");
-    co_await when_all(pool.query(demote), own.query(demote));
-    co_await own.query("begin");
-    const auto first = co_await when_all(error_of(pool.query(write)), error_of(own.query(write)));
-    EXPECT_NE(std::get<0>(first).find("read-only"), std::string::npos);
+    {
+      const PostgresPool::Lease lease = co_await pool.acquire();
+      co_await when_all(lease->query(demote), own.query(demote));
+      co_await own.query("begin");
+      const auto first =
+          co_await when_all(error_of(lease->query(write)), error_of(own.query(write)));
+      EXPECT_NE(std::get<0>(first).find("read-only"), std::string::npos);
+    }
     const std::string still = co_await error_of(own.query(write));
     EXPECT_NE(still.find("transaction is aborted"), std::string::npos);
     co_await own.query("rollback");
+    co_await expect_lost_session(own);
     co_await when_all(pool.query(write), own.query(write));
     const std::string rows = co_await ask_postgres(own, "select count(*) from switched");
     EXPECT_EQ(rows, "2");
@@ -409,10 +459,10 @@ TEST_F(PostgresTest, AMaximumAgeInterruptsNoLeaseOrTransaction) {
   }());
 }
 
-TEST_F(PostgresTest, ClosesIdleConnectionsAndKeepsTheirSettings) {
+TEST_F(PostgresTest, ClosesIdleConnections) {
   run([]() -> Task<> {
-    PostgresPool pool(options(), 1, {.idle_max = 10ms});
-    co_await pool.query("set application_name = idler");
+    PostgresPool pool(options() + " application_name=idler", 1, {.idle_max = 10ms});
+    co_await pool.query("select 1");
     co_await with_timeout(
         1min, when_any(pool.connect_in_background(),
                        until_postgres_says(
@@ -431,8 +481,7 @@ TEST_F(PostgresTest, SeesTheEndBehindNotifications) {
     const std::string pid = co_await pid_of(listener);
     for (int i = 0; i < 7; ++i) co_await other.query("select pg_notify('news', repeat('x', 7000))");
     co_await terminate_backend(pid);
-    const std::string why = co_await error_of(listener.query("select 1"));
-    EXPECT_EQ(why, "no error");
+    co_await expect_lost_session(listener);
   }());
 }
 

@@ -31,8 +31,9 @@ TEST_F(PostgresTest, ConnectsAgainAfterAFork) {
     PostgresConnection database(options());
     const std::string before = co_await pid_of(database);
     const bool is_good = co_await passes_after_fork([&]() -> Task<bool> {
+      const std::string lost = co_await error_of(database.query("select 1"));
       const std::string own = co_await pid_of(database);
-      co_return own != before;
+      co_return lost != "no error" && own != before;
     });
     EXPECT_TRUE(is_good);
     const std::string after = co_await pid_of(database);
@@ -220,7 +221,9 @@ TEST_F(PostgresTest, ConnectsAgainButNotWithinATransaction) {
     };
     const std::string first = co_await pid_of(database);
     co_await end(first);
-    const std::string second = co_await pid_of(database);  // nobody notices
+    const std::string lost = co_await error_of(database.query("select 1"));
+    EXPECT_TRUE(lost.starts_with("the connection was lost, and with it")) << lost;
+    const std::string second = co_await pid_of(database);
     EXPECT_NE(second, first);
 
     co_await administrator.query("create table if not exists lost (id int)");

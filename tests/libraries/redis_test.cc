@@ -14,6 +14,7 @@
 
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/core/scope_guard.h>
+#include <coracle/runtime/event.h>
 #include <coracle/runtime/retry.h>
 #include <coracle/runtime/run.h>
 #include <coracle/runtime/shielded.h>
@@ -284,6 +285,40 @@ TEST_F(RedisTest, BlocksOnAConnectionOfItsOwn) {
     co_await redis.command("RPUSH", "jobs", "second");
     const RedisReply kept = co_await redis.command("LPOP", "jobs");
     EXPECT_EQ(kept.text(), "second");
+  }());
+}
+
+TEST_F(RedisTest, WaitsOnTheConnectionOfABlockingWriteToo) {
+  run([]() -> Task<> {
+    TestRedis redis;
+    TestRedis observer;
+    co_await redis.command("RPUSH", "waited", "job");
+    co_await redis.command("BLMOVE", "waited", "moved", "LEFT", "RIGHT", 1);
+    co_await when_any(redis.command("WAIT", 1, 0), until_blocked(observer, 2));
+  }());
+}
+
+TEST_F(RedisTest, TellsEachTaskThatWaitCannotConfirmItsWrite) {
+  run([]() -> Task<> {
+    TestRedis redis;
+    TestRedis administrator;
+    Event is_lost;
+    const RedisReply id = co_await redis.command("CLIENT", "ID");
+    const auto write = [&]() -> Task<> {
+      co_await redis.command("SET", "unconfirmed", 1);
+      co_await is_lost.wait();
+      const std::string why = co_await error_of(redis.command("WAIT", 1, 1));
+      EXPECT_TRUE(why.starts_with("the connection of earlier commands was lost")) << why;
+      co_await redis.command("SET", "unconfirmed", 1);
+      const RedisReply replicas = co_await redis.command("WAIT", 1, 1);
+      EXPECT_EQ(replicas.number(), 0);
+    };
+    const auto cut = [&]() -> Task<> {
+      co_await redis.command("PING");
+      co_await administrator.command("CLIENT", "KILL", "ID", id.number());
+      is_lost.set();
+    };
+    co_await when_all(write(), write(), cut());
   }());
 }
 

@@ -100,6 +100,7 @@ if(TARGET coracle_http)
   coracle_test(http_tests
     SOURCES
       http/dates_test.cc
+      http/exact_values_test.cc
       http/http_client_test.cc
       http/http_curl_test.cc
       http/http_files_test.cc

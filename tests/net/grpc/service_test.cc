@@ -19,7 +19,6 @@ TEST(GrpcOfAService, HasItsTokensAndRules) {
   GrpcWorld hosts;
   std::string visitors;
   door.command<Knock>("knock");
-  door.record_callers();
   door.accept_tokens([](const std::string& token) { return raft::TokenOwner{token}; });
   door.permit<Knock>(
       [](const raft::Caller& caller, Knock) { return caller.token_owner() == "ann"; });

@@ -105,7 +105,9 @@ TEST(Date, BeyondTheYear9999IsStoredButNotAcceptedFromAClient) {
   Unpacker request = json_detail::wary_unpacker(bytes, UnknownFields::refuse);
   EXPECT_FALSE(unpack_value(request, date));
   EXPECT_EQ(request.error(), "expected a date in the years 0000 to 9999");
-  EXPECT_EQ(print_json(std::pair(sys_days::max(), Millis::min())), "[null,null]");
+  EXPECT_EQ(print_json(sys_days(std::chrono::year(10'000) / 1 / 1)), R"("+010000-01-01")");
+  EXPECT_EQ(print_json(sys_days(std::chrono::year(-1) / 12 / 31)), R"("-000001-12-31")");
+  EXPECT_EQ(print_json(Millis::min()), R"("-292275055-05-16T16:47:04.192Z")");
 }
 
 TEST(Date, SurvivesExactly) {

@@ -141,11 +141,11 @@ TEST(HttpClient, HasATimeout) {
   });
 }
 
-TEST(HttpClient, CanBeKeptFromUnixSockets) {
+TEST(HttpClient, ReachesUnixSocketsOnlyIfAllowed) {
   for (const bool allows : {true, false}) {
     HttpWorld world(add_client_pages);
     HttpClientOptions options;
-    options.allows_unix_sockets = allows;
+    if (allows) options.allows_unix_sockets = true;
     const auto program = [&](HttpClient& client) -> Task<> {
       const std::error_code code = co_await code_of(client.get("http+unix://%2Fnone/"));
       EXPECT_EQ(code, allows ? std::errc::no_such_file_or_directory : std::errc::permission_denied);

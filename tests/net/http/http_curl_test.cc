@@ -108,7 +108,7 @@ TEST(HttpClient, TalksToUnixSockets) {
         for (std::size_t at = path.find('/'); at != path.npos; at = path.find('/')) {
           path.replace(at, 1, "%2F");
         }
-        HttpClient client;
+        HttpClient client({.allows_unix_sockets = true});
         const HttpResponse response = co_await client.get("http+unix://" + path + "/hello");
         EXPECT_EQ(response.body(), "localhost");
         group.cancel();

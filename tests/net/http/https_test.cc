@@ -198,14 +198,16 @@ std::error_code outcome_without_end_mark(std::string response, bool needs_end_ma
   std::error_code code = std::make_error_code(std::errc::operation_in_progress);
   net.a.start([&]() -> Task<> {
     const Tls tls(net.certificates.options());
-    HttpClient client({.encryption = &tls, .needs_end_mark = needs_end_mark});
+    HttpClientOptions options{.encryption = &tls};
+    if (!needs_end_mark) options.needs_end_mark = false;
+    HttpClient client(options);
     code = co_await code_of(client.get("https://db.test:7000/"));
   });
   net.world.run_for(5s);
   return code;
 }
 
-TEST(Https, NeedsTheEndMarkOnlyIfAskedAndWithoutALength) {
+TEST(Https, NeedsTheEndMarkOnlyWithoutALength) {
   const std::string ok = "HTTP/1.1 200 OK\r\n";
   EXPECT_EQ(outcome_without_end_mark(ok + "\r\nhello", false), std::error_code());
   EXPECT_EQ(outcome_without_end_mark(ok + "\r\nhello", true), TlsError::cut_off);

@@ -12,7 +12,7 @@
 
 namespace coracle::raft::modeling {
 
-using Patch = std::optional<std::optional<int>>;
+using Patch = std::optional<net::Packed>;  // loses nil
 using Precise = std::chrono::sys_time<std::chrono::duration<std::int64_t, std::deci>>;
 
 struct Incomparable {
@@ -78,7 +78,7 @@ struct Read {};                     CORACLE_FIELDS(Read)
 enum class Place : std::uint8_t { none, request, state, reply, event, timer, query };
 Place lossy_place = Place::none;
 Fields lossy_fields;
-Fields fields_in(Place place) { return place == lossy_place ? lossy_fields : Fields{.due = 1}; }
+Fields fields_in(Place place) { return place == lossy_place ? lossy_fields : Fields{}; }
 
 struct Notes {
   StateTable<int, std::vector<Fields>> notes;
@@ -164,13 +164,15 @@ Service<Seat> seats_with(const ServiceRequest& request) {
 
 TEST(UnrecordedCaller, MustMakeNoDifference) {
   Service<Seat> seats = seats_with(Hold());
-  EXPECT_TRUE(finds(seats, "hold.* depends on step.caller, but the log does not record callers"));
-  seats.record_callers();
   EXPECT_EQ(seats.simulate({.time = 5s}), "");
+  seats.record_callers(false);
+  EXPECT_TRUE(finds(seats, "hold.* depends on step.caller, but the log does not record callers"));
 }
 
 TEST(UnrecordedCaller, IsNotThatOfATimer) {
-  EXPECT_EQ(seats_with(Renew()).simulate({.time = 5s}), "");
+  Service<Seat> seats = seats_with(Renew());
+  seats.record_callers(false);
+  EXPECT_EQ(seats.simulate({.time = 5s}), "");
 }
 
 // ---- Reports ----
