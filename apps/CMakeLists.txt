@@ -9,6 +9,7 @@ coracle_archive(coracle_store
     cli/map/map_quota.cc
     cli/map/map_service.cc
     cli/map/map_text.cc
+    cli/map/open_dumps.cc
     cli/map/store.cc
   USES program)
 

@@ -138,7 +138,8 @@ class Program {
 
   // ---- Callers (docs/guide/callers.md) ----
   // The server that gets a request asks these rules, and each must agree. No rule is asked about
-  // the service's own tasks, or about a client with the certificate of a server.
+  // the service's own tasks, or about a client with the certificate of a server. With any rule, a
+  // server needs TLS or ServerSetup::insecure, and only authorize() grants the operator's methods.
 
   // Decides which methods a client with a certificate or a token may call. `client` is
   // Caller::to_string(), such as `CN=worker`. `method` is the name of a command or query, `events`,
@@ -156,7 +157,8 @@ class Program {
                return rule(caller, *static_cast<const Request*>(request));
              });
   }
-  // The same for a watch, which gets the events of all keys that begin with `prefix`.
+  // The same for a watch, which gets the events of all keys that begin with `prefix`. Once a
+  // query has permit(), watches are denied without this rule.
   void permit_watch(std::function<bool(const Caller& caller, std::string_view prefix)> rule);
 
   // Lets clients of `--api` send a bearer token in place of a certificate, and refuses those who
@@ -219,7 +221,7 @@ class Program {
   void set_retired(std::uint64_t version);
   void add_renamed_field(std::string_view old_name, std::string_view new_name);
   void set_runs_on_thread();
-  void set_records_callers();
+  void set_records_callers(bool records);
   void set_state_text(std::function<std::string(const StateMachine&)> describe);
   void set_draw(std::function<ServiceRequest(const StateMachine&, Random&)> draw);
   void add_rule(std::string_view rule,

@@ -71,8 +71,8 @@ class Step : public Command {
     publish_value(key, service_detail::Value(event));
   }
 
-  // Who has sent the command; the same on every server. Except for a timer, it is unknown without
-  // Service::record_callers(), and in the entries from before that or before cluster version 4.
+  // Who has sent the command; the same on every server. It is unknown in an entry that has not
+  // recorded it: see docs/guide/callers.md.
   Caller caller = timer ? Caller::timer() : Caller();
 
   // Mechanism.
@@ -254,11 +254,12 @@ class Service : public Program {
     add_renamed_field(old_name, new_name);
   }
 
-  // Has the log record who has sent each command, for Step::caller, `log` and `replay`.
-  void record_callers()
+  // By default, the log records who has sent each command, for Step::caller, `log` and `replay`.
+  // With false, the log has no identities, and no command may depend on Step::caller.
+  void record_callers(bool records = true)
     requires(!kIsMachine)
   {
-    set_records_callers();
+    set_records_callers(records);
   }
 
   // Has a worker thread call apply() and query(), one at a time: for those that take milliseconds.

@@ -42,7 +42,7 @@ struct ServerSetup {
   std::string data{};                      // the data directory
   Options options{};
   // Encrypts RPC and the API; must live as long as the server. nullptr: it listens only on loopback
-  // addresses, unless `insecure` is set.
+  // addresses, and only if the service has no rules for callers, unless `insecure` is set.
   const net::Encryption* encryption = nullptr;
   const net::Encryption* http_encryption = nullptr;
   bool insecure = false;

@@ -38,8 +38,7 @@ void add_dump(Flags& program) {
   flags->add_to(command);
   run_when_chosen(command, flags, dump);
   command.explain(
-      "A large store is read in pages, one after the other. If clients write in the meantime, the\n"
-      "output may include a write but miss an earlier one.\n"
+      "The output is the store as it was at one moment, even while clients write.\n"
       "Exit codes: 0 done; 1 no leader answered in time.");
 }
 

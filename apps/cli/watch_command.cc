@@ -58,7 +58,7 @@ void print_change(const raft::WatchEvent& event) {
 Task<raft::WatchPosition> begin_watch(MapClient& client, const WatchFlags& flags) {
   const raft::WatchBatch first = co_await client.watch({}, flags.prefix);
   MapPairs pairs;
-  if (flags.existing) pairs = co_await client.dump(flags.prefix);
+  if (flags.existing) pairs = co_await client.list(flags.prefix);
   for (const auto& [key, value] : pairs) {
     fmt::print("- exists {}={}\n", map_text(key), map_text(value));
   }

@@ -14,6 +14,8 @@ std::string fingerprint_of(const KeyedCommand& command) {
   return bytes;
 }
 
+std::string_view owner_of(std::string_view key) { return key.substr(0, key.find('\n') + 1); }
+
 class BothImages final : public StateImage {
  public:
   BothImages(std::unique_ptr<StateImage> one, std::unique_ptr<StateImage> other)
@@ -48,9 +50,24 @@ void IdempotencyKeys::answered(const KeyedCommand& command, std::int64_t time,
                                const SharedBytes& result) {
   const std::string kept = fingerprint_of(command).append(result.text());
   ReplicatedTimers& place = place_for(kept);
+  const std::size_t before = short_.bytes();
   (&place == &long_ ? short_ : long_).cancel(command.key);  // it may be there, expired
   if (command.since) time = time_after(time, kDelayMax);
   place.set(command.key, time_after(time, command.lifetime), kept);
+  add_to_share(command.key, short_.bytes() - before);
+}
+
+void IdempotencyKeys::add_to_share(std::string_view key, std::size_t bytes) {
+  if (bytes == 0) return;
+  auto share = shares_.find(owner_of(key));
+  if (share == shares_.end()) share = shares_.emplace(owner_of(key), 0).first;
+  share->second += bytes;
+  if (share->second == 0) shares_.erase(share);
+}
+
+std::size_t IdempotencyKeys::share_of_owner(std::string_view key) const {
+  const auto share = shares_.find(owner_of(key));
+  return share == shares_.end() ? 0 : share->second;
 }
 
 ReplicatedTimers& IdempotencyKeys::place_for(std::string_view kept) {
@@ -61,9 +78,13 @@ ReplicatedTimers& IdempotencyKeys::place_for(std::string_view kept) {
 
 void IdempotencyKeys::collect(std::int64_t time) {
   constexpr int kDroppedMax = 4;  // more than come between two calls, and too few to block the loop
-  for (int dropped = 0;
-       dropped < kDroppedMax && (long_.take_due(time, 0) || short_.take_due(time, 0));)
-    ++dropped;
+  for (int dropped = 0; dropped < kDroppedMax; ++dropped) {
+    if (long_.take_due(time, 0)) continue;
+    const std::size_t before = short_.bytes();
+    const std::optional<ReplicatedTimers::Fired> expired = short_.take_due(time, 0);
+    if (!expired) return;
+    add_to_share(expired->key, short_.bytes() - before);
+  }
 }
 
 std::optional<std::int64_t> IdempotencyKeys::expiry_that_frees(std::size_t bytes) const {
@@ -76,6 +97,7 @@ void IdempotencyKeys::drop_results(std::int64_t expiry) {
        first = long_.first_deadline()) {
     ReplicatedTimers::Fired key = long_.take_due(*first, sizeof(KeyedCommand::fingerprint)).value();
     short_.set(key.key, *first, key.command.append(keyed_result(KeyVerdict::dropped).text()));
+    add_to_share(key.key, ReplicatedTimers::bytes_of(key.key, key.command));
   }
 }
 
@@ -91,7 +113,11 @@ std::unique_ptr<StateImage> IdempotencyKeys::image_to_compare(std::int64_t time)
 
 Task<> IdempotencyKeys::read(SnapshotReader& in, std::uint64_t count) {
   return ReplicatedTimers::read_into(
-      in, count, [this](std::string_view kept) -> ReplicatedTimers& { return place_for(kept); });
+      in, count, [this](std::string_view key, std::string_view kept) -> ReplicatedTimers& {
+        ReplicatedTimers& place = place_for(kept);
+        if (&place == &short_) add_to_share(key, ReplicatedTimers::bytes_of(key, kept));
+        return place;
+      });
 }
 
 }  // namespace coracle::raft

@@ -2,8 +2,10 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
+#include <string>
 
 #include <coracle/raft/log/keyed_command.h>
 #include <coracle/raft/machine/timers.h>
@@ -41,6 +43,9 @@ class IdempotencyKeys {
   [[nodiscard]] std::size_t bytes() const { return long_.bytes() + short_.bytes(); }
   // Returns    the part of them that no dropping frees.
   [[nodiscard]] std::size_t lasting_bytes() const { return short_.bytes(); }
+  // Returns    how many of the lasting bytes the owner of this key holds. The owner is what comes
+  //            before the first line feed; all keys without one have the same owner.
+  [[nodiscard]] std::size_t share_of_owner(std::string_view key) const;
 
   // As in ReplicatedTimers.
   [[nodiscard]] std::unique_ptr<StateImage> image() const;
@@ -49,10 +54,13 @@ class IdempotencyKeys {
 
  private:
   [[nodiscard]] ReplicatedTimers& place_for(std::string_view kept);
+  // `bytes` may have wrapped around, for a share that shrinks.
+  void add_to_share(std::string_view key, std::size_t bytes);
 
   // Each timer holds the fingerprint, and then the result.
   ReplicatedTimers long_;
   ReplicatedTimers short_;  // results that are dropped, or too short to free anything
+  std::map<std::string, std::size_t, std::less<>> shares_;  // of `short_`, by owner
 };
 
 }  // namespace coracle::raft

@@ -33,6 +33,7 @@ class PackedMap {
   };
   // Each pair is the sizes of its key and value, as 4 bytes in little endian each, and then both.
   using Blocks = std::vector<std::shared_ptr<const std::string>>;
+  static constexpr std::size_t kPairBytes = 8;  // besides the key and the value
 
   [[nodiscard]] std::size_t size() const { return size_; }
   // Returns    the size of all blocks().

@@ -124,6 +124,10 @@ std::optional<std::string_view> ReplicatedTimers::find_pending(std::string_view 
   return queue_.find(std::string(*deadline).append(key));
 }
 
+std::size_t ReplicatedTimers::bytes_of(std::string_view key, std::string_view command) {
+  return 2 * (PackedMap::kPairBytes + kDeadlineBytes + key.size()) + command.size();
+}
+
 std::optional<std::int64_t> ReplicatedTimers::first_deadline() const {
   const std::optional<PackedMap::Pair> first = queue_.first();
   return first ? std::optional(deadline_in(first->key)) : std::nullopt;
@@ -154,7 +158,8 @@ std::unique_ptr<StateImage> ReplicatedTimers::image_to_compare(std::int64_t time
 }
 
 Task<> ReplicatedTimers::read(SnapshotReader& in, std::uint64_t count) {
-  return read_into(in, count, [this](std::string_view) -> ReplicatedTimers& { return *this; });
+  return read_into(
+      in, count, [this](std::string_view, std::string_view) -> ReplicatedTimers& { return *this; });
 }
 
 Task<> ReplicatedTimers::read_into(SnapshotReader& in, std::uint64_t count, Choose choose) {
@@ -167,7 +172,7 @@ Task<> ReplicatedTimers::read_into(SnapshotReader& in, std::uint64_t count, Choo
       const bool is_valid =
           timer && timer->key.size() >= kDeadlineBytes && deadline_in(timer->key) >= 0;
       if (!is_valid || count == 0) refuse_timers();
-      ReplicatedTimers& timers = choose(timer->value);
+      ReplicatedTimers& timers = choose(timer->key.substr(kDeadlineBytes), timer->value);
       if (std::ranges::count(chosen, &timers) == 0) chosen.push_back(&timers);
       timers.queue_.put(timer->key, timer->value);
     }

@@ -37,6 +37,8 @@ class ReplicatedTimers {
 
   [[nodiscard]] std::size_t size() const { return queue_.size(); }
   [[nodiscard]] std::size_t bytes() const { return deadlines_.bytes() + queue_.bytes(); }
+  // Returns    what one timer adds to bytes().
+  [[nodiscard]] static std::size_t bytes_of(std::string_view key, std::string_view command);
   [[nodiscard]] std::optional<std::int64_t> first_deadline() const;
   // Returns    how many timers are due at `time`, up to `count_max`.
   [[nodiscard]] std::size_t count_due(std::int64_t time, std::size_t count_max) const;
@@ -51,8 +53,8 @@ class ReplicatedTimers {
   //   Throws     Error when they cannot be read; then it is only fit to be replaced.
   //   Requires   that it is empty.
   [[nodiscard]] Task<> read(SnapshotReader& in, std::uint64_t count);
-  // The same, to the timers that `choose` returns for each command.
-  using Choose = std::function<ReplicatedTimers&(std::string_view command)>;
+  // The same, to the timers that `choose` returns for each.
+  using Choose = std::function<ReplicatedTimers&(std::string_view key, std::string_view command)>;
   [[nodiscard]] static Task<> read_into(SnapshotReader& in, std::uint64_t count, Choose choose);
 
   // Returns    an image that does not depend on how they are stored: a record for each timer that

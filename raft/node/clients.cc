@@ -12,6 +12,7 @@
 #include <coracle/raft/proposal_errors.h>
 #include <coracle/raft/transport/nesting.h>
 #include <coracle/runtime/check.h>
+#include <coracle/runtime/core/back_end.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/random.h>
 #include <coracle/runtime/run/limit_reports.h>
@@ -106,7 +107,9 @@ SharedBytes Clients::assign_session_id(SharedBytes session_change) {
   std::optional<SessionChange> change = decode_change(session_change);
   auto* const open = change ? std::get_if<OpenSession>(&*change) : nullptr;
   if (open == nullptr || !draws_session_ids(state_.release())) return session_change;
-  open->session = draw_session(rng());
+  // The id is all that protects a session from other clients.
+  Random secret(Loop::current().back_end().secret_seed(rng()));
+  open->session = draw_session(secret);
   return encode(*open);
 }
 

@@ -59,16 +59,23 @@ Release Clients::committed_release() const {
       .release;
 }
 
-// Changes the entry if the keys exceed Options::idempotency_bytes_max: it then drops old results,
-// or only asks for the result of a known key. The entry is appended in any case, because it may be
-// a retry, and keys age only with entries.
+// Changes the entry if the keys are short of Options::idempotency_bytes_max: it then drops old
+// results, or only asks for the result of a known key. The entry is appended in any case, because
+// it may be a retry, and keys age only with entries.
+//
+// An owner gets no new key once its keys take 16 times what is still free. So those that hold most
+// are refused first, and leave room for the others.
 SharedBytes Clients::apply_key_limit(SharedBytes keyed_command) {
+  constexpr std::size_t kShareFactor = 16;
   const IdempotencyKeys& keys = node_.applier.keys();
   const std::size_t bytes_max = state_.options().idempotency_bytes_max;
-  if (keys.bytes() <= bytes_max) return keyed_command;
+  const std::size_t free_bytes = bytes_max - std::min(bytes_max, keys.lasting_bytes());
+  const bool is_full = keys.bytes() > bytes_max;
+  if (!is_full && keys.lasting_bytes() / kShareFactor <= free_bytes) return keyed_command;
   KeyedCommand keyed = decode_keyed(keyed_command).value_or(KeyedCommand());
-  const bool may_drop = drops_stored_results(state_.release());
-  if (!may_drop || keys.lasting_bytes() > bytes_max) {
+  const bool may_drop = is_full && drops_stored_results(state_.release());
+  if ((is_full && !may_drop) || keys.lasting_bytes() > bytes_max ||
+      keys.share_of_owner(keyed.key) / kShareFactor > free_bytes) {
     if (const std::uint64_t count = keys_full_.count())
       log_warn("node={} event=idempotency_keys_full count={}", state_.identity().self, count);
     keyed = keyed.only_asking();

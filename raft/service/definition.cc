@@ -155,9 +155,18 @@ Task<SharedBytes> Definition::finish_answer(const Method& method, BegunAnswer& b
 }
 
 bool Definition::has_caller_rules() const {
-  return verify_token || permits_watch || std::ranges::any_of(methods, [](const Method& each) {
-           return each.permits || each.is_internal;
-         });
+  return restricts_clients() || std::ranges::any_of(methods, &Method::is_internal);
+}
+
+bool Definition::restricts_clients() const {
+  return verify_token || permits_watch ||
+         std::ranges::any_of(methods, [](const Method& each) { return each.permits != nullptr; });
+}
+
+bool Definition::lacks_watch_rule() const {
+  return !permits_watch && std::ranges::any_of(methods, [](const Method& each) {
+    return each.permits && each.kind == Method::Kind::query;
+  });
 }
 
 bool Definition::may_watch(const raft::Caller& caller, std::string_view prefix) const try {

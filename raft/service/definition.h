@@ -83,6 +83,12 @@ struct Definition {
 
   // Returns    whether anything but `allows` may refuse a caller.
   [[nodiscard]] bool has_caller_rules() const;
+  // Returns    whether it has permit(), permit_watch() or accept_tokens().
+  [[nodiscard]] bool restricts_clients() const;
+  // Returns    whether it has rules that only a server with TLS can enforce.
+  [[nodiscard]] bool needs_certificates() const { return allows || restricts_clients(); }
+  // Returns    whether a query has permit(), but the events, which may show the same, have no rule.
+  [[nodiscard]] bool lacks_watch_rule() const;
   //   Throws     Refused, for whatever the rule throws.
   [[nodiscard]] bool may_watch(const raft::Caller& caller, std::string_view prefix) const;
 

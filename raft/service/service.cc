@@ -134,6 +134,7 @@ Program::Program(std::string_view name, MakeMachine make, const std::type_info& 
 
 Program::Program(std::string_view name, const Type& state) : Program(name, MakeMachine()) {
   definition_->state = &state;
+  definition_->records_callers = true;
   definition_->make_machine = [service = definition_.get()](const std::string& directory) {
     return std::make_unique<service_detail::StructMachine>(*service, directory);
   };
@@ -286,7 +287,7 @@ void Program::set_verify(decltype(Definition::verify_token) verify) {
   definition_->verify_token = std::move(verify);
 }
 
-void Program::set_records_callers() { definition_->records_callers = true; }
+void Program::set_records_callers(bool records) { definition_->records_callers = records; }
 
 void Program::keep_idempotency_keys(Duration lifetime) {
   CORACLE_CHECK(lifetime > Duration::zero(), "idempotency keys must be kept for some time");

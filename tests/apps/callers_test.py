@@ -2,6 +2,7 @@
 
 usage: callers_test.py FOLDER_OF_THE_PROGRAMS [TEST...]
 """
+import base64
 import functools
 import http.server
 import json
@@ -13,7 +14,6 @@ import subprocess
 import sys
 import threading
 import unittest
-import urllib.parse
 
 import services_test
 from services_test import ROOT, WithService
@@ -136,14 +136,16 @@ class Store(WithService):
         for number, key in enumerate(keys):
             value = str(number) * (1 if key else 70_000)
             self.command("set", os.fsdecode(key), value, "--servers", self.servers)
-        values, cursor = "", ""
+        found, cursor = [], ""
         while cursor is not None:
             page = self.ask(f"/list?cursor={cursor}")[1]
-            values += "".join(value[0] for value in page["pairs"].values())
+            found += [pair if isinstance(pair, str) else pair[0] for pair in page["pairs"]]
             cursor = page["cursor"]
-        self.assertEqual(values, "0123456")
-        for query, status in (("after=caf\ufffd", 400), ("after=z\ufffd", 200), ("cursor=k1", 400)):
-            self.assertEqual(self.ask("/list?" + urllib.parse.quote(query, "="))[0], status, query)
+        self.assertEqual([key.encode() if isinstance(key, str) else base64.b64decode(key["base64"])
+                          for key in found], keys)
+        self.assertEqual(self.ask("/list?cursor=k1")[0], 400)
+        self.command("set", "binary", os.fsdecode(b"\xff"), "--servers", self.servers)
+        self.assertEqual(self.ask("/get?key=binary")[1], {"base64": "/w=="})
 
     def test_a_value_from_a_file(self):
         self.begin(1)

@@ -261,7 +261,7 @@ class Jobs(WithService):
         self.program = str(APPS / "bank")
         self.assertIn("jobs", self.command("serve", "--id", 1, "--members",
                                            f"1=127.0.0.1:{free_ports(1)[0]}",
-                                           "--data", self.folder / "old", status=78))
+                                           "--data", self.folder / "old", "--insecure", status=78))
 
     def test_calls_itself_by_its_own_name(self):
         commands = re.findall(r"^  ([a-z]+) ", self.command("--help"), re.M)
@@ -319,7 +319,7 @@ class Bank(WithService):
         self.assertRaises(OSError, self.open, "/balance?account=a")
 
     def test_refuses_the_names_of_other_sites(self):
-        self.begin(1, ["--api-host", "bank.example"])
+        self.begin(1, ["--insecure", "--api-host", "bank.example"])
         self.ask("/readyz")
         for host, status in (("other.example", 403), ("Bank.Example:443", 200), ("[::1]:1", 200),
                              ("notlocalhost", 403), ("app.localhost", 200)):
@@ -330,7 +330,7 @@ class Bank(WithService):
                          "4 passed, 0 failed\n")
 
     def test_many_clients_on_every_server(self):
-        self.begin()
+        self.begin(3, ["--insecure"])
         with concurrent.futures.ThreadPoolExecutor(32) as pool:
             answers = list(pool.map(
                 lambda n: self.ask("/deposit", {"cents": 1}, n % 3 + 1, str(n // 2))[1],

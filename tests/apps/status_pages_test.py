@@ -150,6 +150,18 @@ class StatusPages(unittest.TestCase):
                              (leader, "leader", leader))
             self.assertEqual({member["id"] for member in status["members"]}, {1, 2, 3} - {leader})
 
+    def test_tasks_hide_clients_and_other_hosts_are_refused(self):
+        with Cluster(self.program) as cluster:
+            cluster.wait_until_ready()
+            for path in ("/tasks", "/tasks/2"):
+                tasks = cluster.get(1, path)[2]
+                self.assertIn("ADDRESS (", tasks)
+                self.assertNotRegex(tasks, r"127(\.\d+){3}")
+            rebound = urllib.request.Request(f"http://{cluster.network}.1:8080/status",
+                                             headers={"Host": "rebound.test"})
+            with self.assertRaisesRegex(urllib.error.HTTPError, "403"):
+                urllib.request.urlopen(rebound, timeout=PATIENCE_SECONDS)
+
     def test_a_crowd_cannot_ask_for_tasks_without_limit(self):
         with Cluster(self.program) as cluster, concurrent.futures.ThreadPoolExecutor(60) as crowd:
             cluster.wait_until_ready()

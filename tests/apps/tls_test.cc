@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include <coracle/net/tls/certificate_names.h>
 #include "tests/apps/listening.h"
 #include "tests/apps/program.h"
 #include "tests/runtime/temporary_directory.h"
@@ -122,7 +123,7 @@ TEST_F(EncryptedCluster, RenewsItsCertificatesWhileItRuns) {
   }
 }
 
-TEST(CertificatesCommand, WarnsOfNamesThatARenewalDrops) {
+TEST(CertificatesCommand, KeepsTheNamesOfAServer) {
   const TemporaryDirectory directory;
   const auto issue = [&](const std::string& names) {
     const Ended ended = coracle(
@@ -130,12 +131,16 @@ TEST(CertificatesCommand, WarnsOfNamesThatARenewalDrops) {
     EXPECT_EQ(ended.status, 0) << ended.printed;
     return ended.printed;
   };
-  for (int i = 0; i < 2; ++i)
-    EXPECT_EQ(issue("a.test,b.test,127.0.0.9").find("loses"), std::string::npos);
-  const std::string printed = issue("a.test");
-  EXPECT_EQ(printed.find("a.test"), std::string::npos) << printed;
-  EXPECT_NE(printed.find("b.test"), std::string::npos) << printed;
-  EXPECT_NE(printed.find("127.0.0.9"), std::string::npos) << printed;
+  const auto names = [&] {
+    return net::tls_detail::names_in_certificate(contents_of(directory / "tls/a/tls.crt"));
+  };
+  issue("a.test,b.test,127.0.0.9,fd00::1");
+  const std::set<std::string> first = names();
+  issue("a.test");
+  EXPECT_EQ(names(), first);
+  std::filesystem::remove(directory / "tls/a/tls.crt");
+  issue("a.test");
+  EXPECT_EQ(names().size(), first.size() - 3);
 }
 
 TEST(CertificatesCommand, SaysHowToGetTheNamesOfAServerBack) {
@@ -168,6 +173,32 @@ TEST(CertificatesCommand, LosesNothingThatWasAppendedToTheCopyOfTheAuthority) {
   EXPECT_EQ(contents_of(directory / "tls/a/ca.crt.old"), saved + "without a line end\nanother\n");
   std::ofstream(directory / "tls/a/ca.crt") << std::string(std::size_t{17} << 20, 'x');
   EXPECT_TRUE(issue()) << "it is longer than the default limit of read_file()";
+}
+
+TEST(CertificatesCommand, KeepsARevocationListAndRefusesOneThatTakesNoEffect) {
+  const TemporaryDirectory directory;
+  const std::vector<std::string> command{"certificates", directory / "tls", "--server", "a"};
+  ASSERT_EQ(coracle(command).status, 0);
+  const std::string script = "cd " + directory / "tls" + R"( && : >index &&
+    printf '[ca]\ndefault_ca=c\n[c]\ndatabase=index\ndefault_md=sha256\n' >ca.cnf &&
+    openssl ca -config ca.cnf -cert ca.crt -keyfile ca.key -gencrl -crldays 1 -out list 2>log &&
+    openssl crl -in list -outform der -out der && sed 's/^/  /' list >indented &&
+    iconv -t UTF-16 list >utf16 && sed 's/X509 CRL/CRL/' list >mislabeled &&
+    { echo "Text, with -----BEGIN CERTIFICATE----- and ü:"; sed 's/$/\r/' list; } >crlf)";
+  ASSERT_EQ(std::system(script.c_str()), 0);
+  const std::string authority = contents_of(directory / "tls/ca.crt");
+  const std::string own = directory / "tls/a/ca.crt";
+  for (const std::string form : {"der", "indented", "utf16", "mislabeled"}) {
+    std::ofstream(own) << authority << contents_of(directory / ("tls/" + form));
+    EXPECT_EQ(coracle(command).status, 1) << form;
+    const Ended client = coracle({"status", "127.0.0.1:1", "--tls", directory / "tls/a"});
+    EXPECT_NE(client.printed.find("PEM"), std::string::npos) << form << client.printed;
+  }
+  for (const std::string form : {"list", "crlf"}) {
+    std::ofstream(own) << authority << contents_of(directory / ("tls/" + form));
+    for (int renewal = 0; renewal < 2; ++renewal) EXPECT_EQ(coracle(command).status, 0) << form;
+    EXPECT_EQ(contents_of(own), authority + contents_of(directory / "tls/list"));
+  }
 }
 
 TEST(CertificatesCommand, DoesNotReplaceASavedCopyThatItCannotRead) {

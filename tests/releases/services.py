@@ -198,6 +198,10 @@ class FlagsCluster(ServiceCluster):
             tokens.write_text('{"ann": "red/ann", "bob": "red/bob"}', encoding="utf-8")
         return [*super().arguments(server), "--tokens", str(tokens)]
 
+    def start(self, *servers: int, program: str | None = None, flags: Sequence[str] = ()) -> None:
+        insecure = [] if "--tls" in flags else ["--insecure"]
+        super().start(*servers, program=program, flags=[*flags, *insecure])
+
     def position(self, server: int) -> str:
         with self.send(self.api[server], "/list", None, {"Authorization": "Bearer ann"}) as answer:
             if answer.status != 200:

@@ -21,6 +21,7 @@ import sys
 import tempfile
 import threading
 import time
+from collections.abc import Callable
 from typing import Any
 
 from cluster import PATIENCE
@@ -124,13 +125,13 @@ def upgrade(earlier: str, program: str, how: str) -> str:
             f"{len(events)} events; none lost or repeated")
 
 
-def main() -> None:
+def main(run: Callable[[str, str, str], str]) -> None:
     version = sys.argv[1]
     earlier, program = map(os.path.abspath, sys.argv[2:4])
     count, failed = int(sys.argv[4]) if len(sys.argv) > 4 else 10, 0
     for _, how in zip(range(count), itertools.cycle(["SIGTERM", "kill -9"])):
         try:
-            print(f"{version}: {how:7} {upgrade(earlier, program, how)}", flush=True)
+            print(f"{version}: {how:7} {run(earlier, program, how)}", flush=True)
         except (RuntimeError, TimeoutError) as error:
             print(f"{version}: {how:7} {type(error).__name__}: {error}", flush=True)
             failed += 1
@@ -139,4 +140,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    main()
+    main(upgrade)

@@ -1,5 +1,6 @@
 #include "apps/cli/map/map_client.h"
 
+#include <cerrno>
 #include <utility>
 
 #include <coracle/net/rpc_client.h>
@@ -9,22 +10,41 @@
 namespace coracle::app {
 namespace {
 
+enum class Moments : std::uint8_t { one, any };
+
 // Reads the pairs whose keys are `prefix` and more, or all pairs. `ask` returns the page that
 // starts after a key.
+//   Returns    nothing if the pages must be of one moment and are not, as after a change of server.
 template <class Ask>
-Task<MapPairs> all_pages(Ask ask, std::optional<std::string> prefix) {
+Task<std::optional<MapPairs>> read_pages(Ask ask, std::optional<std::string> prefix,
+                                         Moments moments) {
   MapPairs pairs;
   std::optional<std::string> after = prefix;
+  std::optional<std::uint64_t> applied;
   const auto is_beyond = [&](const auto& pair) {
     return prefix && !pair.first.starts_with(*prefix);
   };
   for (bool more = true; more;) {
     MapPage page = co_await ask(after);
+    if (!applied) applied = page.applied;
+    if (moments == Moments::one && page.applied != *applied) co_return std::nullopt;
     more = std::erase_if(page.pairs, is_beyond) == 0 && page.more && !page.pairs.empty();
     if (more) after = page.pairs.rbegin()->first;
     pairs.merge(page.pairs);
   }
   co_return pairs;
+}
+
+template <class Ask>
+Task<MapPairs> all_pages(Ask ask) {
+  constexpr int kAttemptsMax = 10;
+  for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
+    std::optional<MapPairs> pairs = co_await read_pages(ask, std::nullopt, Moments::one);
+    if (pairs) co_return *std::move(pairs);
+  }
+  throw Error(EAGAIN, "dump",
+              "the store (it changes, and no server has kept one moment of it until the last "
+              "page: upgrade servers of 0.5, or try again later)");
 }
 
 }  // namespace
@@ -34,16 +54,21 @@ Task<std::optional<std::string>> MapClient::get(std::string key) {
   co_return co_await client_->read<std::optional<std::string>>(method, key);
 }
 
-Task<MapPairs> MapClient::dump(std::string prefix) {
+Task<MapPage> MapClient::page_after(std::optional<std::string> key) {
   const raft::ClientMethod method("dump", "dump the map");
-  const auto ask = [&](const std::optional<std::string>& after) {
-    return client_->read<MapPage>(method, after);
-  };
-  if (prefix.empty()) co_return co_await all_pages(ask, std::nullopt);
+  co_return co_await client_->read<MapPage>(method, key);
+}
+
+Task<MapPairs> MapClient::dump() {
+  return all_pages([this](const std::optional<std::string>& key) { return page_after(key); });
+}
+
+Task<MapPairs> MapClient::list(std::string prefix) {
+  const auto ask = [this](const std::optional<std::string>& key) { return page_after(key); };
   const std::optional<std::string> own = co_await get(prefix);
-  MapPairs pairs = co_await all_pages(ask, prefix);
-  if (own) pairs[prefix] = *own;
-  co_return pairs;
+  std::optional<MapPairs> pairs = co_await read_pages(ask, prefix, Moments::any);
+  if (own) pairs.value()[prefix] = *own;
+  co_return std::move(pairs).value();
 }
 
 Task<std::optional<std::string>> MapClient::put(std::string key, std::string value) {
@@ -102,7 +127,7 @@ Task<MapPairs> ask_held(net::HostPort server, Duration timeout, const net::Encry
   const auto ask = [&](const std::optional<std::string>& after) {
     return with_timeout(timeout, client.call<MapPage>("dump", after, true));
   };
-  co_return co_await all_pages(ask, std::nullopt);
+  co_return co_await all_pages(ask);
 }
 
 }  // namespace coracle::app

@@ -37,15 +37,16 @@ class MapClient {
   template <std::same_as<raft::Client> Shared>  // so that a list in braces means servers
   explicit MapClient(std::shared_ptr<Shared> client) : client_(std::move(client)) {}
 
-  // Read one key, or all with a prefix. The result includes every write that was acknowledged
-  // before the call. A large map is read in pages, in the order of the keys. Each page shows its
-  // keys at one moment, and later pages at later moments. Each page may take up to `timeout`.
+  // Read one key, all keys, or those with a prefix. The result includes every write that was
+  // acknowledged before the call. A large map is read in pages, each of which may take up to
+  // `timeout`. Those of dump() show one moment; those of list() may show several.
   //   Returns    the current value; nullopt if there is no such key.
   //   Throws     TimedOut when no server could answer; net::RpcError when the answer is too large
   //              for a message.
   //   Canceled   throws.
   [[nodiscard]] Task<std::optional<std::string>> get(std::string key);
-  [[nodiscard]] Task<MapPairs> dump(std::string prefix = {});
+  [[nodiscard]] Task<MapPairs> dump();
+  [[nodiscard]] Task<MapPairs> list(std::string prefix);
 
   // Write. `append` appends to the current value. `compare_and_set` writes only if the current
   // value is `expected` (nullopt: if there is no such key).
@@ -81,6 +82,8 @@ class MapClient {
   [[nodiscard]] Task<> close() { return client_->close(); }
 
  private:
+  [[nodiscard]] Task<MapPage> page_after(std::optional<std::string> key);
+
   std::shared_ptr<raft::Client> client_;
 };
 

@@ -47,23 +47,35 @@ Task<std::optional<std::string>> read_key(raft::Node& node, raft::ClientService&
 }
 
 Task<MapPage> dump_page(raft::Node& node, raft::ClientService& clients,
-                        const raft::ReplicatedMap& map, net::RpcPeer& client,
+                        const raft::ReplicatedMap& map, OpenDumps& dumps, net::RpcPeer& client,
                         std::optional<std::string> after, bool local) {
-  if (local) {
-    co_await node.local_read_barrier();
-  } else {
-    co_await clients.read_barrier();
+  co_await client.caught_up();
+  std::optional<Moment> moment = after ? dumps.take(client.name(), *after) : std::nullopt;
+  const bool goes_on = moment.has_value();
+  if (!goes_on) {
+    if (local) {
+      co_await node.local_read_barrier();
+    } else {
+      co_await clients.read_barrier();
+    }
+    co_await await_reader(node, client);
+    moment = {.pairs = map.all(), .applied = node.status().applied_index};
   }
-  co_await await_reader(node, client);
-  MapPage page = page_of(map, after);
-  page.applied = node.status().applied_index;
+  MapPage page = page_of(moment->pairs, after);
+  page.applied = moment->applied;
+  if (page.more) {
+    dumps.keep(client.name(), page.pairs.rbegin()->first, *std::move(moment));
+  } else if (goes_on) {
+    dumps.drop(*std::move(moment));
+  }
   co_return page;
 }
 
 }  // namespace
 
-void add_map_methods(net::RpcServer& server, raft::Node& node, raft::ClientService& clients,
-                     const raft::ReplicatedMap& map) {
+std::shared_ptr<OpenDumps> add_map_methods(net::RpcServer& server, raft::Node& node,
+                                           raft::ClientService& clients,
+                                           const raft::ReplicatedMap& map) {
   server.handle("command", [&](std::string kind, std::string key, std::string value,
                                std::optional<std::string> expected,
                                std::optional<raft::SessionCommand> once) {
@@ -84,10 +96,12 @@ void add_map_methods(net::RpcServer& server, raft::Node& node, raft::ClientServi
   server.handle("read", [&](net::RpcPeer& client, std::string key) {
     return read_key(node, clients, map, client, std::move(key));
   });
-  server.handle("dump", [&](net::RpcPeer& client, std::optional<std::string> after,
-                            std::optional<bool> local) {
-    return dump_page(node, clients, map, client, std::move(after), local.value_or(false));
+  const auto dumps = std::make_shared<OpenDumps>();
+  server.handle("dump", [&, dumps](net::RpcPeer& client, std::optional<std::string> after,
+                                   std::optional<bool> local) {
+    return dump_page(node, clients, map, *dumps, client, std::move(after), local.value_or(false));
   });
+  return dumps;
 }
 
 MapAnswer answer_in(const raft::SharedBytes& result) {
@@ -105,7 +119,7 @@ MapAnswer answer_in(const raft::SharedBytes& result) {
   return MapAnswer{.done = decoded->done, .found = std::move(decoded->found)};
 }
 
-MapPage page_of(const raft::ReplicatedMap& map, const std::optional<std::string>& after,
+MapPage page_of(const raft::CopyOnWriteMap& pairs, const std::optional<std::string>& after,
                 const std::string& prefix) {
   MapPage page;
   std::size_t bytes = 0;
@@ -114,9 +128,9 @@ MapPage page_of(const raft::ReplicatedMap& map, const std::optional<std::string>
     page.pairs.emplace_hint(page.pairs.end(), key, value);
   };
   const bool is_first = !after || *after < prefix;
-  if (const std::string* value = is_first ? map.all().find(prefix) : nullptr) add(prefix, *value);
-  for (const auto* next = map.all().next_after(is_first ? prefix : *after);
-       next != nullptr && next->key.starts_with(prefix); next = map.all().next_after(next->key)) {
+  if (const std::string* value = is_first ? pairs.find(prefix) : nullptr) add(prefix, *value);
+  for (const auto* next = pairs.next_after(is_first ? prefix : *after);
+       next != nullptr && next->key.starts_with(prefix); next = pairs.next_after(next->key)) {
     page.more = bytes >= kPageBytes;
     if (page.more) break;
     add(next->key, *next->value);

@@ -1,6 +1,7 @@
 // Serves the replicated map over RPC, with the methods listed in map_messages.h.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -9,20 +10,23 @@
 #include <coracle/raft/node.h>
 #include <coracle/raft/replicated_map.h>
 #include "apps/cli/map/map_messages.h"
+#include "apps/cli/map/open_dumps.h"
 
 namespace coracle::app {
 
 // `map` is the node's state machine.
+//   Returns    what holds memory for dumps, unless its free_ended() runs.
 //   Borrows    everything as long as `server` serves.
-void add_map_methods(net::RpcServer& server, raft::Node& node, raft::ClientService& clients,
-                     const raft::ReplicatedMap& map);
+std::shared_ptr<OpenDumps> add_map_methods(net::RpcServer& server, raft::Node& node,
+                                           raft::ClientService& clients,
+                                           const raft::ReplicatedMap& map);
 
 // Returns    the result of a command, for its client.
 //   Throws     net::RpcError if the store has refused the command.
 [[nodiscard]] MapAnswer answer_in(const raft::SharedBytes& result);
 
 // Returns    the next pairs whose keys begin with `prefix`.
-[[nodiscard]] MapPage page_of(const raft::ReplicatedMap& map,
+[[nodiscard]] MapPage page_of(const raft::CopyOnWriteMap& pairs,
                               const std::optional<std::string>& after,
                               const std::string& prefix = {});
 

@@ -2,6 +2,7 @@
 
 #include <sstream>
 
+#include <coracle/net/binary_string.h>
 #include <coracle/raft/server_status.h>
 #include <coracle/raft/service_server.h>
 #include <coracle/runtime/dump_tasks.h>
@@ -14,17 +15,18 @@ namespace coracle::app {
 namespace {
 
 using Write = raft::MapCommand::Kind;
+using net::BinaryString;
 
 struct Get {
   static constexpr std::size_t kRequiredFields = 1;
-  std::string key;
+  BinaryString key;
 };
 CORACLE_FIELDS(Get, key)
 
 struct Set {
   static constexpr std::size_t kRequiredFields = 2;
-  std::string key;
-  std::string value;
+  BinaryString key;
+  BinaryString value;
   std::chrono::milliseconds ttl_ms{};
 };
 CORACLE_FIELDS(Set, key, value, ttl_ms)
@@ -34,9 +36,9 @@ CORACLE_FIELDS(Append, key, value, ttl_ms)
 
 struct CompareAndSet {
   static constexpr std::size_t kRequiredFields = 3;
-  std::string key;
-  std::string value;
-  std::optional<std::string> expected;
+  BinaryString key;
+  BinaryString value;
+  std::optional<BinaryString> expected;
   std::chrono::milliseconds ttl_ms{};
 };
 CORACLE_FIELDS(CompareAndSet, key, value, expected, ttl_ms)
@@ -46,14 +48,14 @@ CORACLE_FIELDS(Delete, key)
 
 struct Written {
   bool done = false;
-  std::optional<std::string> previous;
+  std::optional<BinaryString> previous;
 };
 CORACLE_FIELDS(Written, done, previous)
 
 // A raft::MapEvent, with names.
 struct Change {
   std::string kind;
-  std::optional<std::string> value;
+  std::optional<BinaryString> value;
 };
 CORACLE_FIELDS(Change, kind, value)
 
@@ -79,7 +81,8 @@ Written decode_written(const raft::SharedBytes& result) try {
 
 void extend_server(raft::ServiceServer& server, std::uint64_t quota) {
   const auto& map = raft::Service<raft::ReplicatedMap>::state_in(server.machine());
-  add_map_methods(server.rpc(), server.node(), server.clients(), map);
+  const auto dumps = add_map_methods(server.rpc(), server.node(), server.clients(), map);
+  server.tasks().spawn("dumps", &OpenDumps::free_ended, dumps.get());
   server.rpc().handle("status", [&server] { return status_of(server.node()); });
   server.rpc().handle("tasks", [] {
     std::ostringstream text;
@@ -115,7 +118,10 @@ raft::Service<raft::ReplicatedMap> make_store() {
   using raft::ReplicatedMap;
   raft::Service<ReplicatedMap> store("coracle");
   store
-      .query<Get>("get", [](const ReplicatedMap& map, const Get& get) { return map.find(get.key); })
+      .query<Get>("get",
+                  [](const ReplicatedMap& map, const Get& get) {
+                    return std::optional<BinaryString>(map.find(get.key));
+                  })
       .describe("Returns the value of a key, or null");
   store.query<listing::List>("list", listing::list)
       .describe("Returns a page of keys; with `more`, pass its `cursor` to get the next page");
@@ -148,8 +154,10 @@ Task<std::optional<std::string>> get_with_position(StoreClient& client, std::str
                                                    std::optional<raft::ReadBounds> bounds,
                                                    raft::Freshness& seen) {
   const Get get{.key = std::move(key)};
-  if (bounds) return client.call_local<std::optional<std::string>>(get, *bounds, &seen);
-  return client.call<std::optional<std::string>>(get, &seen.position);
+  using Value = std::optional<BinaryString>;
+  Task<Value> reading = bounds ? client.call_local<Value>(get, *bounds, &seen)
+                               : client.call<Value>(get, &seen.position);
+  co_return co_await std::move(reading);
 }
 
 Task<raft::MapResult> write_with_position(StoreClient& client, raft::MapCommand command,

@@ -47,7 +47,6 @@ int main(int argc, char** argv) {
   flags.query<Audit>("audit");
   flags.query<List>("list");
   flags.events<Change>();
-  flags.record_callers();
   flags.authorize([](auto client, auto method) {
     return client == "CN=admin" || method == "set" || method == "audit" || method == "list" || method == "events";
   });

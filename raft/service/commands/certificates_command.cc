@@ -12,6 +12,7 @@
 
 #include <coracle/net/certificate_authority.h>
 #include <coracle/net/tls/certificate_names.h>
+#include <coracle/net/tls/pem_file.h>
 #include <coracle/raft/rpc_transport.h>
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/commands/whole_file.h>
@@ -55,6 +56,12 @@ Task<> store_authority(const net::CertificateAuthority& authority, std::string k
   std::rethrow_exception(failure);
 }
 
+// A revocation list that takes no effect must neither be handed out, nor be dropped.
+void demand_readable(const std::string& file, const std::string& content) {
+  if (const std::string why = net::tls_detail::skipped_part_of(content); !why.empty())
+    throw Error(EBADMSG, "read", file + " (" + why + ")");
+}
+
 Task<net::CertificateAuthority> open_authority(std::string folder) {
   const std::string certificate = folder + "/ca.crt";
   const std::string key = folder + "/ca.key";
@@ -70,6 +77,7 @@ Task<net::CertificateAuthority> open_authority(std::string folder) {
   if (has_certificate) {
     net::IssuedCertificate stored;
     stored.certificate = co_await read_file(certificate);
+    demand_readable(certificate, stored.certificate);
     stored.key = co_await read_file(key);
     co_return net::CertificateAuthority::load(stored);
   }
@@ -100,29 +108,49 @@ Task<std::string> old_content(std::string file) {
 }
 
 // A year after the first command, its --name is easily forgotten.
-Task<> warn_of_dropped_names(std::string file, const net::IssuedCertificate& next) {
+Task<> keep_names(std::string file, net::CertificateRequest& request) {
   const std::string old = co_await old_content(file);
-  const auto kept = net::tls_detail::names_in_certificate(next.certificate);
   for (const std::string& name : net::tls_detail::names_in_certificate(old)) {
-    if (kept.contains(name)) continue;
-    fmt::print(stderr, "{}: {} loses the name {}. If clients use that name, repeat with {}\n",
-               program_name(), file, quote(name), kept.empty() ? "--server" : "--name");
+    if (request.for_servers) {
+      // OpenSSL spells an IPv6 address in its own way.
+      const std::optional<net::Address> address = net::Address::parse_host(name, 0);
+      const auto is_same = [&](const std::string& each) {
+        return each == name || (address && address == net::Address::parse_host(each, 0));
+      };
+      if (std::ranges::none_of(request.names, is_same)) request.names.push_back(name);
+    } else {
+      fmt::print(stderr,
+                 "{}: {} loses the name {}. If clients use that name, repeat with --server\n",
+                 program_name(), file, quote(name));
+    }
   }
 }
 
-// The operator may have appended another CA or a revocation list.
-Task<> save_if_extended(std::string folder, std::string own, const std::string& authority) {
+// Returns    the new content of a folder's ca.crt: `authority`, and the revocation lists that the
+//            operator has appended to the old file. Another CA is no longer trusted, but is saved.
+Task<std::string> renewed_authorities(std::string folder, std::string own, std::string authority) {
   const std::string file = own + "/ca.crt";
   const std::string old = co_await old_content(file);
-  if (authority.find(old) != std::string::npos) co_return;
+  demand_readable(file, old);
+  const std::vector<std::string> known = net::tls_detail::revocation_lists_in(authority);
+  if (!authority.ends_with('\n')) authority += '\n';
+  std::string next = authority;
+  std::string rest = old;
+  for (const std::string& list : net::tls_detail::revocation_lists_in(old)) {
+    if (std::ranges::count(known, list) == 0) next += list;
+    if (const std::size_t at = rest.find(list); at != rest.npos) rest.erase(at, list.size());
+  }
+  if (authority.find(old) != std::string::npos || authority.find(rest) != std::string::npos)
+    co_return next;
   std::string saved = co_await old_content(file + ".old");
   if (!saved.empty() && !saved.ends_with('\n')) saved += '\n';
   if (saved.find(old) == std::string::npos) saved += old;
   co_await replace_file(file + ".old", saved);
   fmt::print(stderr,
-             "{0}: {1} had other content, which is now in {1}.old. To keep a revocation list or "
-             "another CA, append it to {2}/ca.crt, and repeat\n",
+             "{0}: {1} had other content, which is now in {1}.old. To keep another CA, append it "
+             "to {2}/ca.crt, and repeat\n",
              program_name(), file, folder);
+  co_return next;
 }
 
 Task<> issue(const net::CertificateAuthority& authority, std::string folder,
@@ -131,10 +159,11 @@ Task<> issue(const net::CertificateAuthority& authority, std::string folder,
     throw Error(EINVAL, "make certificates for", request.subject + " (it becomes a folder's name)");
   }
   const std::string own = folder + "/" + request.subject;
+  co_await keep_names(own + "/tls.crt", request);
   const net::IssuedCertificate issued = authority.issue(request);
-  co_await warn_of_dropped_names(own + "/tls.crt", issued);
-  co_await save_if_extended(folder, own, authority.own().certificate);
-  co_await shielded(kWriteTimeout, store(issued, authority.own().certificate, own));
+  const std::string trusted =
+      co_await renewed_authorities(folder, own, authority.own().certificate);
+  co_await shielded(kWriteTimeout, store(issued, trusted, own));
   fmt::print("{}: for a {}, until {}\n", own, request.for_servers ? "server" : "client",
              print_wall_time(request.until).substr(0, 10));
 }
@@ -177,7 +206,9 @@ void add_certificates(Flags& program) {
       "The first run also makes the CA that issues all certificates of this cluster:\n"
       "ca.crt and ca.key. Each name gets a folder of its own: copy it to that machine, and start\n"
       "`coracle serve --tls FOLDER` or any client with it. To renew, run the same command again,\n"
-      "and copy tls.key, then tls.crt: running servers use the new files within a second."));
+      "and copy tls.key, then tls.crt: running servers use the new files within a second.\n"
+      "A renewal keeps the names of a server's tls.crt, and the revocation lists of a ca.crt.\n"
+      "To drop them, delete that file first."));
   command.on_chosen([flags] {
     if (flags->servers.empty() && flags->clients.empty()) {
       throw FlagError("--server", "name at least one server or client");

@@ -14,6 +14,7 @@
 #include <coracle/raft/service_server.h>
 #include <coracle/raft/timing_flags.h>
 #include <coracle/raft/tls_flag.h>
+#include <coracle/runtime/allocator.h>
 #include <coracle/runtime/basics/json_log.h>
 #include <coracle/runtime/core/standard_streams.h>
 #include <coracle/runtime/flags/settings.h>
@@ -194,8 +195,8 @@ void add_serve(Flags& program, const raft::Program& service) {
            "them. With --tls, clients need a certificate, or a token if the service accepts tokens")
       .one_word();
   command.add("--api-host", flags->server.api_hosts,
-              "Names that a proxy on this machine sends to --api as Host. Without --tls or "
-              "--insecure, other names than localhost are refused");
+              "Names that a proxy on this machine sends to --api or --http as Host. On loopback "
+              "without --tls, other names than localhost are refused");
   command.add("--api-origin", flags->server.api_origins,
               "Origins whose web pages may use --api (CORS), for example https://app.example");
   command.add("--keep-idempotency-keys", flags->server.key_lifetime,
@@ -243,8 +244,8 @@ void add_serve(Flags& program, const raft::Program& service) {
   flags->tls.add_to(command);
   command
       .add("--insecure", flags->server.insecure,
-           "Allows an address that other machines can reach without --tls. Anyone who reaches it "
-           "can read and change all data")
+           "Runs without --tls at an address that other machines can reach, or with rules for "
+           "callers. Anyone who reaches the server can read and change all data")
       .excludes("--tls");
   flags->timing.add_to(command);
   command
@@ -281,6 +282,7 @@ void add_serve(Flags& program, const raft::Program& service) {
     do_nothing_at(signals);
     log_detail::is_json = flags->log_format == "json";
     warn_of_ignored_settings(*flags);
+    tune_allocator();
     RunOptions options;
     options.log_level = log_level_of(*flags);
     const raft::ServerSetup setup = setup_of(*flags);

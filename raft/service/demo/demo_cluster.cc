@@ -68,6 +68,7 @@ void DemoCluster::make_server(std::uint64_t id, const std::vector<std::string>& 
                                      directory_ + "/node-" + std::to_string(id),
                                      spelled("--log"),
                                      "debug",
+                                     spelled("--insecure"),  // for a service with rules
                                      spelled("--breakable")};
   arguments.insert(arguments.end(), more.begin(), more.end());
   if (flags_of_) std::ranges::copy(flags_of_(id), std::back_inserter(arguments));

@@ -9,6 +9,7 @@
 #include <coracle/raft/service/demo/demo_cluster.h>
 #include <coracle/raft/service/page/page.h>
 #include <coracle/runtime/completion.h>
+#include <coracle/runtime/core/back_end.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/process.h>
 #include <coracle/runtime/random.h>
@@ -18,8 +19,9 @@ namespace {
 
 constexpr std::size_t kCommandMax = std::size_t{64} << 10;
 
-// The loop's generator has a random seed of 64 bits.
-std::string make_token() { return fmt::format("{:016x}", rng().next()); }
+std::string make_token() {
+  return fmt::format("{:016x}", Loop::current().back_end().secret_seed(rng()));
+}
 
 // Compares without telling by its duration how much was right.
 bool are_equal(std::string_view one, std::string_view other) {

@@ -6,6 +6,7 @@
 #include <coracle/net/http/wire/http_grammar.h>
 #include <coracle/raft/rpc_transport.h>
 #include <coracle/raft/service/server/interfaces.h>
+#include <coracle/raft/service/view/server_observer.h>
 #include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/quote.h>
@@ -50,6 +51,12 @@ std::string_view permission_for(std::string_view method) {
   if (std::ranges::count(kWaysToAdd, method) > 0) return "coracle.add_server";
   if (method == "coracle.remove_directory") return "coracle.remove_server";
   return method == "coracle.watch" ? kWatching : method;
+}
+
+bool is_for_operators(const Definition& service, std::string_view method) {
+  if (ServerObserver::has_method(method)) return service.find(method) == nullptr;
+  return method.starts_with("coracle.") && permission_for(method) != kWatching &&
+         std::ranges::count(kOpenToAll, method) == 0;
 }
 
 std::string peer_of_visitor() { return kVisitor.get() == nullptr ? "" : kVisitor.get()->peer; }
@@ -119,11 +126,7 @@ Caller AccessControl::owner_of_keys() {
 void AccessControl::guard_ports(const raft::ServerSetup& setup) {
   has_tls_ = setup.encryption != nullptr;
   has_rules_ = service_.allows || service_.has_caller_rules();
-  if (!has_tls_ && service_.verify_token) {
-    log_warn("event=no_authorization note=\"without --tls, RPC needs no certificate or token\"");
-  } else if (!has_tls_ && service_.allows) {
-    log_warn("event=no_authorization note=\"without --tls, every client may call everything\"");
-  }
+  guards_operator_methods_ = has_tls_ && !service_.allows && service_.restricts_clients();
   server_.rpc().on_call(
       [this](const net::RpcPeer& peer, std::string_view method) { admit(peer, method); });
   server_.api().on_request([this](net::HttpRequest& request) { return admit(request); });
@@ -147,6 +150,10 @@ void AccessControl::set_visitor(const net::RpcPeer& peer) {
 
 void AccessControl::admit(const net::RpcPeer& peer, std::string_view method) try {
   set_visitor(peer);
+  if (guards_operator_methods_ && !is_above_rules() && is_for_operators(service_, method)) {
+    forbid(method, "call " + std::string(method) +
+                       ", which needs the certificate of a server, or a rule in authorize()");
+  }
   if (!service_.allows) return;  // most services need not look up a permission
   if (method == "coracle.replace_server") authorize("coracle.remove_server");
   authorize(permission_for(method));
@@ -259,6 +266,8 @@ Caller AccessControl::check_packed(const Method& method, std::span<const std::by
 
 Caller AccessControl::check_watch(std::string_view prefix) {
   Caller client = caller();
+  if (service_.lacks_watch_rule() && !is_above_rules())
+    forbid(kWatching, "watch: a query has permit(), so the service needs permit_watch(), too");
   if (!passes(kWatching, [&] { return service_.may_watch(client, prefix); }))
     forbid(kWatching, "watch the prefix " + quote(prefix, 100));
   return client;

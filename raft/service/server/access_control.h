@@ -68,7 +68,8 @@ class AccessControl {
   raft::ServiceServer& server_;
   bool has_tls_ = false;
   bool has_rules_ = false;
-  local_detail::Values last_values_;  // of an RPC call that had no others than its visitor
+  bool guards_operator_methods_ = false;  // although there is no authorize()
+  local_detail::Values last_values_;      // of an RPC call that had no others than its visitor
   std::set<std::string, std::less<>> open_routes_;
   std::array<Denials, 4> denials_{
       {{"forbidden"}, {"no_token"}, {"invalid_token"}, {"unverified_token"}}};

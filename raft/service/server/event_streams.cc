@@ -62,7 +62,8 @@ class EncodedEvents {
     if (slot->message) co_return;
     const HeldBytes::Part room(memory, event.data.size());
     const std::string value = co_await to_text_aside(or_nil(event.data), shape_);
-    const std::string fields = R"("key":)" + net::print_json(event.key) + R"(,"value":)" + value;
+    const std::string fields =
+        R"("key":)" + net::print_json(net::BinaryString(event.key)) + R"(,"value":)" + value;
     slot->message = encode_(event.position.to_string(), fields);
     latest_bytes_ += slot->bytes = kSlotBytes + fields.size();
     for (latest_.push_back(slot); latest_bytes_ > kLatestBytesMax; latest_.pop_front())

@@ -35,6 +35,8 @@ void add_http_errors(net::HttpServer& api);
 
 [[noreturn]] void throw_as_fault(const raft::Refused& refused);
 
+// Refuses requests for a Host that `setup` does not name. For plain HTTP on loopback.
+void check_hosts(const raft::ServerSetup& setup, net::HttpServer& server);
 // The filters for web pages, before all others; and the headers for them, after all others.
 void admit_pages(const raft::ServerSetup& setup, raft::ServiceServer& server);
 void let_pages_read(const raft::ServerSetup& setup, net::HttpServer& api);

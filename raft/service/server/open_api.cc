@@ -66,6 +66,10 @@ class Schemas {
       case Shape::Kind::integer: return integer(shape);
       case Shape::Kind::real: return of_type("number");
       case Shape::Kind::string:
+        if (shape.may_be_binary) {
+          return {{"type", "string"},
+                  {"description", R"(Bytes that are not UTF-8 are {"base64": "..."} instead)"}};
+        }
         if (shape.names.empty()) return of_type("string");
         return {{"type", "string"},
                 {"enum", std::vector<std::string>(shape.names.begin(), shape.names.end())}};

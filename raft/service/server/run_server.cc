@@ -71,6 +71,11 @@ std::vector<net::Address> addresses_of_all_ports(const raft::ServerSetup& setup)
   return all;
 }
 
+// Such a server is reached from outside only through a proxy, or by a web page.
+bool is_only_on_loopback(const raft::ServerSetup& setup) {
+  return std::ranges::all_of(addresses_of_all_ports(setup), &net::Address::is_loopback);
+}
+
 // Debian and Ubuntu map a machine's own name to 127.0.1.1. This and the next mistake are only
 // warnings, because a cluster on one machine works with them.
 void warn_of_loopback(const raft::ServerSetup& setup) {
@@ -131,6 +136,15 @@ void check_is_safe(const raft::ServerSetup& setup, const net::Address& address) 
   }
   log_warn("event=insecure address={} note=\"anyone who reaches it can read the data\"",
            address.to_string());
+}
+
+// Without certificates, anybody can pose as a member, and so read and change everything.
+void check_can_enforce_rules(const Definition& service, const raft::ServerSetup& setup) {
+  if (setup.encryption != nullptr || setup.insecure || !service.needs_certificates()) return;
+  throw raft::MustNotRun(setup.data,
+                         named("the service has rules for its callers, which any process on this "
+                               "machine could bypass over RPC: add --tls (see `coracle "
+                               "certificates --help`), or --insecure for development"));
 }
 
 // The other descriptors are for members, probes, the operator and the disk.
@@ -206,6 +220,8 @@ Task<> serve_all(const Definition& service, const raft::ServerSetup& setup,
         log_info("node={} event=serves_pages address={}", setup.id, address.to_string());
       pages.emplace(server.node(), server.metrics(),
                     StatusPagesSetup{setup.members, setup.encryption, setup.http_encryption});
+      if (setup.http_encryption == nullptr && is_only_on_loopback(setup))
+        check_hosts(setup, pages->server());
       group.spawn("http", &StatusPages::serve, &*pages, std::ref(*http), options);
     }
     if (api) {
@@ -254,6 +270,7 @@ std::shared_ptr<raft::ServiceServer> server_around(const Definition& service,
   auto server = service.make_server != nullptr
                     ? service.make_server(service, node, machine, rpc, api)
                     : std::make_shared<raft::ServiceServer>(service, node, machine, rpc, api);
+  if (setup.encryption == nullptr && is_only_on_loopback(setup)) check_hosts(setup, server->api());
   admit_pages(setup, *server);
   server->access().guard_ports(setup);
   add_rpc_methods(service, *server);
@@ -288,6 +305,7 @@ Task<> run_server(const Definition& service, raft::ServerSetup setup, ServerHook
     if (setup.extra_listen.empty()) warn_of_loopback(setup);
   }
   for (const net::Address& address : addresses_of_all_ports(setup)) check_is_safe(setup, address);
+  check_can_enforce_rules(service, setup);
   raft::DiskLogOptions log;
   for (const auto& change : service.configure_log) change(log);
   raft::DiskStorage storage = co_await raft::DiskStorage::open(setup.data, setup.id, log);

@@ -101,7 +101,7 @@ Task<SharedBytes> ServiceServer::begin(const service_detail::Method& method, con
     return read(method, service_detail::Value(method.request, request).packed(), sender);
   SharedBytes command = service_.command_for(method, request, sender);
   if (key) key->text = with_owner(std::move(key->text));
-  // The first attempt may be from before record_callers().
+  // The first attempt may be from a server that records no callers.
   if (key && !key->fingerprint && service_.records_callers)
     key->fingerprint =
         keyed_command_of(*key, service_.command_for(method, request, Caller())).fingerprint;

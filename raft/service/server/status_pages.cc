@@ -146,7 +146,7 @@ Task<> StatusPages::turn_for_tasks() {
 
 Task<HttpResponse> StatusPages::show_own_tasks() {
   co_await turn_for_tasks();
-  co_return HttpResponse(tasks_as_text());
+  co_return HttpResponse(without_addresses(tasks_as_text()));
 }
 
 Task<HttpResponse> StatusPages::show_tasks(HttpRequest& request) {

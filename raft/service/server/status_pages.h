@@ -41,6 +41,8 @@ class StatusPages {
   //   Requires   the loop of `node` as the current one.
   StatusPages(raft::Node& node, net::Metrics& metrics, const StatusPagesSetup& setup);
 
+  [[nodiscard]] net::HttpServer& server() { return server_; }
+
   // Serves them.
   //   Returns    never.
   //   Throws     Error when the listener fails.

@@ -26,22 +26,6 @@ bool is_grpc_call(const net::HttpRequest& request) {
          (net::HttpExchange::of(request).has_grpc_route() || request.route().empty());
 }
 
-// A web page can have its own name point to this machine (DNS rebinding). Its requests then reach a
-// loopback address, but still name that host.
-void check_hosts(const raft::ServerSetup& setup, net::HttpServer& api) {
-  api.on_request([&setup](net::HttpRequest& request) -> std::optional<net::HttpResponse> {
-    if (is_grpc_call(request)) return std::nullopt;
-    const std::string name = host_name_in(request.header("Host").value_or(""));
-    const bool is_local = name.empty() || name == "localhost" || name.ends_with(".localhost");
-    const bool is_address = name.starts_with('[') || net::Address::parse_host(name, 0);
-    if (is_local || is_address || std::ranges::count(setup.api_hosts, name, host_name_in) > 0)
-      return std::nullopt;
-    return net::json_error(
-        403, "unknown_host",
-        "if a proxy sends this Host, start the server with --api-host " + quote(name, 255));
-  });
-}
-
 bool has_named_origin(const raft::ServerSetup& setup, const net::HttpRequest& request) {
   const std::optional<std::string_view> origin = request.header("Origin");
   return origin && std::ranges::any_of(setup.api_origins, [&](const std::string& named) {
@@ -61,12 +45,27 @@ net::HttpResponse answer_preflight(const net::HttpRequest& request) {
 
 }  // namespace
 
+// A web page can have its own name point to this machine (DNS rebinding). Its requests then reach a
+// loopback address, but still name that host.
+void check_hosts(const raft::ServerSetup& setup, net::HttpServer& server) {
+  server.on_request([&setup](net::HttpRequest& request) -> std::optional<net::HttpResponse> {
+    if (is_grpc_call(request)) return std::nullopt;
+    const std::string name = host_name_in(request.header("Host").value_or(""));
+    const bool is_local = name.empty() || name == "localhost" || name.ends_with(".localhost");
+    const bool is_address = name.starts_with('[') || net::Address::parse_host(name, 0);
+    if (is_local || is_address || std::ranges::count(setup.api_hosts, name, host_name_in) > 0)
+      return std::nullopt;
+    return net::json_error(
+        403, "unknown_host",
+        "if a proxy sends this Host, start the server with --api-host " + quote(name, 255));
+  });
+}
+
 bool is_preflight(const net::HttpRequest& request) {
   return request.method() == "OPTIONS" && request.header("Access-Control-Request-Method");
 }
 
 void admit_pages(const raft::ServerSetup& setup, raft::ServiceServer& server) {
-  if (setup.encryption == nullptr && !setup.insecure) check_hosts(setup, server.api());
   if (setup.api_origins.empty()) return;
   const auto list = std::make_shared<std::string>();  // the filter keeps it alive
   for (const std::string& origin : setup.api_origins) list->append(origin).append(",");

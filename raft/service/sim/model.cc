@@ -219,7 +219,7 @@ class Judge::Model {
     fail(name_of(command) + " depends on step.caller, but the log does not record callers",
          contrast(service_, command, done_.back(), other,
                   "as it is, and for the caller " + quote(caller.to_string())) +
-             "\n  Call record_callers() of the service. Without it, all callers are equal.");
+             "\n  Remove record_callers(false), with which all callers are equal.");
   }
 
   [[nodiscard]] const std::optional<SavedState>& state_before() const {

@@ -342,7 +342,9 @@ Task<std::string> LiveView::tasks(ServerId server) {
   const auto found = servers_.find(server);
   if (found == servers_.end()) co_return "There is no such server.\n";
   try {
-    co_return co_await ask_tasks(found->second->address, kTreeTimeout, options_.encryption);
+    const std::string tree =
+        co_await ask_tasks(found->second->address, kTreeTimeout, options_.encryption);
+    co_return without_addresses(tree);
   } catch (const Error& error) {
     co_return std::string("It does not answer: ") + error.what() + "\n";
   }

@@ -220,6 +220,11 @@ void ServerObserver::take(const raft::BreakableTransport::Exchange& exchange) {
 
 // ---- Methods ----
 
+bool ServerObserver::has_method(std::string_view name) {
+  return name == "observe" || name == "observe_data" || name == "break_link" || name == "stall" ||
+         name == "silence" || name == "speak";
+}
+
 void ServerObserver::serve(net::RpcServer& server, const raft::Node& node,
                            raft::BreakableTransport& transport, DataWindow* window) {
   node_ = &node;

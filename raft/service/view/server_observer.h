@@ -116,6 +116,8 @@ class ServerObserver {
   //   Borrows    everything as long as `server` serves.
   void serve(net::RpcServer& server, const raft::Node& node, raft::BreakableTransport& transport,
              DataWindow* window);
+  // Returns    whether serve() may add a method of this name.
+  [[nodiscard]] static bool has_method(std::string_view name);
 
   // Reports when the node, as a new leader, has committed and applied its first entry; and ends a
   // silence when its time is up.

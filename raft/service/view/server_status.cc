@@ -210,6 +210,16 @@ std::string tasks_as_text() {
   return text.str();
 }
 
+std::string without_addresses(std::string_view tasks) {
+  std::string text;
+  while (!tasks.empty()) {
+    const std::size_t end = std::clamp<std::size_t>(tasks.find_first_of(" \n\""), 1, tasks.size());
+    text += net::Address::parse(tasks.substr(0, end)) ? "ADDRESS" : tasks.substr(0, end);
+    tasks.remove_prefix(end);
+  }
+  return text;
+}
+
 std::vector<raft::ServerId> ids_with_role(const std::vector<raft::MemberInfo>& members,
                                           std::string_view role) {
   std::vector<raft::ServerId> ids;

@@ -28,6 +28,9 @@ using raft::client_detail::kStatusTimeout;
 
 // Returns    the tree of this server's tasks, as dump_tasks() prints it.
 [[nodiscard]] std::string tasks_as_text();
+// Returns    such a text for readers without a certificate: the task of a connection is named by
+//            the address of its client.
+[[nodiscard]] std::string without_addresses(std::string_view tasks);
 
 // Returns    `role=leader term=3 leader=2`, or `leader=none` if the server knows of no leader.
 [[nodiscard]] std::string describe(const ServerStatus& status);

@@ -61,21 +61,20 @@ Task<std::optional<TokenOwner>> verify(const std::string& token) {
   co_return TokenOwner{token.substr(7), wall_time_now() + (token == "secret-old" ? 0s : 5s)};
 }
 
-Service<Book> book_service() {
+Service<Book> book_service(bool has_watch_rule = true) {
   Service<Book> book("book");
   book.command<Sign>("sign");
   book.command<Seal>("seal").internal();
   book.query<Peek>("peek");
   book.query<Who>("who");
   book.events<Sign>();
-  book.record_callers();
   book.accept_tokens(verify);
   const auto rule = [](const Caller& caller, const auto& request) {
     return may_open(caller, request.page);
   };
   book.permit<Sign>(rule);
   book.permit<Peek>(rule);
-  book.permit_watch(may_open);
+  if (has_watch_rule) book.permit_watch(may_open);
   return book;
 }
 
@@ -156,6 +155,7 @@ class Callers : public testing::Test {
   }
 
   Service<Book> book_ = book_service();
+  const Service<Book> without_watch_rule_ = book_service(false);
   const service_detail::NoEncryption tls_;
   ServerSetup setup_{.data = "/data", .encryption = &tls_, .insecure = true};
   const std::string open_ = R"({"page":"open"})";
@@ -348,6 +348,71 @@ TEST_F(Callers, WithATokenAreNoSubjectForAuthorize) {
   start();
   EXPECT_HAS(ask("CN=admin", "GET /who"), "403 ");
   EXPECT_HAS(ask("ann", "GET /who"), "200 ");
+}
+
+TEST_F(Callers, NeedARuleOrTheCertificateOfAServerForTheMethodsOfOperators) {
+  start();
+  subject_ = "CN=bob";
+  for (const char* method : {"coracle.take_backup", "coracle.tasks", "coracle.member_statuses"})
+    EXPECT_HAS(rpc(method), "needs the certificate of a server, or a rule in authorize()");
+  EXPECT_HAS(rpc("coracle.remove_server", 2), "forbidden");
+  EXPECT_HAS(rpc("observe", 0, 0, 0), "forbidden");
+  EXPECT_HAS(rpc("coracle.members"), "voter");
+  subject_ = "CN=db";
+  EXPECT_HAS(rpc("coracle.tasks"), "waits for");
+  book_.authorize([](std::string_view client, std::string_view) { return client == "CN=bob"; });
+  start();
+  subject_ = "CN=bob";
+  EXPECT_HAS(rpc("coracle.tasks"), "waits for");
+}
+
+TEST_F(Callers, WatchOnlyWithARuleOnceAQueryHasOne) {
+  start(&without_watch_rule_);
+  subject_ = "CN=bob";
+  EXPECT_HAS(ask("ann", "GET /events"), "needs permit_watch()");
+  EXPECT_HAS(rpc("coracle.watch"), "needs permit_watch()");
+}
+
+TEST_F(Callers, SendNoEmptyCommandIfMiddlewareHasTakenTheBody) {
+  book_.on_start([](ServerOf<Book>& server) {
+    server.api().on_request(
+        [](net::HttpRequest& request) -> Task<std::optional<net::HttpResponse>> {
+          co_await request.body();
+          co_return std::nullopt;
+        });
+  });
+  start();
+  EXPECT_HAS(ask("ann", "POST /sign", open_), "500 ");
+  EXPECT_HAS(logged_, "has been read");
+}
+
+TEST_F(Callers, HaveNoRulesThatTheServerCannotEnforce) {
+  setup_ = {.id = 1, .members = {{1, net::Address::loopback(7000)}}, .data = "/data"};
+  EXPECT_HAS(outcome([&]() -> Task<std::string> {
+               co_await book_.serve(setup_);
+               co_return "";
+             }),
+             "rules for its callers");
+}
+
+TEST_F(Callers, ShareTheRoomForIdempotencyKeys) {
+  setup_.options.idempotency_bytes_max = 4000;
+  start();
+  const auto send_all = [&](const std::string& owner, int first) {
+    int key = first;
+    do {
+      headers_["Idempotency-Key"] = std::to_string(key++);
+    } while (!ask(owner, "POST /sign", R"({"page":"torn"})").starts_with("503 "));
+    return key - first - 1;
+  };
+  const int of_red = send_all("red", 0);
+  EXPECT_GT(of_red, 30);
+  subject_ = "CN=db";
+  for (server_ = 1; server_ <= 3; ++server_) rpc("coracle.take_backup");
+  server_ = 1;
+  start();  // so the shares are counted from a snapshot
+  EXPECT_EQ(send_all("red", 1000), 0);
+  EXPECT_GT(send_all("blue", 0), 0);
 }
 
 TEST_F(Callers, NeedBothNamesForARouteOfTheServiceAtThePathOfAMethod) {
