@@ -295,6 +295,7 @@ coracle_client_library(redis
     redis.h
     redis/link.h
     redis/session.h
+    redis/transaction_owner.h
     redis/unconfirmed.h
     redis_reply.h
   USES hiredis)

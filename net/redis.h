@@ -27,6 +27,7 @@
 #include <coracle/net/host_port.h>
 #include <coracle/net/redis/link.h>
 #include <coracle/net/redis/session.h>
+#include <coracle/net/redis/transaction_owner.h>
 #include <coracle/net/redis/unconfirmed.h>
 #include <coracle/net/redis_reply.h>
 #include <coracle/net/resolve.h>
@@ -40,9 +41,10 @@
 namespace coracle::net {
 
 // A connection that all tasks of a loop can share: commands are sent at once, without waiting for
-// earlier replies. SELECT, WATCH and MULTI apply to all of them, so a task that needs these takes a
-// Redis object of its own. A command that blocks, such as BLPOP, gets another connection while it
-// does. Not available in a simulation.
+// earlier replies. SELECT applies to all of them. From a WATCH or MULTI to the end of that
+// transaction, only its task and the children that it starts may send commands; those of others
+// throw. So a task that needs these takes a Redis object of its own. A command that blocks, such as
+// BLPOP, gets another connection while it does. Not available in a simulation.
 //
 // Connects at the first command; and again after the connection was lost, or the server has refused
 // a write because it is a replica now. It repeats SELECT, AUTH and the like then. If a WATCH or a
@@ -83,11 +85,13 @@ class Redis {
     redis_detail::Words all;
     const auto take = [&all](const auto& word) { all.push_back(to_redis(word)); };
     (database_detail::for_each_value(words, take), ...);
-    return send(std::move(all));
+    TransactionOwner::Claim claim = TransactionOwner::claim_for(all);
+    return send(std::move(all), std::move(claim));
   }
 
  private:
   using Link = redis_detail::Link;
+  using TransactionOwner = redis_detail::TransactionOwner;
   static constexpr std::size_t kSpareLinksMax = 16;
 
   template <class T>
@@ -101,11 +105,14 @@ class Redis {
     }
   }
 
-  Task<RedisReply> send(redis_detail::Words words) {
+  Task<RedisReply> send(redis_detail::Words words, TransactionOwner::Claim claim) {
     if (words.empty()) throw RedisError("a command must have a name", true);
     const WaitingFor step("a connection to Redis");
     if (redis_detail::is_unsupported(words)) throw RedisError(words[0] + " is not supported", true);
+    keep_out_of_transaction();  // its owner must be the one who hears of a lost connection
     const std::shared_ptr<Link> link = co_await connected(words);
+    keep_out_of_transaction();
+    transaction_.note_sent(words, claim);
     // In a transaction nothing blocks. Nothing may overtake a SELECT or a MULTI.
     if (redis_detail::has_word(words, 0, {"WAIT", "WAITAOF"})) {
       if (!link->session().is_queuing()) co_return co_await await_replicas(link, std::move(words));
@@ -120,6 +127,21 @@ class Redis {
       if (!error.is_refusal()) link->session().end_transaction();  // the caller knows now
       throw;
     }
+  }
+
+  // Throws if another task has a transaction. That of a task which has ended is given up.
+  void keep_out_of_transaction() {
+    if (!transaction_.is_open()) return;
+    if (link_ == nullptr || !(link_->session().has_transaction() || link_->is_session_changing()))
+      return transaction_.end();  // it was refused, or lost
+    if (transaction_.is_running_task()) return;
+    if (!transaction_.has_ended()) {
+      throw RedisError("another task is in a transaction: give that task a Redis object of its own",
+                       true);
+    }
+    transaction_.end();
+    lose_link();
+    throw RedisError("a task has ended in the middle of its transaction, which is discarded", true);
   }
 
   // A server replicates all writes in one order, so of the other connections only the one that has
@@ -284,6 +306,7 @@ class Redis {
   std::vector<std::shared_ptr<Link>> spare_;  // for commands that block
   std::shared_ptr<Link> last_writer_;         // of those; it is not spare, so that WAIT can use it
   redis_detail::Unconfirmed unconfirmed_;
+  TransactionOwner transaction_;
   redis_detail::Session lost_session_;  // of the last connection that was lost
   std::uint64_t failures_ = 0;          // of attempts to connect
   std::exception_ptr last_failure_;

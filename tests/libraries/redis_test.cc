@@ -269,6 +269,45 @@ TEST_F(RedisTest, DoesNotGoOnWithALostTransaction) {
   }());
 }
 
+TEST_F(RedisTest, KeepsOtherTasksOutOfATransaction) {
+  run([]() -> Task<> {
+    TestRedis redis;
+    TestRedis second;
+    Event begun;
+    Event tried;
+    const auto in_child = [&]() -> Task<> { co_await redis.command("SET", "own", "child"); };
+    const auto owner = [&]() -> Task<> {
+      co_await redis.command("WATCH", "own");
+      co_await second.command("MULTI");
+      co_await redis.command("MULTI");
+      begun.set();
+      co_await tried.wait();
+      co_await when_all(in_child(), redis.command("GET", "own"));
+      const RedisReply done = co_await redis.command("EXEC");
+      EXPECT_EQ(done.as_list().size(), 2U);
+      co_await second.command("DISCARD");
+    };
+    const auto stranger = [&]() -> Task<> {
+      co_await begun.wait();
+      const std::string why = co_await error_of(redis.command("GET", "own"));
+      EXPECT_TRUE(why.starts_with("another task is in a transaction")) << why;
+      tried.set();
+    };
+    co_await when_all(redis.command("MULTI"), redis.command("EXEC"));  // both inherit that claim
+    co_await when_all(owner(), stranger());
+
+    const auto leave_open = [&]() -> Task<> {
+      co_await redis.command("MULTI");
+      co_await redis.command("SET", "own", "abandoned");
+    };
+    co_await when_all(leave_open(), yield());
+    const std::string why = co_await error_of(redis.command("EXEC"));
+    EXPECT_TRUE(why.starts_with("a task has ended")) << why;
+    const RedisReply kept = co_await redis.command("GET", "own");
+    EXPECT_EQ(kept.text(), "child");
+  }());
+}
+
 TEST_F(RedisTest, BlocksOnAConnectionOfItsOwn) {
   run([]() -> Task<> {
     TestRedis redis(/*patience=*/1s);
