@@ -16,8 +16,9 @@ namespace coracle::raft {
 
 struct IdempotencyKey {
   static constexpr std::size_t kBytesMax = 2048;
+  static constexpr Duration kLifetime = std::chrono::hours(1);
 
-  explicit IdempotencyKey(std::string key, Duration kept_for = std::chrono::hours(1))
+  explicit IdempotencyKey(std::string key, Duration kept_for = kLifetime)
       : text(std::move(key)), lifetime(kept_for) {}
 
   std::string text;

@@ -148,7 +148,7 @@ class Program {
   void authorize(std::function<bool(std::string_view client, std::string_view method)> allows);
 
   // `bool rule(const Caller&, const Request&)` decides about each such request, whichever way it
-  // comes, and also without TLS. It may throw Refused.
+  // comes. It may throw Refused.
   //   Requires   a command or query that has been added, and has no rule yet.
   template <class Request, class Rule>
   void permit(Rule rule) {
@@ -162,7 +162,7 @@ class Program {
   void permit_watch(std::function<bool(const Caller& caller, std::string_view prefix)> rule);
 
   // Lets clients of `--api` send a bearer token in place of a certificate, and refuses those who
-  // have neither, also without TLS. `verify(const std::string& token)` returns a
+  // have neither. `verify(const std::string& token)` returns a
   // std::optional<TokenOwner>, or a Task of that: nothing for an invalid token. It may have
   // `ServiceServer&` as its first parameter, and calls that server as the service. It runs for each
   // request, and is canceled after 10 s. Then, and if it throws anything but Refused, the client

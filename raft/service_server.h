@@ -104,8 +104,10 @@ class ServiceServer {
                                        Duration wait_max = std::chrono::seconds(1));
 
   // Carries out a command or query of this service for caller(). It asks Program::permit(), but not
-  // authorize(). With a key, a command is applied once; each owner of tokens has separate keys.
-  // Under overload, the command of a handler is refused, and that of any other task waits.
+  // authorize(). Under overload, the command of a handler is refused, and that of any other task
+  // waits. With a key, a command is applied once, and only the same caller gets its reply again.
+  // Each owner of tokens has separate keys; any other caller gets IdempotencyKeyReused for a key
+  // that is another's. Program::keep_idempotency_keys() can lengthen the key's default lifetime.
   //   Throws     Refused; what Node::try_propose_once() and Node::read_state() throw.
   //              std::logic_error if the request was not added, or Reply is neither the type of its
   //              reply nor void.
@@ -127,7 +129,8 @@ class ServiceServer {
 
   // Carries out a query for caller(), as a local read (local_read.h).
   //   Throws     Refused; what Node::read_local_state() throws; std::logic_error also for a
-  //   command. Borrows    `freshness` until it returns.
+  //              command.
+  //   Borrows    `freshness` until it returns.
   template <class Reply = void, class Request>
   [[nodiscard]] Task<Reply> call_local(Request&& request, const ReadBounds& bounds = {},
                                        Freshness* freshness = nullptr) {
@@ -143,8 +146,10 @@ class ServiceServer {
   void start(TaskGroup& tasks, ServerSetup setup = {});
 
   // Carry out a request, which is not borrowed; and turn the result of that into a packed reply.
+  // A key of the HTTP API names its client, and has its lifetime and its fingerprint.
   [[nodiscard]] Task<SharedBytes> begin(const service_detail::Method& method, const void* request,
-                                        std::optional<IdempotencyKey> key);
+                                        std::optional<IdempotencyKey> key,
+                                        bool is_key_of_api = false);
   [[nodiscard]] SharedBytes reply_in(const service_detail::Method& method, SharedBytes result);
   // A long read takes its view only once it has a turn, so waiting ones hold nothing.
   [[nodiscard]] Task<Semaphore::Permit> turn_for_long_read();

@@ -64,6 +64,8 @@ namespace coracle::raft {
 [[nodiscard]] constexpr bool records_layout(const Release& at) { return at.number >= 5; }
 // Each leader can remove a member on the condition that it has a certain directory. (M15)
 [[nodiscard]] constexpr bool removes_by_directory(const Release& at) { return at.number >= 5; }
+// The fingerprint of a key in ServiceServer::call() includes its caller. (R13)
+[[nodiscard]] constexpr bool fingerprints_owners(const Release& at) { return at.number >= 5; }
 
 // ---- All versions ----
 

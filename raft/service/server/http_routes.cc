@@ -64,8 +64,9 @@ Task<HttpResponse> respond_with(HttpRequest& request, const Method& method,
 Task<HttpResponse> command_by_http(Duration key_lifetime, raft::ServiceServer& server,
                                    const Method& method, HttpRequest& request) {
   std::vector<std::byte> body = co_await packed_request(method, request);
-  Task<raft::SharedBytes> applying = server.begin(method, checked_request(body, method).get(),
-                                                  key_of(key_lifetime, request, body));
+  Task<raft::SharedBytes> applying =
+      server.begin(method, checked_request(body, method).get(), key_of(key_lifetime, request, body),
+                   /*is_key_of_api=*/true);
   body = std::vector<std::byte>();
   raft::SharedBytes result = co_await std::move(applying);
   const raft::WatchPosition position = server.node().position_of_own_commands();

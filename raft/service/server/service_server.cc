@@ -1,6 +1,9 @@
 #include <coracle/raft/service_server.h>
 
+#include <xxhash.h>
+
 #include <coracle/raft/log/keyed_command.h>
+#include <coracle/raft/log/version_rules.h>
 #include <coracle/raft/metrics.h>
 #include <coracle/raft/service/definition.h>
 #include <coracle/raft/service/server/access_control.h>
@@ -28,6 +31,29 @@ Task<SharedBytes> propose_if_upgraded(Node& node, std::uint64_t since, SharedByt
   co_await node.read_barrier();  // this server may be behind
   if (since > node.state().release().behaviour) throw service_detail::refusal_before_upgrade();
   co_return co_await propose_for_caller(node, std::move(command), std::move(key));
+}
+
+Task<SharedBytes> propose_with_key(Node& node, std::uint64_t since, SharedBytes command,
+                                   IdempotencyKey key) {
+  // Else the key would keep a refusal beyond the upgrade.
+  if (since > node.state().release().behaviour)
+    return propose_if_upgraded(node, since, std::move(command), std::move(key));
+  return propose_for_caller(node, std::move(command), std::move(key));
+}
+
+// Other callers may use the same key. The owner is part of the fingerprint, so they get neither its
+// reply nor a second effect. The first attempt may be from the other side of the upgrade. (R13)
+Task<SharedBytes> propose_for_owner(Node& node, std::uint64_t since, SharedBytes command,
+                                    IdempotencyKey key, std::string owner) {
+  std::optional<std::uint64_t> other =
+      XXH3_64bits_withSeed(owner.data(), owner.size(), key.fingerprint.value());
+  if (fingerprints_owners(node.state().release())) key.fingerprint.swap(other);
+  try {
+    co_return co_await propose_with_key(node, since, command, key);
+  } catch (const IdempotencyKeyReused&) {
+    key.fingerprint = other;
+  }
+  co_return co_await propose_with_key(node, since, std::move(command), std::move(key));
 }
 
 // The keys of other callers stay as 0.3 has stored them, unless they imitate those of a token.
@@ -95,20 +121,25 @@ Task<WatchBatch> ServiceServer::watch(WatchPosition after, std::string prefix, D
 }
 
 Task<SharedBytes> ServiceServer::begin(const service_detail::Method& method, const void* request,
-                                       std::optional<IdempotencyKey> key) {
+                                       std::optional<IdempotencyKey> key, bool is_key_of_api) {
   const Caller sender = access_->check(method, request);
   if (method.kind == service_detail::Method::Kind::query)
     return read(method, service_detail::Value(method.request, request).packed(), sender);
   SharedBytes command = service_.command_for(method, request, sender);
-  if (key) key->text = with_owner(std::move(key->text));
+  if (!key) return propose_for_caller(node_, std::move(command), std::nullopt);
+  key->text = with_owner(std::move(key->text));
+  if (is_key_of_api)
+    return propose_with_key(node_, method.since, std::move(command), *std::move(key));
+  if (key->lifetime == IdempotencyKey::kLifetime)
+    key->lifetime = std::max(key->lifetime, setup_.key_lifetime.value_or(service_.key_lifetime));
   // The first attempt may be from a server that records no callers.
-  if (key && !key->fingerprint && service_.records_callers)
-    key->fingerprint =
-        keyed_command_of(*key, service_.command_for(method, request, Caller())).fingerprint;
-  // Else the key would keep a refusal beyond the upgrade.
-  if (key && method.since > node_.state().release().behaviour)
-    return propose_if_upgraded(node_, method.since, std::move(command), *std::move(key));
-  return propose_for_caller(node_, std::move(command), std::move(key));
+  const bool hides_caller = !key->fingerprint && service_.records_callers;
+  key->fingerprint =
+      keyed_command_of(*key,
+                       hides_caller ? service_.command_for(method, request, Caller()) : command)
+          .fingerprint;
+  return propose_for_owner(node_, method.since, std::move(command), *std::move(key),
+                           service_detail::AccessControl::owner_of_keys().to_string());
 }
 
 Task<SharedBytes> ServiceServer::begin_in_term(const service_detail::Method& method,

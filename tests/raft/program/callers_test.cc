@@ -505,6 +505,30 @@ TEST_F(Callers, HaveTheirOwnIdempotencyKeys) {
   EXPECT_EQ(rpc("peek", Peek{"open"}), "\"token:CN=a;token:b;CN=a;token:CN=a;token:b;CN=a;\"");
 }
 
+TEST_F(Callers, GetNoReplyOfAnotherByAKeyOfAHandler) {
+  book_.on_start([](ServerOf<Book>& server) {
+    server.api().post("/{key}", [&](net::HttpRequest& asked) {
+      const Sign sign{"open"};
+      return server.call(sign, IdempotencyKey(asked.parameter("key")));
+    });
+  });
+  setup_.key_lifetime = 2h;
+  setup_.options.keep_release = 4;
+  start();
+  subject_ = "CN=a";
+  EXPECT_EQ(ask("", "POST /old"), "200 CN=a;");
+  setup_.options.keep_release = Options().keep_release;
+  start();
+  EXPECT_EQ(ask("", "POST /old"), "200 CN=a;") << "a retry across the upgrade";
+  EXPECT_EQ(ask("", "POST /new"), "200 CN=a;CN=a;");
+  subject_ = "CN=b";
+  EXPECT_HAS(ask("", "POST /new"), "422 ");
+  world_.run_for(70min);
+  subject_ = "CN=a";
+  server_ = 2;
+  EXPECT_EQ(ask("", "POST /new"), "200 CN=a;CN=a;");
+}
+
 TEST_F(Callers, KeepTheirKeysInAHandlerThatActsAsTheService) {
   book_.on_start([](ServerOf<Book>& server) {
     server.api().post("/{key}", [&](net::HttpRequest& asked) {
