@@ -259,13 +259,18 @@ Task<> Snapshots::free_space() {
     co_await space_checked_.wait();
     space_checked_.reset();
     if (folder->kept().empty()) continue;
-    const LogPosition earliest = co_await earliest_needed();
+    const LogPosition needed = co_await earliest_needed();
     const LogIndex before = state_.log().beginning().index;
     const LogIndex stored = std::min(state_.applied_index(), state_.log().durable().index);
-    if (earliest.index <= before || earliest.index > stored) continue;
-    state_.shorten_log(earliest, can_spare_space(), now());
-    if (state_.log().beginning().index == before) continue;
-    node_.state_changed();
+    const std::optional<Snapshot> earliest = folder->latest_up_to(std::min(needed.index, stored));
+    if (!earliest || earliest->header.position.index < before || stored <= before) continue;
+    if (earliest->header.position.index > before)
+      state_.shorten_log(earliest->header.position, can_spare_space(), now());
+    if (state_.log().beginning().index > before) {
+      node_.state_changed();
+    } else if (can_spare_space()) {
+      continue;
+    }
     // The log may need this space to record its beginning. It holds the entry of `earliest`, so
     // that snapshot is valid after any crash.
     co_await folder->delete_before(state_.log().beginning().index);

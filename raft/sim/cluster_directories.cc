@@ -31,12 +31,11 @@ void RaftCluster::tighten_disk(ServerId server) {
     const std::optional<std::string> snapshot = disk(id).read_file(newest_snapshot(id));
     if (snapshot) state = std::max<std::uint64_t>(state, snapshot->size());
   }
-  std::uint64_t segment = kSegmentBytes;  // a restore makes larger ones
+  std::uint64_t bytes = 6 * state + 4 * kSegmentBytes;
   for (const std::string& name : at.host.disk().list(at.directory + "/log")) {
     const std::optional<std::string> file = at.host.disk().read_file(at.directory + "/log/" + name);
-    if (file) segment = std::max<std::uint64_t>(segment, file->size());
+    if (file && file->size() > kSegmentBytes) bytes += file->size();  // as a restore makes them
   }
-  std::uint64_t bytes = 6 * state + 4 * segment;
   bytes += bytes_outside(at.host.disk(), at.directory, "/");
   if (at.has_database) bytes += bytes / 7;  // Options::database_reserve_bytes
   at.host.disk().set_capacity(bytes);
