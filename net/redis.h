@@ -32,6 +32,7 @@
 #include <coracle/net/redis_reply.h>
 #include <coracle/net/resolve.h>
 #include <coracle/runtime/combinators.h>
+#include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/core/waiting_for.h>
 #include <coracle/runtime/mutex.h>
 #include <coracle/runtime/sleep.h>
@@ -85,8 +86,10 @@ class Redis {
     redis_detail::Words all;
     const auto take = [&all](const auto& word) { all.push_back(to_redis(word)); };
     (database_detail::for_each_value(words, take), ...);
-    TransactionOwner::Claim claim = TransactionOwner::claim_for(all);
-    return send(std::move(all), std::move(claim));
+    const Loop* const loop = Loop::current_or_null();
+    const Fiber* const maker = loop == nullptr ? nullptr : loop->running_fiber();
+    TransactionOwner::Claim claim = TransactionOwner::claim_for(all, maker);
+    return send(std::move(all), maker, std::move(claim));
   }
 
  private:
@@ -105,17 +108,20 @@ class Redis {
     }
   }
 
-  Task<RedisReply> send(redis_detail::Words words, TransactionOwner::Claim claim) {
+  Task<RedisReply> send(redis_detail::Words words, const Fiber* maker,
+                        TransactionOwner::Claim claim) {
     if (words.empty()) throw RedisError("a command must have a name", true);
     const WaitingFor step("a connection to Redis");
+    const ScopeGuard unless_sent([&claim] { TransactionOwner::withdraw(claim); });
     if (redis_detail::is_unsupported(words)) throw RedisError(words[0] + " is not supported", true);
     keep_out_of_transaction();  // its owner must be the one who hears of a lost connection
     const std::shared_ptr<Link> link = co_await connected(words);
     keep_out_of_transaction();
-    transaction_.note_sent(words, claim);
+    transaction_.note_sent(words, std::move(claim));
     // In a transaction nothing blocks. Nothing may overtake a SELECT or a MULTI.
     if (redis_detail::has_word(words, 0, {"WAIT", "WAITAOF"})) {
-      if (!link->session().is_queuing()) co_return co_await await_replicas(link, std::move(words));
+      if (!transaction_.is_queuing())
+        co_return co_await await_replicas(link, std::move(words), maker);
     } else if (redis_detail::blocking_time_of(words) && !link->session().is_queuing() &&
                !link->is_session_changing()) {
       co_return co_await send_alone(std::move(words), link->session().settings());
@@ -132,23 +138,31 @@ class Redis {
   // Throws if another task has a transaction. That of a task which has ended is given up.
   void keep_out_of_transaction() {
     if (!transaction_.is_open()) return;
-    if (link_ == nullptr || !(link_->session().has_transaction() || link_->is_session_changing()))
+    const bool is_on_its_way =
+        link_ != nullptr && link_->awaits_replies() && link_->is_session_changing();
+    if (!is_on_its_way && (link_ == nullptr || !link_->session().has_transaction()))
       return transaction_.end();  // it was refused, or lost
     if (transaction_.is_running_task()) return;
     if (!transaction_.has_ended()) {
-      throw RedisError("another task is in a transaction: give that task a Redis object of its own",
-                       true);
+      throw RedisError(
+          "another task is in a transaction: give that task a Redis object of its own, or send "
+          "WATCH or MULTI from the parent of both",
+          true);
     }
     transaction_.end();
     lose_link();
-    throw RedisError("a task has ended in the middle of its transaction, which is discarded", true);
+    throw RedisError(
+        "a task has ended in the middle of its transaction, which is discarded: send WATCH or "
+        "MULTI from the task that sends EXEC",
+        true);
   }
 
   // A server replicates all writes in one order, so of the other connections only the one that has
   // written last needs a WAIT of its own.
-  Task<RedisReply> await_replicas(std::shared_ptr<Link> link, redis_detail::Words words) {
+  Task<RedisReply> await_replicas(std::shared_ptr<Link> link, redis_detail::Words words,
+                                  const Fiber* maker) {
     if (last_writer_ != nullptr && !last_writer_->is_usable()) lose_last_writer();
-    if (unconfirmed_.take_loss()) {
+    if (unconfirmed_.take_loss(maker)) {
       throw RedisError(
           "the connection of earlier commands was lost: nobody knows whether a replica "
           "has their writes",

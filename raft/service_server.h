@@ -105,9 +105,9 @@ class ServiceServer {
 
   // Carries out a command or query of this service for caller(). It asks Program::permit(), but not
   // authorize(). Under overload, the command of a handler is refused, and that of any other task
-  // waits. With a key, a command is applied once, and only the same caller gets its reply again.
-  // Each owner of tokens has separate keys; any other caller gets IdempotencyKeyReused for a key
-  // that is another's. Program::keep_idempotency_keys() can lengthen the key's default lifetime.
+  // waits. With a key, a command is applied once. Each owner of tokens has separate keys; any other
+  // caller gets IdempotencyKeyReused for a key that another has used at cluster version 5 or later.
+  // Program::keep_idempotency_keys() can lengthen the key's default lifetime.
   //   Throws     Refused; what Node::try_propose_once() and Node::read_state() throw.
   //              std::logic_error if the request was not added, or Reply is neither the type of its
   //              reply nor void.

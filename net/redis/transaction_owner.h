@@ -22,11 +22,10 @@ class TransactionOwner {
 
   // For the task that makes a command, which may then run in a branch of when_all().
   //   Returns    an empty claim unless the command can begin a transaction.
-  [[nodiscard]] static Claim claim_for(const Words& words) {
+  [[nodiscard]] static Claim claim_for(const Words& words, const Fiber* running) {
     if (!has_word(words, 0, {"WATCH", "MULTI"})) return nullptr;
     Claim claim = std::make_shared<bool>(true);
-    const Loop* const loop = Loop::current_or_null();
-    if (loop == nullptr || loop->running_fiber() == nullptr) return claim;
+    if (running == nullptr) return claim;
     Claims claims = kClaims.get() == nullptr ? Claims() : *kClaims.get();
     std::erase_if(claims, [](const Claim& each) { return !*each; });
     claims.push_back(claim);
@@ -34,16 +33,26 @@ class TransactionOwner {
     return claim;
   }
 
+  static void withdraw(const Claim& claim) {
+    if (claim != nullptr) *claim = false;
+  }
+
+  TransactionOwner() = default;
+  TransactionOwner(const TransactionOwner&) = delete;
+  TransactionOwner& operator=(const TransactionOwner&) = delete;
+  ~TransactionOwner() { end(); }
+
+  [[nodiscard]] bool is_queuing() const { return is_queuing_; }
   [[nodiscard]] bool is_open() const { return is_watching_ || is_queuing_; }
   [[nodiscard]] bool has_ended() const { return owner_.expired(); }
   [[nodiscard]] bool is_running_task() const {
     return kClaims.get() != nullptr && std::ranges::count(*kClaims.get(), owner_.lock()) > 0;
   }
 
-  void note_sent(const Words& words, const Claim& claim) {
+  void note_sent(const Words& words, Claim claim) {
     if (claim != nullptr) {
       if (is_open()) {
-        *claim = false;
+        withdraw(claim);
       } else {
         owner_ = claim;
       }
@@ -55,7 +64,7 @@ class TransactionOwner {
   }
 
   void end() {
-    if (const Claim claim = std::exchange(owner_, {}).lock()) *claim = false;
+    withdraw(std::exchange(owner_, {}).lock());
     is_watching_ = is_queuing_ = false;
   }
 

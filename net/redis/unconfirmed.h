@@ -14,11 +14,11 @@ namespace coracle::net::redis_detail {
 // known by its address, which a later task may get: that can only cause a needless error.
 class Unconfirmed {
  public:
-  // The parent counts, too, as after a when_all() of several commands.
+  // Its ancestors count, too, as after a when_all() of several commands.
   void add_command() {
-    const Fiber* const task = Loop::current().running_fiber();
-    senders_.insert(task);
-    if (task->group() != nullptr) senders_.insert(&task->group()->opener());
+    for (const Fiber* task = Loop::current().running_fiber(); task != nullptr;
+         task = parent_of(task))
+      senders_.insert(task);
   }
   void confirm_own() { senders_.erase(Loop::current().running_fiber()); }
 
@@ -27,14 +27,19 @@ class Unconfirmed {
     uninformed_.merge(senders_);
     senders_.clear();
   }
-  // Returns    whether the running task has yet to hear of such a loss. The first to ask always
-  //            does, because its grandchildren may have sent the commands.
-  [[nodiscard]] bool take_loss() {
-    const bool is_own = uninformed_.erase(Loop::current().running_fiber()) > 0;
+  // Returns    whether the running task has yet to hear of such a loss; or `maker`, which has made
+  //            this command, perhaps for a when_any(). The first to ask always hears of it.
+  [[nodiscard]] bool take_loss(const Fiber* maker) {
+    const bool is_own =
+        uninformed_.erase(Loop::current().running_fiber()) + uninformed_.erase(maker) > 0;
     return std::exchange(has_news_, false) || is_own;
   }
 
  private:
+  static const Fiber* parent_of(const Fiber* task) {
+    return task->group() == nullptr ? nullptr : &task->group()->opener();
+  }
+
   std::unordered_set<const Fiber*> senders_;
   std::unordered_set<const Fiber*> uninformed_;
   bool has_news_ = false;

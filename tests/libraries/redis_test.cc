@@ -308,6 +308,53 @@ TEST_F(RedisTest, KeepsOtherTasksOutOfATransaction) {
   }());
 }
 
+TEST_F(RedisTest, GoesOnForOthersAfterAMultiWithoutAnAnswer) {
+  run([]() -> Task<> {
+    TestRedis redis(/*patience=*/200ms);
+    TestRedis other;
+    Event lost;
+    Event tried;
+    co_await redis.command("PING");
+    co_await other.command("CLIENT", "PAUSE", 1000);
+    const auto owner = [&]() -> Task<> {
+      const std::string why = co_await error_of(redis.command("MULTI"));
+      EXPECT_EQ(why, "the server does not answer");
+      lost.set();
+      co_await tried.wait();
+    };
+    const auto stranger = [&]() -> Task<> {
+      co_await lost.wait();
+      co_await other.command("PING");
+      const std::string why = co_await error_of(redis.command("PING"));
+      EXPECT_FALSE(why.starts_with("another task")) << why;
+      tried.set();
+    };
+    co_await when_all(owner(), stranger());
+  }());
+}
+
+TEST_F(RedisTest, TellsATaskOfItsLostWriteAlsoInABranch) {
+  run([]() -> Task<> {
+    TestRedis redis;
+    Event lost;
+    const auto second = [&]() -> Task<> {
+      co_await redis.command("SET", "second", 1);
+      co_await lost.wait();
+      const auto both = co_await when_all(error_of(redis.command("WAIT", 1, 1)), sleep_for(1ms));
+      EXPECT_NE(std::get<0>(both), "no error");
+    };
+    const auto first = [&]() -> Task<> {
+      co_await redis.command("SET", "first", 1);
+      co_await redis.command("PING");
+      co_await kill_other_clients();
+      const std::string why = co_await error_of(redis.command("WAIT", 1, 1));
+      EXPECT_NE(why, "no error");
+      lost.set();
+    };
+    co_await when_all(second(), first());
+  }());
+}
+
 TEST_F(RedisTest, BlocksOnAConnectionOfItsOwn) {
   run([]() -> Task<> {
     TestRedis redis(/*patience=*/1s);
