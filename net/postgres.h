@@ -65,7 +65,8 @@ class PostgresConnection {
   // std::vector<PostgresValue>, stands for all its elements; see also postgres_array().
   //   Returns    all rows. If they may need too much memory, declare a cursor in a transaction, and
   //              fetch some at a time.
-  //   Throws     PostgresError; Error if the server's name is unknown.
+  //   Throws     PostgresError, also for a COMMIT that rolls back; Error if the server's name is
+  //              unknown.
   //   Canceled   tells the server to stop, and throws when it has; after 2 s, it closes the
   //              connection instead. The statement may have been carried out.
   //   Borrows    this connection until it returns.
@@ -148,7 +149,7 @@ class PostgresConnection {
 
   // The user has asked for this, so it is no loss.
   void close_if_too_old() {
-    if (!is_too_old() || !link_.is_usable()) return;
+    if (!is_too_old() || !link_.is_usable() || !session_.is_repeatable()) return;
     link_.close();
     is_in_use_ = false;
   }
@@ -192,11 +193,16 @@ class PostgresConnection {
     });
     link_.send(sql, values);
     PostgresResult result = co_await with_cleanup(link_.receive(), link_.stop());
-    if (link_.is_idle()) session_.note(sql, result.done());
+    session_.note(sql, values, result.done(), !link_.is_idle());
+    if (result.done() == "ROLLBACK" && postgres_detail::Session::commits(sql)) throw_uncommitted();
     co_return result;
   } catch (const PostgresError& error) {
     note_failure(error);
     throw;
+  }
+
+  [[noreturn]] static void throw_uncommitted() {
+    throw PostgresError("nothing was committed, because a statement had failed", "25P02");
   }
 
   // Never asks the server to stop: it may have committed, and only wait for a standby.
@@ -212,9 +218,7 @@ class PostgresConnection {
     if (!ended)
       ended = co_await shielded(Duration::max(), try_for(kCleanupTimeout, link_.receive()));
     if (!ended) throw PostgresError("the commit got no answer: nobody knows whether it was done");
-    if (ended->done() != "COMMIT") {
-      throw PostgresError("nothing was committed, because a statement had failed", "25P02");
-    }
+    if (ended->done() != "COMMIT") throw_uncommitted();
   } catch (const PostgresError& error) {
     note_failure(error);
     throw;
@@ -305,6 +309,7 @@ class PostgresConnection {
       }
     }
     session_.has_refused_setting = false;
+    session_.note_new_connection();
     is_set_up = true;
     used_at_ = now();
     too_old_at_ = end_of_age(lifetime_.age_max);
@@ -384,7 +389,8 @@ class PostgresPool {
     co_return Lease(*this, std::move(permit));
   }
 
-  // Like PostgresConnection::query(), on a free connection.
+  // Like PostgresConnection::query(), on a free connection. Its session ends with the statement.
+  //   Throws     also for BEGIN and SET.
   template <class... Values>
   [[nodiscard]] Task<PostgresResult> query(std::string sql, const Values&... values) {
     return run(std::move(sql), PostgresConnection::list_of(values...));
@@ -393,7 +399,12 @@ class PostgresPool {
  private:
   Task<PostgresResult> run(std::string sql, std::vector<PostgresValue> values) {
     const Lease connection = co_await acquire();
-    co_return co_await connection->run(std::move(sql), std::move(values));
+    PostgresResult result = co_await connection->run(std::move(sql), std::move(values));
+    if (connection->link_.is_in_transaction() || result.done() == "SET") {
+      throw PostgresError(
+          "BEGIN and SET would end with this statement: acquire() a connection for them", "0A000");
+    }
+    co_return result;
   }
 
   // The better ones come first. An attempt that has lasted for a second may hang.

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include <coracle/net/postgres/servers.h>
 #include <coracle/net/postgres_result.h>
 #include <coracle/runtime/core/build_mode.h>
 
@@ -66,14 +67,30 @@ class Session {
     }
   }
 
-  // Called for a statement that has succeeded outside of a transaction. `done`: as in its result.
-  void note(const std::string& sql, std::string_view done) {
-    if (done == "DISCARD ALL") settings_.clear();
+  // Called for a statement that has succeeded. `done`: as in its result. What set_config() or a
+  // transaction changes cannot be repeated, and neither can the SET that it may have overridden.
+  void note(const std::string& sql, const std::vector<PostgresValue>& values, std::string_view done,
+            bool is_in_transaction) {
+    if (done == "DISCARD ALL") {
+      settings_.clear();
+      is_repeatable_ = true;
+    }
+    if (mentions(sql, {"set_config"})) {
+      forget_if([&](const Setting& each) {
+        const std::string literal = "'" + each.name + "'";
+        return mentions(sql, {literal.c_str()}) || std::ranges::count(values, each.name) > 0;
+      });
+    }
     if (done != "SET" && done != "RESET") return;
     const std::vector<std::string> words = first_words(sql, 3);
     std::string name = words[1] == "session" ? words[2] : words[1];
     if (name == "characteristics") name = sql;  // there are several
     if (name == "local" || name == "transaction") return;
+    if (is_in_transaction) {
+      if (name != "constraints")
+        forget_if([&](const Setting& each) { return name == "all" || each.name == name; });
+      return;
+    }
     if (name == "all") {  // which leaves the role as it is
       std::erase_if(settings_, [](const Setting& each) {
         return each.name != "role" && each.name != "authorization";
@@ -84,11 +101,19 @@ class Session {
     settings_.push_back({name, sql});
   }
 
+  // Whether settings() has all that statements are known to have set.
+  [[nodiscard]] bool is_repeatable() const { return is_repeatable_; }
+  void note_new_connection() { is_repeatable_ = true; }
+
   // The server has refused one of them on a new connection, such as a role that is gone. Statements
   // must not run without it, unless the user starts over.
   bool has_refused_setting = false;
   void start_over() {
     if (std::exchange(has_refused_setting, false)) settings_.clear();
+  }
+  static bool commits(std::string_view sql) {
+    const std::string verb = verb_of(sql);
+    return verb == "commit" || verb == "end";
   }
   static bool resets(std::string_view sql) {
     const std::string verb = verb_of(sql);
@@ -116,6 +141,12 @@ class Session {
   }
 
  private:
+  template <class IsOverridden>
+  void forget_if(IsOverridden is_overridden) {
+    std::erase_if(settings_, is_overridden);
+    is_repeatable_ = false;
+  }
+
   // Going back to a savepoint is no rollback.
   static std::string verb_of(std::string_view sql) {
     const std::vector<std::string> words = first_words(sql, 3);
@@ -123,6 +154,7 @@ class Session {
   }
 
   std::vector<Setting> settings_;
+  bool is_repeatable_ = true;
 };
 
 }  // namespace coracle::net::postgres_detail

@@ -171,7 +171,7 @@ class Link {
     constexpr int kPush = 12;  // REDIS_REPLY_PUSH, which hiredis has since 1.0: not a reply
     if (reply.raw()->type == kPush) return;
     Pending& pending = *waiting_.front();
-    if (!pending.words.empty()) session_.answered(pending.words, reply);
+    if (!pending.words.empty() || session_.is_queuing()) session_.answered(pending.words, reply);
     if (reply.raw()->type == REDIS_REPLY_ERROR) {
       const std::string_view why = *reply.text();  // before Redis 7, a script wraps the error
       is_demoted_ |= why.starts_with("READONLY") || why.find("-READONLY ") != why.npos;

@@ -86,23 +86,27 @@ class Session {
            has_word(words, 0, {"WATCH", "UNWATCH", "MULTI", "EXEC", "DISCARD", "RESET"});
   }
 
-  // Called for each such reply, even if its caller has been canceled.
+  // Called for each such reply, even if its caller has been canceled. After MULTI, also for the
+  // others, without their words.
   void answered(const Words& words, const RedisReply& reply) {
     if (has_word(words, 0, {"EXEC", "DISCARD", "RESET"})) {
       if (!is_queuing_ && reply.raw()->type == REDIS_REPLY_ERROR) return;
       if (reply.raw()->type == REDIS_REPLY_ARRAY) {
-        for (const Words& each : queued_) set(each);
+        for (std::size_t at = 0; at < std::min(queued_.size(), reply.raw()->elements); ++at) {
+          const bool has_failed = reply.raw()->element[at]->type == REDIS_REPLY_ERROR;
+          if (!has_failed && !setting_of(queued_[at]).empty()) set(queued_[at]);
+        }
       }
       if (has_word(words, 0, {"RESET"})) settings_.clear();
       return end_transaction();
     }
     if (reply.raw()->type == REDIS_REPLY_ERROR) return;
-    if (has_word(words, 0, {"MULTI"})) {
+    if (is_queuing_) {
+      queued_.push_back(words);
+    } else if (has_word(words, 0, {"MULTI"})) {
       is_queuing_ = true;
     } else if (has_word(words, 0, {"WATCH", "UNWATCH"})) {
-      if (!is_queuing_) is_watching_ = has_word(words, 0, {"WATCH"});
-    } else if (is_queuing_) {
-      queued_.push_back(words);
+      is_watching_ = has_word(words, 0, {"WATCH"});
     } else {
       set(words);
     }
@@ -130,7 +134,7 @@ class Session {
 
  private:
   std::vector<Words> settings_;
-  std::vector<Words> queued_;  // settings between MULTI and EXEC
+  std::vector<Words> queued_;  // between MULTI and EXEC
   bool is_watching_ = false;
   bool is_queuing_ = false;
 };

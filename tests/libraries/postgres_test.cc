@@ -57,6 +57,47 @@ TEST_F(PostgresTest, KeepsTextAsText) {
   }());
 }
 
+TEST_F(PostgresTest, ReportsNoSuccessForWhatIsUndoneAtOnce) {
+  run([]() -> Task<> {
+    PostgresPool pool(options(), 1);
+    for (const char* sql : {"begin", "set app.tenant = 'ann'"}) {
+      const std::string why = co_await error_of(pool.query(sql));
+      EXPECT_NE(why.find("acquire()"), std::string::npos) << why;
+    }
+    PostgresConnection database(options());
+    co_await database.query("begin");
+    co_await error_of(database.query("select 1 / 0"));
+    const std::string why = co_await error_of(database.query("COMMIT"));
+    EXPECT_EQ(why, "nothing was committed, because a statement had failed");
+    co_await database.query("begin");
+    co_await database.query("rollback");
+  }());
+}
+
+TEST_F(PostgresTest, NeverComesBackWithASettingThatWasOverridden) {
+  run([]() -> Task<> {
+    const std::string tenant = "select coalesce(current_setting('app.tenant', true), '')";
+    for (const bool by_function : {true, false}) {
+      PostgresConnection database(options(), {.idle_max = 200ms});
+      co_await database.query("set app.tenant = 'ann'");
+      if (by_function) {
+        co_await database.query("select set_config($1, 'bob', false)", "app.tenant");
+      } else {
+        co_await database.transaction(
+            [&]() -> Task<> { co_await database.query("set app.tenant = 'bob'"); });
+      }
+      co_await sleep_for(250ms);
+      const std::string kept = co_await ask_postgres(database, tenant);
+      EXPECT_EQ(kept, "bob");
+      const std::string lost =
+          co_await error_of(database.query("select pg_terminate_backend(pg_backend_pid())"));
+      EXPECT_NE(lost, "no error");
+      const std::string after = co_await ask_postgres(database, tenant);
+      EXPECT_EQ(after, "");
+    }
+  }());
+}
+
 TEST_F(PostgresTest, TakesNumbersAndOptionalValues) {
   run([]() -> Task<> {
     PostgresConnection database(options());

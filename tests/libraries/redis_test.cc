@@ -243,6 +243,9 @@ TEST_F(RedisTest, StaysInItsDatabase) {
       co_await redis.command(end);
     }
     co_await expect_database("4");
+    co_await when_all(redis.command("MULTI"), redis.command("PING"), redis.command("SELECT", 9999),
+                      redis.command("EXEC"));
+    co_await expect_database("4");
     co_await redis.command("RPUSH", "jobs of 4", "job");
     const RedisReply job = co_await redis.command("BLPOP", "jobs of 4", 1);
     EXPECT_EQ(job.list().size(), 2U);
