@@ -313,7 +313,7 @@ TEST_F(PostgresTest, NothingOfASessionReachesTheNextCaller) {
           "set app.pool = 'changed'", "set role pg_monitor", "create temp table mine (id int)",
           "prepare mine as select 1", "declare mine cursor with hold for select 1",
           "listen mine"}) {
-      co_await pool.query(sql);
+      co_await error_of(pool.query(sql));  // SET is refused, after it has run
       const PostgresResult after = co_await pool.query(look);
       EXPECT_EQ(only_value(after), only_value(before)) << sql;
     }
@@ -355,7 +355,7 @@ TEST_F(PostgresTest, LeavesThePoolWholeWhereverItIsCanceled) {
   const auto scenario = []() -> Task<> {
     PostgresPool database(options(), 1);
     const auto use = [&]() -> Task<> {
-      co_await database.query("set application_name = swept");
+      co_await database.query("select set_config('application_name', 'swept', false)");
       const PostgresPool::Lease connection = co_await database.acquire();
       co_await connection->query("begin");
       co_await connection->query("select 'old'");
