@@ -108,6 +108,7 @@ class Node::Server final : private MessageHandler {
   Task<> keep_checkpoints();
   Task<> write_changes();  // stores term, vote and entries
   Task<> keep_space();
+  void follow_space();
   void end();
 
   // ---- Handlers: one State function, then at most one wait for durability ----

@@ -230,6 +230,8 @@ Task<> Node::Server::write_changes() {
     // A leader with followers sends new entries before it writes them: their way is longer.
     if (!served_.empty()) co_await yield_to_woken_tasks();
     const std::vector<Change> changes = state_.take_changes();
+    snapshots_.stores(changes);
+    if (snapshots_.is_outrun_by_log()) follow_space();  // keep_space() may be busy for long
     const TimePoint began = now();
     co_await core_.storage.write(changes);
     const TimePoint ended = now();
@@ -259,23 +261,28 @@ Task<> Node::Server::keep_space() {
       co_await core_.storage.reserve();
     }
     snapshots_.check_space();
-    const Space space = core_.storage.space();
-    if (space != state_.space()) {
-      if (state_.space() == Space::enough) {
-        log_error(
-            "node={} event=disk_is_full advice=\"free space or enlarge the file system: writes "
-            "need a majority of servers with space\"",
-            state_.identity().self);
-      } else if (space == Space::enough) {
-        log_info("node={} event=disk_has_space_again", state_.identity().self);
-      }
-      state_.set_space(space);
-      state_changed();
-    }
+    follow_space();
     const Duration pause =
-        space == Space::enough ? usual_pause : state_.options().timing.timeout_max;
+        state_.space() == Space::enough ? usual_pause : state_.options().timing.timeout_max;
     co_await has_written_.wait_until(deadline_after(now(), pause));
   }
+}
+
+void Node::Server::follow_space() {
+  const bool is_outrun = snapshots_.is_outrun_by_log();
+  if (is_outrun) snapshots_.hurry();
+  const Space space = is_outrun ? Space::exhausted : core_.storage.space();
+  if (space == state_.space()) return;
+  if (state_.space() == Space::enough) {
+    log_error(
+        "node={} event=disk_is_full advice=\"free space or enlarge the file system: writes "
+        "need a majority of servers with space\"",
+        state_.identity().self);
+  } else if (space == Space::enough) {
+    log_info("node={} event=disk_has_space_again", state_.identity().self);
+  }
+  state_.set_space(space);
+  state_changed();
 }
 
 // ---- Handlers ----

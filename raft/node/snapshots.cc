@@ -82,6 +82,7 @@ Task<std::optional<Snapshot>> Snapshots::restore(bool can_abandon) {
     co_return co_await restore(/*can_abandon=*/false);  // or a slow server would never get a state
   }
   schedule();
+  covered_total_ = applied_total_;
   co_return snapshot;
 }
 
@@ -102,6 +103,39 @@ void Snapshots::schedule() {
   applied_bytes_ = 0;
 }
 
+void Snapshots::applied(std::uint64_t bytes) {
+  applied_bytes_ += bytes;
+  applied_total_ += bytes;
+  const bool has_all = state_.applied_index() >= state_.log().last().index;
+  stored_total_ = has_all ? applied_total_ : std::max(stored_total_, applied_total_);
+}
+
+void Snapshots::stores(std::span<const Change> changes) {
+  for (const Change& change : changes) {
+    const auto* const appended = std::get_if<AppendedEntry>(&change.what);
+    if (appended != nullptr && appended->index > state_.applied_index())
+      stored_total_ += bytes_of(appended->entry);
+  }
+}
+
+// Snapshots are due after at most 1.5 intervals. One may fail while old files are still being
+// deleted; if they go on failing, the log had better use the rest of the space.
+bool Snapshots::is_outrun_by_log() const {
+  constexpr Duration kFailuresMax = std::chrono::seconds(10);
+  const SnapshotFolder* const folder = node_.storage.snapshots();
+  if (folder == nullptr || folder->kept().empty() || state_.role() == Role::leader) return false;
+  const bool can_take = folder->kept().back().header.position.index < state_.commit_index() &&
+                        takes_snapshots_ && loan_ == nullptr && !is_held_back_ &&
+                        (!fails_since_ || now() - *fails_since_ < kFailuresMax);
+  return can_take && (stored_total_ - covered_total_) / 2 > interval() &&
+         node_.storage.spare_bytes() / 3 < interval();
+}
+
+void Snapshots::hurry() {
+  applied_bytes_ = std::max(applied_bytes_, due_);
+  node_.committed.notify_one();
+}
+
 bool Snapshots::is_due() const {
   if (node_.storage.snapshots() == nullptr || taken_ || state_.applied_index() == 0) return false;
   if (is_held_back_) return false;
@@ -117,6 +151,7 @@ Task<Snapshots::Taken> Snapshots::image_now() {
   Taken taken;
   taken.image = co_await node_.applier.image(members);
   if (taken.image == nullptr) co_return taken;
+  taken.applied_total = applied_total_;
   taken.header = {.id = rng().next(),
                   .cluster = state_.identity().cluster,
                   .position = position,
@@ -237,6 +272,7 @@ Task<> Snapshots::write_all() {
       failure = report(error);
     }
     if (is_newest) {
+      covered_total_ = std::max(covered_total_, taken_->applied_total);
       state_.took_snapshot(taken_->header.position, folder.kept().back().bytes,
                            position_before_newest());
       state_.shorten_log(position_before_newest(), can_spare_space(), now());
@@ -324,6 +360,7 @@ std::exception_ptr Snapshots::report(const std::exception& failure) const {
 
 void Snapshots::finish(const std::vector<Wanted>& wanted, const std::exception_ptr& failure) {
   schedule();
+  fails_since_ = failure == nullptr ? std::nullopt : std::optional(fails_since_.value_or(now()));
   if (failure != nullptr) applied_bytes_ = due_ - std::max<std::uint64_t>(due_ / 8, 1);  // soon
   for (const Wanted& each : wanted) failure == nullptr ? each->complete() : each->fail(failure);
 }

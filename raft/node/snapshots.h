@@ -46,7 +46,7 @@ class Snapshots {
   // Decides how much of the log there will be before the next snapshot.
   void schedule();
   // Counts the bytes of entries that were applied.
-  void applied(std::uint64_t bytes) { applied_bytes_ += bytes; }
+  void applied(std::uint64_t bytes);
   [[nodiscard]] std::uint64_t applied_bytes() const { return applied_bytes_; }
   // Returns whether take_image() should be called, between two batches of entries.
   [[nodiscard]] bool is_due() const;
@@ -61,6 +61,13 @@ class Snapshots {
   [[nodiscard]] Task<> free_space();
   // To be called when the storage has looked at its space.
   void check_space() { space_checked_.set(); }
+  // Counts the bytes of entries that are handed to the storage.
+  void stores(std::span<const Change> changes);
+  // Returns    whether this follower's log is about to take the space of its next snapshot, which
+  //            needs no further entries. (S6)
+  [[nodiscard]] bool is_outrun_by_log() const;
+  // Makes the next snapshot due.
+  void hurry();
 
   // Receives a piece of a snapshot from the leader.
   [[nodiscard]] Task<std::optional<AnyReply>> answer(const InstallSnapshot& request);
@@ -74,6 +81,7 @@ class Snapshots {
     SnapshotHeader header{};
     std::unique_ptr<StateImage> image;
     std::vector<Wanted> wanted;
+    std::uint64_t applied_total = 0;
   };
 
   class Abandonable;
@@ -117,7 +125,13 @@ class Snapshots {
   Mutex receiving_;                       // one piece at a time
   std::uint64_t applied_bytes_ = 0;       // of log entries, since the last snapshot
   std::uint64_t due_ = 0;                 // the next one is taken after this many
-  bool takes_snapshots_ = true;           // until the state machine turns out to have no images
+  // Roughly how many bytes of entries were stored, applied, and covered by a snapshot, since the
+  // start.
+  std::uint64_t stored_total_ = 0;
+  std::uint64_t applied_total_ = 0;
+  std::uint64_t covered_total_ = 0;
+  std::optional<TimePoint> fails_since_;
+  bool takes_snapshots_ = true;  // until the state machine turns out to have no images
 };
 
 }  // namespace coracle::raft
