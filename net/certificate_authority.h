@@ -51,8 +51,9 @@ class CertificateAuthority {
   ~CertificateAuthority();
 
   // Makes a new key, and a certificate for it.
-  //   Throws     Error if a name is neither a DNS name nor an IP address, if `from` is not before
-  //              `until`, or if `until` is after the end of the CA's own certificate.
+  //   Throws     Error if a name is neither a DNS name nor an IP address, if peers would refuse the
+  //              certificate for one of its names, if `from` is not before `until`, or if `until`
+  //              is after the end of the CA's own certificate.
   [[nodiscard]] IssuedCertificate issue(const CertificateRequest& request) const;
 
   // Returns    its own certificate, for TlsOptions::authorities, and its key.

@@ -53,7 +53,8 @@ std::string trouble_with_dates_of(const X509* certificate) {
 }
 
 bool demand_name(X509_VERIFY_PARAM* rules, const std::string& name, bool accepts_common_name) {
-  if (X509_VERIFY_PARAM_set1_ip_asc(rules, name.c_str()) == 1) return false;
+  const std::string without_zone = name.substr(0, name.find('%'));
+  if (X509_VERIFY_PARAM_set1_ip_asc(rules, without_zone.c_str()) == 1) return false;
   const unsigned int subject = accepts_common_name ? 0 : X509_CHECK_FLAG_NEVER_CHECK_SUBJECT;
   X509_VERIFY_PARAM_set_hostflags(rules, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS | subject);
   CORACLE_CHECK(X509_VERIFY_PARAM_set1_host(rules, name.c_str(), 0) == 1,

@@ -19,6 +19,7 @@
 #include <coracle/net/tls.h>
 #include <coracle/net/tls/certificate.h>
 #include <coracle/net/tls/certificate_names.h>
+#include <coracle/net/tls/pem_file.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/quote.h>
@@ -76,7 +77,11 @@ void add_extension(X509* certificate, X509* issuer, int kind, const std::string&
   X509V3_set_ctx(&context, issuer, certificate, nullptr, nullptr, 0);
   const std::unique_ptr<X509_EXTENSION, Free<X509_EXTENSION_free>> extension(
       X509V3_EXT_conf_nid(nullptr, &context, kind, value.c_str()));
-  expect(extension != nullptr && X509_add_ext(certificate, extension.get(), -1) == 1);
+  if (extension == nullptr) {
+    ERR_clear_error();
+    throw Error(EINVAL, "issue a certificate", "with " + quote(value) + " (OpenSSL refuses that)");
+  }
+  expect(X509_add_ext(certificate, extension.get(), -1) == 1);
 }
 
 // Cuts it after 64 characters, not bytes. (RFC 5280, appendix A.1)
@@ -120,19 +125,56 @@ UniqueCertificate draft(EVP_PKEY* key, const std::string& subject, WallTime from
   return certificate;
 }
 
-// One element of the list of alternative names: `DNS:db1.example` or `IP:10.0.0.7`.
-std::string alternative_name(const std::string& name) {
-  if (Address::parse(name + ":1") || Address::parse("[" + name + "]:1")) return "IP:" + name;
-  const auto is_allowed = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
-           c == '.' || c == '_' || c == '*';
-  };
-  const bool is_name = !name.empty() && name.size() <= 253 && std::ranges::all_of(name, is_allowed);
-  if (!is_name) {
-    throw Error(EINVAL, "issue a certificate",
-                "for " + quote(name) + " (neither a DNS name nor an IP address)");
+// A name as certificates have it: without the zone of an address, and without a final dot.
+struct AlternativeName {
+  explicit AlternativeName(const std::string& given)
+      : text(given.substr(0, given.find('%'))),
+        is_address(Address::parse(text + ":1") || Address::parse("[" + text + "]:1")) {
+    if (is_address) return;
+    text = given.substr(0, given.size() - (given.ends_with('.') ? 1 : 0));
+    const auto is_allowed = [](char c) {
+      return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+             c == '-' || c == '.' || c == '_';
+    };
+    const bool has_empty_label = ("." + text + ".").find("..") != text.npos;
+    if (has_empty_label || text.size() > 253 || !std::ranges::all_of(example(), is_allowed)) {
+      throw Error(EINVAL, "issue a certificate",
+                  "for " + quote(given) +
+                      " (neither a DNS name nor an IP address: write it without a port, in ASCII "
+                      "as with xn--, and with a wildcard only as in *.db.example)");
+    }
   }
-  return "DNS:" + name;
+
+  // Returns    a host that it is meant to cover.
+  [[nodiscard]] std::string example() const {
+    return text.starts_with("*.") ? "any" + text.substr(1) : text;
+  }
+
+  std::string text;
+  bool is_address;
+};
+
+// Checks it as a peer would that trusts `issuer`, apart from the dates.
+void demand_verifiable(X509* certificate, X509* issuer, const std::string& host,
+                       const std::string& shown) {
+  const std::unique_ptr<X509_STORE, Free<X509_STORE_free>> trusted(X509_STORE_new());
+  const std::unique_ptr<X509_STORE_CTX, Free<X509_STORE_CTX_free>> check(X509_STORE_CTX_new());
+  expect(trusted != nullptr && check != nullptr &&
+         X509_STORE_add_cert(trusted.get(), issuer) == 1 &&
+         X509_STORE_CTX_init(check.get(), trusted.get(), certificate, nullptr) == 1);
+  X509_VERIFY_PARAM* rules = X509_STORE_CTX_get0_param(check.get());
+  X509_VERIFY_PARAM_set_flags(rules, X509_V_FLAG_NO_CHECK_TIME | X509_V_FLAG_PARTIAL_CHAIN);
+  if (!host.empty()) demand_name(rules, host, /*accepts_common_name=*/false);
+  const bool is_good = X509_verify_cert(check.get()) == 1;
+  ERR_clear_error();
+  if (is_good) return;
+  const int verdict = X509_STORE_CTX_get_error(check.get());
+  throw Error(EINVAL, "issue a certificate",
+              "for " + quote(shown) + " (peers would refuse it: " +
+                  (verdict == X509_V_ERR_HOSTNAME_MISMATCH && shown.starts_with("*.")
+                       ? "a wildcard needs two more labels, without `_`"
+                       : X509_verify_cert_error_string(verdict)) +
+                  ")");
 }
 
 }  // namespace
@@ -176,8 +218,13 @@ CertificateAuthority CertificateAuthority::load(const IssuedCertificate& stored)
                     X509_check_private_key(certificate.get(), key.get()) == 1;
   ERR_clear_error();
   if (!fits) {
-    throw Error(TlsError::wrong_file, "load the certificate authority",
-                "its certificate and key must be in PEM format, and belong together");
+    const std::string why =
+        certificate == nullptr
+            ? "its certificate must be in PEM format" + tls_detail::flaw_in_pem(stored.certificate)
+        : key == nullptr
+            ? "its key must be unencrypted, and in PEM format" + tls_detail::flaw_in_pem(stored.key)
+            : "its certificate and key must belong together";
+    throw Error(TlsError::wrong_file, "load the certificate authority", "(" + why + ")");
   }
   return CertificateAuthority(
       std::make_unique<State>(std::move(certificate), std::move(key), stored));
@@ -203,13 +250,17 @@ IssuedCertificate CertificateAuthority::issue(const CertificateRequest& request)
   CORACLE_CHECK(!uses.empty(), "a certificate must be for servers, for clients or for both");
   add_extension(raw, issuer, NID_ext_key_usage, uses);
   add_extension(raw, issuer, NID_subject_key_identifier, "hash");
-  add_extension(raw, issuer, NID_authority_key_identifier, "keyid");
-  std::string names;
-  for (const std::string& name : request.names) {
-    names += (names.empty() ? "" : ",") + alternative_name(name);
-  }
-  if (!names.empty()) add_extension(raw, issuer, NID_subject_alt_name, names);
+  if (X509_get0_subject_key_id(issuer) != nullptr)
+    add_extension(raw, issuer, NID_authority_key_identifier, "keyid");
+  const std::vector<AlternativeName> names(request.names.begin(), request.names.end());
+  std::string list;
+  for (const AlternativeName& name : names)
+    list.append(list.empty() ? "" : ",").append(name.is_address ? "IP:" : "DNS:").append(name.text);
+  if (!list.empty()) add_extension(raw, issuer, NID_subject_alt_name, list);
   sign(raw, state_->key.get());
+  demand_verifiable(raw, issuer, "", request.subject);
+  for (const AlternativeName& name : names)
+    demand_verifiable(raw, issuer, name.example(), name.text);
   return {.certificate = to_pem(raw), .key = to_pem(key.get())};
 }
 

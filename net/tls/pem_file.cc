@@ -7,11 +7,14 @@
 #include <memory>
 
 #include <coracle/net/tls/certificate.h>
+#include <coracle/runtime/quote.h>
 
 namespace coracle::net::tls_detail {
 namespace {
 
 using PemInput = std::unique_ptr<BIO, decltype(&BIO_free)>;
+
+bool is_binary(unsigned char byte) { return byte < '\a'; }
 
 // Calls `visit` with what SSL_CTX_load_verify_file() finds.
 template <class Visit>
@@ -45,7 +48,7 @@ std::size_t count_apparent_blocks(std::string_view file) {
 }  // namespace
 
 std::string skipped_part_of(std::string_view file) {
-  const auto binary = std::ranges::find_if(file, [](unsigned char byte) { return byte < '\a'; });
+  const auto binary = std::ranges::find_if(file, is_binary);
   if (binary != file.end()) {
     return "it is not text at byte " + std::to_string(binary - file.begin()) +
            ", as with DER or UTF-16: convert that part to PEM, as `openssl crl -inform der` does";
@@ -57,6 +60,25 @@ std::string skipped_part_of(std::string_view file) {
   if (read >= count_apparent_blocks(file)) return {};
   return "a certificate or revocation list in it cannot be read: each must be in PEM format, with "
          "-----BEGIN CERTIFICATE or -----BEGIN X509 CRL at the beginning of a line";
+}
+
+std::string flaw_in_pem(std::string_view file) {
+  if (file.empty()) return "; it is empty";
+  if (std::ranges::any_of(file, is_binary)) return "; it is not text, but DER, PKCS #12 or UTF-16";
+  const std::size_t begin = file.find("-----BEGIN ");
+  if (begin == file.npos) return "; it has no line with -----BEGIN";
+  if (file.find("ENCRYPTED") != file.npos) return "; it is encrypted with a passphrase";
+  if (file.find("-----END ", begin) < file.find('\n', begin)) return "; it has lost its line ends";
+  if (file.find("-----END ") == file.npos) return "; it is cut off before -----END";
+  if (file.find("----------BEGIN ") != file.npos)
+    return "; a line end is missing between two blocks";
+  const std::size_t from = begin - std::min<std::size_t>(begin, 1);
+  const std::string_view block = file.substr(from, file.find("-----END ", begin) - from);
+  const auto has = [block](std::string_view part) { return block.find(part) != block.npos; };
+  if (block[0] == ' ' || block[0] == '\t' || has("\n ") || has("\n\t")) return "; it is indented";
+  if (has("\n\n") || has("\n\r\n")) return "; it has empty lines within a block";
+  return "; it begins with " +
+         quote(file.substr(begin, file.find_first_of("\r\n", begin) - begin), 50);
 }
 
 std::vector<std::string> revocation_lists_in(std::string_view file) {

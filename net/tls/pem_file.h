@@ -12,6 +12,10 @@ namespace coracle::net::tls_detail {
 //            reads them all. Keys, and text between the blocks, are harmless.
 [[nodiscard]] std::string skipped_part_of(std::string_view file);
 
+// For any file of certificates or keys that OpenSSL has refused.
+//   Returns    `; it is indented` or the like, if it has a usual flaw; else its first label.
+[[nodiscard]] std::string flaw_in_pem(std::string_view file);
+
 // Returns    the revocation lists that OpenSSL reads from it, each in PEM format.
 [[nodiscard]] std::vector<std::string> revocation_lists_in(std::string_view file);
 

@@ -140,8 +140,11 @@ int TlsCore::on_verified(int is_good, X509_STORE_CTX* context) {
   return is_good;
 }
 
+// The queue may begin with details from libcrypto, whose reasons have numbers of their own.
 int TlsCore::fail_from_openssl() {
-  const unsigned long code = ERR_peek_error();
+  const unsigned long oldest = ERR_peek_error();
+  unsigned long code = ERR_get_error();
+  while (code != 0 && ERR_GET_LIB(code) != ERR_LIB_SSL) code = ERR_get_error();
   forget_errors();
   switch (ERR_GET_REASON(code)) {
     case SSL_R_CERTIFICATE_VERIFY_FAILED:
@@ -157,12 +160,11 @@ int TlsCore::fail_from_openssl() {
   if (unread_answers_ > kUnreadAnswersMax) {
     return fail(TlsError::failed, "it asks for new keys, but does not read the answers");
   }
-  const char* text = ERR_reason_error_string(code);
-  if (ERR_GET_REASON(code) < SSL_AD_REASON_OFFSET) {
-    return fail(TlsError::failed, text == nullptr ? "" : text);
-  }
+  const char* text = ERR_reason_error_string(code != 0 ? code : oldest);
+  const int number = ERR_GET_REASON(code) - SSL_AD_REASON_OFFSET;  // general reasons have flags
+  if (number < 0 || number > UCHAR_MAX) return fail(TlsError::failed, text == nullptr ? "" : text);
   // What the peer reports. OpenSSL's text names a version of the protocol, which only confuses.
-  const std::string alert = SSL_alert_desc_string_long(ERR_GET_REASON(code) - SSL_AD_REASON_OFFSET);
+  const std::string alert = SSL_alert_desc_string_long(number);
   return fail(TlsError::refused, alert != "unknown" || text == nullptr ? alert : text);
 }
 

@@ -30,6 +30,11 @@ constexpr Duration kCheckEvery = std::chrono::seconds(1);
               file + " (" + why + (text == nullptr ? "" : std::string(": ") + text) + ")");
 }
 
+[[noreturn]] void throw_not_pem(const std::string& file, const std::string& content) {
+  throw_unusable(file, "it must contain " + content + " in PEM format" +
+                           tls_detail::flaw_in_pem(content_of(file)));
+}
+
 // Each name with its length in front. (RFC 7301, section 3.1)
 std::vector<unsigned char> wire_format(const std::vector<std::string>& protocols) {
   std::vector<unsigned char> list;
@@ -328,14 +333,14 @@ void TlsFiles::load_certificate(SSL_CTX* context) const {
   check_readable(certificate);  // OpenSSL does not tell a missing file from a damaged one
   check_readable(key);
   if (SSL_CTX_use_certificate_chain_file(context, certificate.c_str()) != 1) {
-    throw_unusable(certificate, "it must contain certificates in PEM format");
+    throw_not_pem(certificate, "certificates");
   }
   if (is_key_of_later_certificate(key, context)) {
     throw_unusable(certificate, "the order is wrong: the certificate of " + key +
                                     " must come first, and those of authorities after it");
   }
   if (SSL_CTX_use_PrivateKey_file(context, key.c_str(), SSL_FILETYPE_PEM) != 1) {
-    throw_unusable(key, "it must contain the unencrypted key of " + certificate + " in PEM format");
+    throw_not_pem(key, "the unencrypted key of " + certificate);
   }
   // The call above does not notice a key of another type.
   if (SSL_CTX_check_private_key(context) != 1) {
@@ -351,7 +356,7 @@ void TlsFiles::load_authorities(SSL_CTX* context) const {
   }
   check_readable(authorities);
   if (SSL_CTX_load_verify_file(context, authorities.c_str()) != 1) {
-    throw_unusable(authorities, "it must contain certificates in PEM format");
+    throw_not_pem(authorities, "certificates");
   }
   if (const std::string why = tls_detail::skipped_part_of(content_of(authorities)); !why.empty())
     throw_unusable(authorities, why);

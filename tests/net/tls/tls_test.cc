@@ -215,11 +215,11 @@ TEST(TlsStream, SaysWhatWasAgreed) {
 TEST(TlsStream, AWildcardProvesNoName) {
   Certificates certificates;
   certificates.issue_for("server", {"db.test"});
-  certificates.issue_for("client", {"*.test"});
+  certificates.issue_for("client", {"*.db.test"});
   in_loop([&]() -> Task<> {
     const TlsOptions server = demanding(certificates.options("server"));
     const StreamPair pair = co_await tls_pair(certificates.options("client"), server);
-    EXPECT_FALSE(pair.server.proves_name("member.test"));
+    EXPECT_FALSE(pair.server.proves_name("member.db.test"));
   });
 }
 
