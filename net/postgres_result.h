@@ -32,7 +32,8 @@ class PostgresError final : public Error {
   // What the server or libpq says: `ERROR:  relation "x" does not exist`, with details.
   [[nodiscard]] const char* what() const noexcept override { return text_.c_str(); }
   // The code of a refused statement, such as 23505 for a duplicate key. Empty if there was no
-  // connection or it was lost: then nobody knows whether the statement was carried out.
+  // connection or it was lost: then nobody knows whether the statement was carried out. The same
+  // holds for 08007 and 40003. A CALL or DO may have committed a part of its work.
   [[nodiscard]] const std::string& sqlstate() const { return sqlstate_; }
 
  private:

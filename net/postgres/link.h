@@ -43,17 +43,7 @@ class Link {
   //   Throws     PostgresError.
   //   Requires   that it is closed.
   [[nodiscard]] Task<> open(Options options) {
-    std::vector<const char*> names;
-    std::vector<const char*> values;
-    for (const auto& [name, value] : options) {
-      names.push_back(name.c_str());
-      values.push_back(value.c_str());
-    }
-    names.push_back(nullptr);
-    values.push_back(nullptr);
-    Handle opening(PQconnectStartParams(names.data(), values.data(), /*expand_dbname=*/0),
-                   Finish{getpid()});
-    if (opening == nullptr) throw std::bad_alloc();
+    Handle opening(start_connection(options), Finish{getpid()});
     PQsetNoticeProcessor(opening.get(), log_notice, nullptr);
     auto next =
         PQstatus(opening.get()) == CONNECTION_BAD ? PGRES_POLLING_FAILED : PGRES_POLLING_WRITING;

@@ -72,32 +72,60 @@ inline bool may_split_password(const std::string& text, const Options& options) 
          options.at("dbname").find('@') != text.npos;
 }
 
-// What the text says, then the environment, then our defaults.
+using OptionList = std::unique_ptr<PQconninfoOption, void (*)(PQconninfoOption*)>;
+
+inline Options options_in(const OptionList& list) {
+  Options options;
+  for (const PQconninfoOption* option = list.get(); option->keyword != nullptr; ++option) {
+    if (option->val != nullptr) options[option->keyword] = option->val;
+  }
+  return options;
+}
+
+// Only begins to connect.
+inline PGconn* start_connection(const Options& options) {
+  std::vector<const char*> names;
+  std::vector<const char*> values;
+  for (const auto& [name, value] : options) {
+    names.push_back(name.c_str());
+    values.push_back(value.c_str());
+  }
+  names.push_back(nullptr);
+  values.push_back(nullptr);
+  PGconn* const connection = PQconnectStartParams(names.data(), values.data(), /*expand_dbname=*/0);
+  if (connection == nullptr) throw std::bad_alloc();
+  return connection;
+}
+
+// Adds what the service file and the environment say of the options that we act on. libpq shows
+// that only for a connection, so this makes one that an invalid option stops before any lookup.
+inline void complete_by_libpq(Options& options) {
+  Options invalid = options;
+  invalid["sslmode"] = invalid["password"] = "-";
+  const std::unique_ptr<PGconn, void (*)(PGconn*)> stopped(start_connection(invalid), PQfinish);
+  const OptionList list(PQconninfo(stopped.get()), PQconninfoFree);
+  if (list == nullptr) throw std::bad_alloc();
+  Options all = options_in(list);
+  for (const char* name :
+       {"host", "hostaddr", "port", "connect_timeout", "target_session_attrs", "load_balance_hosts",
+        "keepalives_idle", "keepalives_interval", "keepalives_count", "tcp_user_timeout"})
+    options.insert(all.extract(name));
+}
+
+// What the text says, then the service file, then the environment, then our defaults.
 inline Options parse_options(const std::string& text) {
   char* why = nullptr;
-  const std::unique_ptr<PQconninfoOption, void (*)(PQconninfoOption*)> parsed(
-      PQconninfoParse(text.c_str(), &why), PQconninfoFree);
+  const OptionList parsed(PQconninfoParse(text.c_str(), &why), PQconninfoFree);
   if (parsed == nullptr) {
     const std::unique_ptr<char, void (*)(void*)> reason(why, PQfreemem);
     if (mentions(text, {"pass", "pwd", "secret", "@"})) throw_malformed("the connection string");
     throw PostgresError(why == nullptr ? "out of memory" : why);
   }
-  Options options;
-  for (const PQconninfoOption* option = parsed.get(); option->keyword != nullptr; ++option) {
-    if (option->val != nullptr) options[option->keyword] = option->val;
-  }
+  Options options = options_in(parsed);
   for (const auto& [name, value] : options) {
     if (has_stray_password(name, value)) throw_malformed("`" + name + "` in the connection string");
   }
-  const bool has_service = options.contains("service") || std::getenv("PGSERVICE") != nullptr;
-  for (const auto& [option, variable] : {std::pair("host", "PGHOST"),
-                                         {"hostaddr", "PGHOSTADDR"},
-                                         {"port", "PGPORT"},
-                                         {"connect_timeout", "PGCONNECT_TIMEOUT"},
-                                         {"target_session_attrs", "PGTARGETSESSIONATTRS"}}) {
-    const char* value = std::getenv(variable);
-    if (value != nullptr && !has_service) options.try_emplace(option, value);
-  }
+  complete_by_libpq(options);
   // Notices within seconds that a server has vanished.
   options.insert({{"client_encoding", "UTF8"},
                   {"connect_timeout", "10"},
@@ -117,10 +145,16 @@ inline std::string option_of(const Options& options, const std::string& name) {
 inline Duration connect_timeout_of(const Options& options) {
   const std::string text = option_of(options, "connect_timeout");
   int seconds = 0;
-  if (std::from_chars(text.data(), text.data() + text.size(), seconds).ec != std::errc()) {
+  const std::size_t digits = std::min(text.find_first_not_of(" \t+"), text.size());
+  if (std::from_chars(text.data() + digits, text.data() + text.size(), seconds).ec != std::errc()) {
     throw PostgresError("connect_timeout must be a number of seconds");
   }
   return seconds > 0 ? Duration(std::chrono::seconds(seconds)) : Duration::max();
+}
+
+inline void balance_load(std::vector<Options>& all) {
+  if (option_of(all.front(), "load_balance_hosts") != "random") return;
+  for (std::size_t i = all.size(); i > 1; --i) std::swap(all[i - 1], all[rng().below(i)]);
 }
 
 // Returns    options for each server of "host=db1,db2 port=5432,5433", in the order to try them.
@@ -130,14 +164,11 @@ inline std::vector<Options> servers_of(const Options& options) {
   std::vector<Options> servers(count, options);
   for (const std::string name : {"host", "hostaddr", "port"}) {
     const std::vector<std::string> values = split_at_commas(option_of(options, name));
-    if (values.size() == 1) continue;                 // a single port is that of all servers
-    if (values.size() != count && count == 1) break;  // the hosts may be in a service file
+    if (values.size() == 1) continue;  // a single port is that of all servers
     if (values.size() != count) throw PostgresError("the list `" + name + "` has the wrong length");
     for (std::size_t i = 0; i < count; ++i) servers[i][name] = values[i];
   }
-  if (option_of(options, "load_balance_hosts") == "random") {
-    for (std::size_t i = count; i > 1; --i) std::swap(servers[i - 1], servers[rng().below(i)]);
-  }
+  balance_load(servers);
   if (count > 1 && option_of(options, "target_session_attrs") == "prefer-standby") {
     for (std::size_t i = 0; i < count; ++i) {
       servers.push_back(servers[i]);
@@ -160,6 +191,7 @@ inline Task<std::vector<Options>> addresses_of(Options server) {
   for (const Address& address : found) {
     each.emplace_back(server)["hostaddr"] = HostPort(address).host();
   }
+  balance_load(each);
   co_return each;
 }
 

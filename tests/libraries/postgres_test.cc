@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include <coracle/net/tcp.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/retry.h>
 #include <coracle/runtime/run.h>
@@ -22,6 +23,7 @@
 #include "tests/runtime/failures.h"
 #include "tests/runtime/forked.h"
 #include "tests/runtime/sweep.h"
+#include "tests/runtime/temporary_directory.h"
 
 namespace coracle::net {
 namespace {
@@ -38,6 +40,43 @@ TEST_F(PostgresTest, ConnectsAgainAfterAFork) {
     EXPECT_TRUE(is_good);
     const std::string after = co_await pid_of(database);
     EXPECT_EQ(after, before);
+  }());
+}
+
+TEST_F(PostgresTest, TakesItsServersAndItsTimeoutFromAServiceFile) {
+  const TemporaryDirectory folder;
+  const std::string file = folder / "services";
+  setenv("PGSERVICEFILE", file.c_str(), 1);
+  run([&]() -> Task<> {
+    const TcpListener silent = TcpListener::listen(Address::loopback(0));
+    std::ofstream(file)
+        << "[shop]\nhost=127.0.0.1,localhost\nport=" << silent.local_address().port() << ","
+        << from_environment("POSTGRES_PORT")
+        << "\nuser=tester\ndbname=postgres\nconnect_timeout=2\nkeepalives_idle=77\npassword="
+        << from_environment("SERVER_PASSWORD") << "\n";
+    const postgres_detail::Options merged = postgres_detail::parse_options("service=shop port=1,2");
+    EXPECT_EQ(merged.at("connect_timeout") + " " + merged.at("keepalives_idle") + " " +
+                  merged.at("keepalives_count") + " " + merged.at("port"),
+              "2 77 3 1,2");
+    PostgresConnection database("service=shop");
+    const std::string user = co_await ask_postgres(database, "select current_user");
+    EXPECT_EQ(user, "tester");
+    PostgresConnection unknown("service=none");
+    const std::string why = co_await error_of(unknown.query("select 1"));
+    EXPECT_NE(why.find("\"none\" not found"), std::string::npos) << why;
+  }());
+  unsetenv("PGSERVICEFILE");
+}
+
+TEST_F(PostgresTest, ACallThatFailsMayHaveCommitted) {
+  run([]() -> Task<> {
+    PostgresConnection database(options());
+    co_await database.query("create temporary table parts(n int)");
+    const std::string why = co_await error_of(
+        database.query("do $$ begin insert into parts values (1); commit; raise 'late'; end $$"));
+    EXPECT_NE(why.find("late"), std::string::npos) << why;
+    const std::string count = co_await ask_postgres(database, "select count(*) from parts");
+    EXPECT_EQ(count, "1");
   }());
 }
 
