@@ -32,7 +32,8 @@ struct GrpcChannelOptions {
   const Encryption* encryption = nullptr;
   // The longest reply, after decompression: RESOURCE_EXHAUSTED beyond that.
   std::size_t message_bytes_max = std::size_t{4} << 20;
-  // Whether calls go to all addresses in turn. Otherwise they stay with one until it fails.
+  // Whether calls go to all addresses in turn, also to all those of one name. Otherwise they stay
+  // with one until it fails.
   bool round_robin = false;
   // How long one address may take to answer.
   TimeSpan connect_timeout = std::chrono::seconds(5);
@@ -155,7 +156,10 @@ class GrpcChannel {
     Mutex connecting;
     bool has_task = false;
     Duration pause{};
-    TimePoint rests_until{};
+    TimePoint rests_until{};  // never ends while its name lacks an address for it
+    // With `round_robin`, a name has a Server for each of its addresses.
+    std::optional<Address> own_address;
+    TimePoint next_lookup{};
   };
 
   template <class Reply>
@@ -180,6 +184,8 @@ class GrpcChannel {
   void spawn_connections();
   [[nodiscard]] Task<Server*> find_server(bool waits);
   [[nodiscard]] Task<> connect(Server& server);
+  [[nodiscard]] Task<Stream> dial(Server& server);
+  void share_out(Server& asker, std::vector<Address> addresses);
   [[nodiscard]] static std::shared_ptr<Http2ClientSession> session_of(Server& server);
   void ping_less_often_than(Duration refused);
   void move_to_end(const Server& server);

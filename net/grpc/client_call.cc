@@ -183,7 +183,9 @@ Task<> GrpcClientCall::take_reply(google::protobuf::MessageLite& reply) {
     if (bytes.size() <= kGrpcOnLoopBytesMax) co_return parse_grpc_message(bytes, reply);
     co_await parse_aside(bytes, reply);
   } catch (const GrpcError& malformed) {
-    fail(malformed);
+    // The server has run the call, and only its compression is unknown. ("gRPC Compression")
+    const bool is_unknown = malformed.status() == GrpcCode::unimplemented;
+    fail(is_unknown ? GrpcError(GrpcCode::internal, malformed.message()) : malformed);
   }
 }
 
@@ -202,10 +204,11 @@ bool GrpcClientCall::has_succeeded() {
   if (now() >= deadline()) fail({GrpcCode::deadline_exceeded, "the deadline has passed"});
   if (!stream_->is_closed() || must_repeat()) return false;
   const Http2Code code = stream_->reset_code().value_or(Http2Code::refused_stream);
-  throw GrpcError(code == Http2Code::refused_stream      ? GrpcCode::unavailable
-                  : code == Http2Code::cancel            ? GrpcCode::canceled
-                  : code == Http2Code::enhance_your_calm ? GrpcCode::resource_exhausted
-                                                         : GrpcCode::internal,
+  throw GrpcError(code == Http2Code::refused_stream        ? GrpcCode::unavailable
+                  : code == Http2Code::cancel              ? GrpcCode::canceled
+                  : code == Http2Code::enhance_your_calm   ? GrpcCode::resource_exhausted
+                  : code == Http2Code::inadequate_security ? GrpcCode::permission_denied
+                                                           : GrpcCode::internal,
                   stream_->reset_code() ? stream_->failure().subject() : stream_->failure().what());
 }
 

@@ -5,6 +5,7 @@
 #include <coracle/net/grpc/messages.h>
 #include <coracle/net/http/wire/http_fields.h>
 #include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/resolve.h>
 #include <coracle/net/tcp.h>
 #include <coracle/net/unix.h>
 #include <coracle/runtime/core/scope_guard.h>
@@ -18,6 +19,9 @@
 
 namespace coracle::net {
 namespace {
+
+// Addresses that a lookup has just found need none of their own.
+constexpr Duration kLookupPause = std::chrono::seconds(1);
 
 // As in "gRPC Name Resolution".
 //   Returns    `HOST:PORT` or `unix:PATH`, unless it is malformed.
@@ -157,7 +161,7 @@ void GrpcChannel::move_to_end(const Server& server) {
 }
 
 Task<GrpcChannel::Server*> GrpcChannel::find_server(bool waits) {
-  for (;;) {
+  for (bool is_first = true;; is_first = false) {
     std::vector<Server*> order;
     // One call is enough to try an address that has failed before.
     for (const bool comes_last : {false, true}) {
@@ -172,9 +176,59 @@ Task<GrpcChannel::Server*> GrpcChannel::find_server(bool waits) {
       if (session_of(*server) != nullptr) co_return server;
       next = std::min(next, server->rests_until);
     }
+    const auto is_untried = [](const Server& each) {
+      return each.pause == Duration::zero() && each.rests_until != kNever;
+    };
+    if (options_.round_robin && is_first && std::ranges::any_of(servers_, is_untried)) continue;
     if (!waits) throw GrpcError(GrpcCode::unavailable, trouble_);
     co_await sleep_until(next);
   }
+}
+
+// Calls keep pointers to servers, so one whose address is gone stays, and gets the next new one.
+void GrpcChannel::share_out(Server& asker, std::vector<Address> addresses) {
+  const TimePoint next_lookup = deadline_after(now(), kLookupPause);
+  std::vector<Server*> vacant;
+  for (Server& each : servers_) {
+    if (each.name != asker.name) continue;
+    each.next_lookup = next_lookup;
+    if (each.own_address && std::erase(addresses, *each.own_address) > 0) continue;
+    each.own_address.reset();
+    each.sessions.clear();
+    each.rests_until = kNever;
+    if (&each == &asker || !each.connecting.locked())
+      vacant.insert(&each == &asker ? vacant.begin() : vacant.end(), &each);
+  }
+  for (std::size_t i = 0; i < addresses.size(); ++i) {
+    Server& server = i < vacant.size() ? *vacant[i] : servers_.emplace_back(*this, asker.name);
+    server.own_address = addresses[i];
+    server.next_lookup = next_lookup;
+    server.pause = Duration::zero();
+    server.rests_until = {};
+  }
+  if (connector_.runs()) spawn_connections();
+}
+
+Task<Stream> GrpcChannel::dial(Server& server) {
+  if (!server.address) {
+    const std::string path = server.name.substr(server.name.starts_with("unix://") ? 7 : 5);
+    co_return co_await UnixStream::connect(path);
+  }
+  const HostPort& name = *server.address;
+  if (!options_.round_robin) co_return co_await TcpStream::connect(name.host(), name.port());
+  if (!server.own_address || now() >= server.next_lookup) {
+    server.next_lookup = deadline_after(now(), kLookupPause);
+    try {
+      std::vector<Address> addresses = co_await resolve(name.host(), name.port());
+      share_out(server, std::move(addresses));
+    } catch (const Error&) {
+      if (!server.own_address) throw;  // else that one will do
+    }
+  }
+  if (!server.own_address)
+    throw Error(EHOSTUNREACH, "connect to", "an address that the name has lost");
+  const Address address = *server.own_address;
+  co_return co_await TcpStream::connect(address);
 }
 
 // A call may have less time than an address that does not answer takes. The next call then begins
@@ -182,6 +236,7 @@ Task<GrpcChannel::Server*> GrpcChannel::find_server(bool waits) {
 Task<> GrpcChannel::connect(Server& server) {
   constexpr std::size_t kMetadataBytesMax = std::size_t{64} << 10;
   const auto rest = [&] {
+    if (server.rests_until == kNever) return;
     server.pause = options_.backoff.after(server.pause);
     server.rests_until = deadline_after(now(), rng().between(server.pause / 5 * 4, server.pause));
     move_to_end(server);
@@ -192,20 +247,14 @@ Task<> GrpcChannel::connect(Server& server) {
   try {
     co_await with_timeout(options_.connect_timeout, [&]() -> Task<> {
       const std::string host = server.address ? server.address->host() : "localhost";
-      Stream stream;
-      if (server.address) {
-        stream = co_await TcpStream::connect(host, server.address->port());
-      } else {
-        const std::string path = server.name.substr(server.name.starts_with("unix://") ? 7 : 5);
-        stream = co_await UnixStream::connect(path);
-      }
+      Stream stream = co_await dial(server);
       stream.leave_to_parent_after_fork();
       if (options_.encryption != nullptr)
         stream = co_await options_.encryption->with_http2().connect(std::move(stream), host);
       auto session =
           co_await Http2ClientSession::open(std::move(stream), http2_, kMetadataBytesMax);
       if (!session->is_open()) throw Error(ECONNREFUSED, "call", "a server that is stopping");
-      server.sessions.push_back(std::move(session));
+      if (server.rests_until != kNever) server.sessions.push_back(std::move(session));
     });
     server.pause = Duration::zero();
     if (servers_.size() == 1) trouble_.clear();

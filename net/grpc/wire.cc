@@ -6,6 +6,7 @@
 
 #include <coracle/net/http/wire/deflate.h>
 #include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/percent_encode.h>
 #include <coracle/runtime/quote.h>
 
 namespace coracle::net {
@@ -105,13 +106,10 @@ Duration parse_grpc_timeout(std::string_view text) {
 HttpHeaderList grpc_status_headers(const GrpcError& status) {
   std::string message = status.message();
   shorten(message, 1000);
-  std::string encoded;
-  for (std::size_t at = 0; at < message.size(); ++at) {
-    const auto letter = static_cast<unsigned char>(message[at]);
-    const bool is_plain = (letter > ' ' && letter <= '~' && letter != '%') ||
-                          (letter == ' ' && at > 0 && at + 1 < message.size());
-    encoded += is_plain ? std::string(1, message[at]) : fmt::format("%{:02X}", letter);
-  }
+  std::string encoded = percent_encode_unless(
+      message, [](unsigned char byte) { return byte >= ' ' && byte <= '~' && byte != '%'; });
+  if (encoded.starts_with(' ')) encoded.replace(0, 1, "%20");
+  if (encoded.ends_with(' ')) encoded.replace(encoded.size() - 1, 1, "%20");
   HttpHeaderList list;
   list.add("grpc-status", std::to_string(static_cast<int>(status.status())));
   if (!encoded.empty()) list.add("grpc-message", encoded);

@@ -5,6 +5,7 @@
 
 #include <coracle/net/http/wire/http_grammar.h>
 #include <coracle/net/http_message.h>
+#include <coracle/net/percent_encode.h>
 #include <coracle/runtime/quote.h>
 
 namespace coracle::net {
@@ -32,13 +33,11 @@ HttpResponse& HttpResponse::set_cookie(std::string_view name, std::string_view v
   const auto demand = [name](bool holds, const char* rule) {
     if (!holds) throw Error(EINVAL, "set the cookie", quote(name) + " (" + rule + ")");
   };
-  std::string text = std::string(name) + "=";
-  for (const char letter : value) {
-    const bool is_plain = letter > ' ' && letter <= '~' &&
-                          std::string_view("\",;\\%").find(letter) == std::string_view::npos;
-    text += is_plain ? std::string(1, letter)
-                     : fmt::format("%{:02X}", static_cast<unsigned char>(letter));
-  }
+  const auto is_plain = [](unsigned char byte) {
+    constexpr std::string_view kSpecial = "\",;\\%";
+    return byte > ' ' && byte <= '~' && kSpecial.find(static_cast<char>(byte)) == kSpecial.npos;
+  };
+  std::string text = std::string(name) + "=" + percent_encode_unless(value, is_plain);
   const bool is_for_host = equals_ignoring_case(name.substr(0, 7), "__Host-");
   const bool needs_https = is_for_host || equals_ignoring_case(name.substr(0, 9), "__Secure-") ||
                            options.same_site == SameSite::none;

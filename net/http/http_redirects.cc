@@ -8,6 +8,7 @@
 
 #include <coracle/net/http/http_url.h>
 #include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/percent_encode.h>
 
 namespace coracle::net {
 namespace {
@@ -50,12 +51,9 @@ bool is_for_any_host(const std::string& name) {
 }  // namespace
 
 std::string resolve_url(std::string_view base, std::string_view reference) {
-  std::string target;  // servers send spaces and UTF-8, and browsers accept that
-  for (const char letter : reference.substr(0, reference.find('#'))) {
-    target += letter > ' ' && letter <= '~'
-                  ? std::string(1, letter)
-                  : fmt::format("%{:02X}", static_cast<unsigned char>(letter));
-  }
+  // Servers send spaces and UTF-8, and browsers accept that.
+  const auto is_plain = [](unsigned char byte) { return byte > ' ' && byte <= '~'; };
+  std::string target = percent_encode_unless(reference.substr(0, reference.find('#')), is_plain);
   if (target.find(':') < target.find_first_of("/?")) return target;
   base = base.substr(0, base.find('#'));
   if (target.empty()) return std::string(base);

@@ -28,7 +28,8 @@ enum class Http2Code : std::uint8_t {
   internal_error = 2,
   refused_stream = 7,
   cancel = 8,
-  enhance_your_calm = 11
+  enhance_your_calm = 11,
+  inadequate_security = 12
 };
 
 class Http2Stream {

@@ -3,6 +3,7 @@
 #include <cctype>
 #include <string_view>
 
+#include <coracle/net/percent_encode.h>
 #include <coracle/raft/service/page/page.h>
 
 namespace coracle::service_detail {
@@ -39,15 +40,8 @@ by step.</p>
 
 // In a link, these have a meaning of their own.
 std::string escaped_link(std::string_view file) {
-  std::string link;
-  for (const char letter : file) {
-    switch (letter) {
-      case '%': link += "%25"; break;
-      case '#': link += "%23"; break;
-      case '?': link += "%3F"; break;
-      default: link += letter;
-    }
-  }
+  const std::string link = net::percent_encode_unless(
+      file, [](unsigned char byte) { return byte != '%' && byte != '#' && byte != '?'; });
   return "./" + escaped(link);  // so that `a:b.html` is no address
 }
 

@@ -89,6 +89,25 @@ TEST_F(GrpcChannels, RefusedRequestsAreRepeatedWhileEachConnectionServesSome) {
   });
 }
 
+TEST_F(GrpcChannels, GiveRareFailuresTheStatusOfTheSpecification) {
+  using namespace by_hand;
+  const std::string head =
+      "\x88" + field("content-type", "application/grpc") + field("grpc-encoding", "snappy");
+  const std::vector<std::pair<std::string, std::string>> answers{
+      {frame(kHeaders, 4, 1, head) + frame(kData, 0, 1, '\1' + big_endian(1) + "x") +
+           frame(kHeaders, 5, 1, field("grpc-status", "0")),
+       "INTERNAL"},
+      {reset_of(1, 12), "PERMISSION_DENIED"}};
+  run([&](Client) -> Task<> {
+    for (const auto& [answer, status] : answers) {
+      GrpcChannel channel("127.0.0.1:7000");
+      int connections = 0;
+      co_await when_any(answer_each_connection(answer, connections),
+                        expect_outcome(status, Client(channel).EmptyCall(Empty())));
+    }
+  });
+}
+
 // Taking the reply sends a window update, and that finds the connection broken.
 TEST_F(GrpcChannels, AnUploadFailsIfItsServerEndsAfterAnEarlyReply) {
   using namespace by_hand;
@@ -147,6 +166,55 @@ TEST_F(GrpcChannels, RoundRobinUsesAllAddresses) {
     for (int i = 0; i < 10; ++i) co_await client.EmptyCall(Empty());
   });
   EXPECT_EQ(on_c.calls, 5);
+}
+
+struct GrpcRoundRobin : testing::TestWithParam<bool>, GrpcWorld {
+  GrpcRoundRobin() {
+    addresses = "dns:///pods.test:7000";
+    channel_options.round_robin = true;
+  }
+  // The parameter says whether it connects in the background.
+  void run_calls(const std::function<Task<>(std::function<Task<>(int)>)>& program) {
+    run([&](Client client, GrpcChannel& channel) -> Task<> {
+      const auto call = [&](int times) -> Task<> {
+        on_b.calls = on_c.calls = 0;
+        for (; times > 0; --times) {
+          co_await expect_outcome("OK", client.EmptyCall(Empty()));
+          co_await sleep_for(100ms);
+        }
+      };
+      co_await task_group([&](TaskGroup& group) -> Task<> {
+        if (GetParam()) group.spawn("connect", [&] { return channel.connect_in_background(); });
+        co_await program(call);
+        group.cancel();
+      });
+    });
+  }
+};
+INSTANTIATE_TEST_SUITE_P(InBackground, GrpcRoundRobin, testing::Bool());
+
+TEST_P(GrpcRoundRobin, UsesAllAddressesOfANameThatAnswer) {
+  network.set_addresses("pods.test", {sim::Network::address_of(a, 7000), at_b, at_c});
+  run_calls([&](std::function<Task<>(int)> call) -> Task<> {
+    co_await call(100);
+    EXPECT_NEAR(on_b.calls, 50, 3);
+  });
+}
+
+TEST_P(GrpcRoundRobin, FollowsTheNameWhenItConnectsAgain) {
+  channel_options.http2.age_max = 5s;
+  network.set_addresses("pods.test", {at_b});
+  run_calls([&](std::function<Task<>(int)> call) -> Task<> {
+    const std::vector<std::pair<std::vector<Address>, int>> steps{
+        {{at_b, at_c}, 20}, {{at_c}, 0}, {{at_b}, 40}, {{at_c, at_b}, 20}, {{}, 20}};
+    co_await call(10);
+    for (const auto& [found, calls_on_b] : steps) {
+      network.set_addresses("pods.test", found);
+      co_await call(60);
+      co_await call(40);
+      EXPECT_NEAR(on_b.calls, calls_on_b, 2);
+    }
+  });
 }
 
 TEST_F(GrpcChannels, KeepaliveFindsAHungPeerOnBothSides) {
