@@ -167,8 +167,10 @@ class KernelRing final : public WriteRing, private PollSink {
       threads_.perform(request);
       return;
     }
-    const bool is_short = result >= 0 && result != std::ssize(request.call.from);
-    request.result = {.error = is_short ? EIO : std::max(-result, 0), .took = took};
+    // A short write is no failure. The threads write all of it, or learn why that is not possible.
+    if (result > 0 && result != std::ssize(request.call.from)) return threads_.perform(request);
+    const bool wrote_nothing = result == 0 && !request.call.from.empty();
+    request.result = {.error = wrote_nothing ? EIO : std::max(-result, 0), .took = took};
     static_cast<void>(request.goes_on());  // so that it counts as a sync, too
     request.ended(/*ran=*/true);
   }

@@ -6,9 +6,11 @@
 #include <linux/io_uring.h>
 #include <linux/seccomp.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/syscall.h>
 
 #include <array>
+#include <csignal>
 #include <cstdlib>
 #include <string>
 
@@ -200,6 +202,22 @@ TEST_F(LogWriterTest, GivesUpARingThatGetsNoThread) {
   };
   EXPECT_EXIT((with_writer(without_threads), _exit(0)), testing::ExitedWithCode(0),
               "event=gives_up_io_uring");
+}
+
+// The limit makes the kernel write only the first blocks.
+TEST_F(LogWriterTest, ReportsWhyAWriteWasShort) {
+  if (lacks_ring()) GTEST_SKIP() << obstacle_;
+  const auto beyond_limit = [&](LogWriter& writer) -> Task<> {
+    const rlimit limit{8192, 8192};
+    std::signal(SIGXFSZ, SIG_IGN);
+    setrlimit(RLIMIT_FSIZE, &limit);
+    try {
+      co_await append(writer, 20'000);
+    } catch (const Error& error) {
+      _exit(error.code().value());
+    }
+  };
+  EXPECT_EXIT((with_writer(beyond_limit), _exit(0)), testing::ExitedWithCode(EFBIG), "");
 }
 
 TEST_F(LogWriterTest, ALoopThatIsTornDownWaitsForTheRing) {
