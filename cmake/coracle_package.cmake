@@ -94,8 +94,8 @@ macro(coracle_debian_package)
   foreach(package IN LISTS CORACLE_DEBIAN_DEPENDS)
     string(APPEND CPACK_DEBIAN_PACKAGE_DEPENDS ", ${package}")
   endforeach()
-  set(CPACK_DEBIAN_PACKAGE_SUGGESTS "cmake (>= 3.25), libssl-dev, prometheus-cpp-dev, libpq-dev, libhiredis-dev, \
-libnghttp2-dev, libprotobuf-dev, protobuf-compiler")
+  set(CPACK_DEBIAN_PACKAGE_SUGGESTS "cmake (>= 3.25), libssl-dev, prometheus-cpp-dev, libtomlplusplus-dev, \
+libpq-dev, libhiredis-dev, libnghttp2-dev, libprotobuf-dev, protobuf-compiler")
   set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "coroutines for networked services, and Raft")
   set(libraries_description "Networked services in C++20, written as straight-line coroutines
 on libuv: tasks with structured concurrency, timers, sockets and

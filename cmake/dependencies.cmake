@@ -35,7 +35,7 @@ set(CORACLE_DEPENDENCY_msgpack $<BUILD_INTERFACE:coracle_dependency_msgpack>)
 # Optional, and only its header: runtime/uv/write_ring.cc loads the library at run time.
 pkg_check_modules(coracle_liburing QUIET liburing>=2.3)
 
-# Each of the following is used by only one of our libraries: tls, http, metrics or flags. If it is
+# Each of the following is used by only one of our libraries: tls, http, metrics, flags or program. If it is
 # missing, that library is left out. Coracle::service and the programs need all of them.
 find_package(OpenSSL 3.0 QUIET)
 if(OPENSSL_FOUND)
@@ -55,6 +55,8 @@ find_package(CLI11 QUIET)
 if(CLI11_FOUND)
   set(CORACLE_DEPENDENCY_cli11 $<BUILD_INTERFACE:CLI11::CLI11>)
 endif()
+pkg_check_modules(coracle_toml QUIET IMPORTED_TARGET GLOBAL tomlplusplus>=3.3)
+set(CORACLE_DEPENDENCY_toml PkgConfig::coracle_toml)
 
 # Only Coracle::http2 and Coracle::grpc need these (`cmake/setup grpc`). Older versions of nghttp2 lack its
 # fixes for floods, unless the distribution has added them.
@@ -83,6 +85,7 @@ set(CORACLE_PKG_CONFIG_protobuf "protobuf")
 set(CORACLE_PKG_CONFIG_zlib "zlib")
 set(CORACLE_PKG_CONFIG_openssl "openssl >= 3.0")
 set(CORACLE_PKG_CONFIG_prometheus "prometheus-cpp-core")
+set(CORACLE_PKG_CONFIG_toml "tomlplusplus >= 3.3")
 set(CORACLE_DEBIAN_DEPENDS "libuv1-dev (>= 1.44)" libxxhash-dev "libspdlog-dev (>= 1:1.10)" zlib1g-dev
   ${coracle_llhttp_debian_package})
 
@@ -91,6 +94,7 @@ coracle_need(prometheus_FOUND prometheus-cpp prometheus-cpp-dev)
 coracle_need(CORACLE_DEPENDENCY_llhttp llhttp "libllhttp-dev or node-llhttp")
 coracle_need(ZLIB_FOUND zlib zlib1g-dev)
 coracle_need(CLI11_FOUND CLI11 libcli11-dev)
+coracle_need(coracle_toml_FOUND "toml++ 3.3" libtomlplusplus-dev)
 if(coracle_missing)
   list(JOIN coracle_missing ", " coracle_names)
   message(STATUS "There is no Coracle::service, because it needs ${coracle_names}")

@@ -147,6 +147,9 @@ bool fail_duplicate(Unpacker& in, std::string_view kind, std::size_t number);
 bool fail_too_few(Unpacker& in, std::size_t required, std::size_t present);
 // Fails for a date outside the years 0000 to 9999.
 bool check_date(Unpacker& in, std::int64_t ticks, std::int64_t tick_nanoseconds);
+// Sets `ticks` to those of a timestamp. Fails if it is malformed, or would have to be rounded.
+bool read_timestamp(Unpacker& in, std::span<const std::byte> payload, std::int64_t tick_nanoseconds,
+                    std::int64_t& ticks);
 }  // namespace codec_detail
 
 template <>
@@ -248,7 +251,15 @@ struct FallbackCodec<std::chrono::sys_time<std::chrono::duration<Count, Period>>
   }
   static bool unpack(Unpacker& in, std::chrono::sys_time<Span>& value) {
     Count ticks = 0;
-    if (!unpack_value(in, ticks)) return false;
+    if (std::span<const std::byte> timestamp; in.take_timestamp(timestamp)) {
+      std::int64_t wide = 0;
+      if (!codec_detail::read_timestamp(in, timestamp, kTickNanoseconds, wide)) return false;
+      ticks = static_cast<Count>(wide);
+      if (static_cast<std::int64_t>(ticks) != wide)
+        return in.fail("the timestamp is outside the range of this field");
+    } else if (!unpack_value(in, ticks)) {
+      return false;
+    }
     value = std::chrono::sys_time<Span>(Span(ticks));
     return !in.refuses_odd_numbers() || codec_detail::check_date(in, ticks, kTickNanoseconds);
   }

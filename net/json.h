@@ -46,8 +46,8 @@ template <class T>
 // a response it may come from a newer server.
 enum class UnknownFields : std::uint8_t { refuse, skip };
 
-// Reads JSON in UTF-8 or UTF-16, with or without a byte order mark. A date may have any offset,
-// and must fit its type exactly.
+// Reads JSON in UTF-8, with or without a byte order mark. A date may have any offset, also as
+// `+0100` or `+01`, and may lack its seconds. It must fit its type exactly.
 //   Throws     JsonError; also if it is nested deeper than 100 levels, or if its lists and maps
 //              would take more than 16 MiB plus 32 times its size.
 template <class T>

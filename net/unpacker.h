@@ -92,11 +92,14 @@ class Unpacker {
 
   // After this call, what other languages send for "nothing" is understood: JavaScript's
   // `undefined` as nil; and nil, an empty array and an empty map as each other, by take_empty().
+  // So are their dates, by take_timestamp().
   // For messages, not for stored data, which every version must read in the same way.
   void accept_other_languages() { is_lenient_ = true; }
   // Takes the next value if it stands for an empty list or map.
   //   Returns    false otherwise, which is not a failure; always without accept_other_languages().
   bool take_empty() { return is_lenient_ && take_any_empty(); }
+  // The same for MessagePack's timestamp, the extension -1. Sets `payload`, which is not checked.
+  bool take_timestamp(std::span<const std::byte>& payload);
 
   // One byte of input can become an element of any size. So a Codec of a container counts the
   // memory for its elements before it allocates them. (Strings and bytes take what they took here.)

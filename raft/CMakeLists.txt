@@ -362,6 +362,7 @@ coracle_library(program
     service/commands/restore_command.cc
     service/commands/result_files.cc
     service/commands/serve_command.cc
+    service/commands/settings_file.cc
     service/commands/servers_flags.cc
     service/commands/status_command.cc
     service/commands/timing_flags.cc
@@ -424,7 +425,7 @@ coracle_library(program
     service_simulation.h
     timing_flags.h
     tls_flag.h
-  USES raft_metrics raft http tls flags json xxhash)
+  USES raft_metrics raft http tls flags json toml xxhash)
 
 # The same with the simulator.
 coracle_library(service

@@ -11,6 +11,7 @@ coracle_library(runtime
     basics/random.cc
     basics/version.cc
     basics/wall_time.cc
+    basics/written_date.cc
     core/check.cc
     core/describe_fiber.cc
     core/fiber.cc

@@ -43,7 +43,12 @@ class Flag {
   // Only these values are allowed; help lists them.
   Flag& at_least(std::int64_t least);
   Flag& between(std::int64_t least, std::int64_t most);
-  Flag& one_of(const std::vector<std::string>& words);
+  Flag& one_of(const std::vector<std::string>& words);  // in any letter case
+
+  // It names a file or folder. Unless that exists, a name that looks like a slip is refused: one
+  // that begins with `~` or a quotation mark, or has a variable, a comment, a comma or invisible
+  // characters.
+  Flag& path();
 
   // It cannot be combined with `other`.
   //   Requires   `other` is added before parse().
@@ -91,7 +96,8 @@ class Flags {
 
   // Adds an option (`--queue`) or a positional argument (`address`). `value` holds the default,
   // which the help shows. A `bool` is an option without a value, which sets it to true. A
-  // `std::vector` takes several values; for an option they may also be separated by commas.
+  // `std::vector` takes several values; for an option they may also be separated by commas,
+  // with or without blanks. A number may be written as `+5`, `10_000` or `0x10`.
   //   Borrows    `value` until parse() has returned.
   //   Requires   T is bool, int, std::uint64_t, double, std::string, Duration, DurationRange or
   //              SizeFlag; or a std::optional<std::string>, std::optional<std::uint64_t>,

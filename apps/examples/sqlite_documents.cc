@@ -41,7 +41,7 @@ int main(int argc, char** argv) try {
   Flags flags("A replicated document store in SQLite.");
   flags.add("members", addresses, "IP:PORT of server 1, 2, ...").required();
   flags.add("--id", self, "Which of them this server is");
-  flags.add("--data", directory, "Data directory").required();
+  flags.add("--data", directory, "Data directory").required().path();
   flags.add("--join", options.joins, "Waits for `coracle add` or `coracle replace`");
   if (const auto status = flags.parse(argc, argv)) return *status;
   raft::Addresses members;

@@ -7,77 +7,10 @@
 #include <utility>
 
 #include <coracle/net/msgpack/date_ticks.h>
+#include <coracle/runtime/basics/written_date.h>
 #include <coracle/runtime/quote.h>
 
 namespace coracle::net::json_detail {
-namespace {
-
-using codec_detail::UnixTime;
-
-constexpr std::size_t kFractionDigits = 9;
-constexpr std::string_view kDateDigits = "0123456789";
-
-// Takes the beginning of `text` if it has this form, in which 9 stands for any digit.
-std::optional<std::string_view> take_form(std::string_view& text, std::string_view form) {
-  const std::string_view taken = text.substr(0, form.size());
-  const auto fits = [](char letter, char wanted) {
-    return wanted == '9' ? kDateDigits.find(letter) != kDateDigits.npos : letter == wanted;
-  };
-  if (!std::ranges::equal(taken, form, fits)) return std::nullopt;
-  text.remove_prefix(taken.size());
-  return taken;
-}
-
-// Returns    0 if `text` begins with none of `marks`.
-char take_mark(std::string_view& text, std::string_view marks) {
-  if (text.empty() || marks.find(text.front()) == marks.npos) return 0;
-  return std::exchange(text, text.substr(1)).front();
-}
-
-int number_in(std::string_view digits, std::size_t at, std::size_t count = 2) {
-  int number = 0;
-  for (const char digit : digits.substr(at, count)) number = number * 10 + (digit - '0');
-  return number;
-}
-
-// Takes `hh:mm`.
-std::optional<std::chrono::minutes> take_minutes(std::string_view& text) {
-  const auto clock = take_form(text, "99:99");
-  if (!clock || number_in(*clock, 0) > 23 || number_in(*clock, 3) > 59) return std::nullopt;
-  return std::chrono::minutes(number_in(*clock, 0) * 60 + number_in(*clock, 3));
-}
-
-struct WrittenDate {
-  std::chrono::year_month_day day{};
-  std::chrono::minutes minutes{};  // since midnight, less the offset
-  int second = 0;
-  std::string fraction{};
-};
-
-std::optional<WrittenDate> read_date(std::string_view text, bool may_lack_time) {
-  const auto day = take_form(text, "9999-99-99");
-  if (!day) return std::nullopt;
-  WrittenDate date{std::chrono::year(number_in(*day, 0, 4)) / number_in(*day, 5) /
-                   number_in(*day, 8)};
-  if (text.empty() && may_lack_time) return date;
-  if (take_mark(text, "Tt ") == 0) return std::nullopt;
-  const auto minutes = take_minutes(text);
-  const auto second = take_form(text, ":99");
-  if (!minutes || !second) return std::nullopt;
-  date.minutes = *minutes;
-  date.second = number_in(*second, 1);
-  if (take_mark(text, ".") != 0) {
-    date.fraction = text.substr(0, text.find_first_not_of(kDateDigits));
-    if (date.fraction.empty()) return std::nullopt;
-    text.remove_prefix(date.fraction.size());
-  }
-  if (text == "Z" || text == "z") return date;
-  const char sign = take_mark(text, "+-");
-  const auto offset = take_minutes(text);
-  if (sign == 0 || !offset || !text.empty()) return std::nullopt;
-  date.minutes += sign == '+' ? -*offset : *offset;
-  return date;
-}
 
 std::string unit_of(const Shape& date) {
   switch (date.tick_nanoseconds) {
@@ -89,8 +22,6 @@ std::string unit_of(const Shape& date) {
     default: return fmt::format("steps of {} s", static_cast<double>(date.tick_nanoseconds) / 1e9);
   }
 }
-
-}  // namespace
 
 // The calendar repeats every 400 years, so only the date within such an era is looked up.
 std::string print_date(std::int64_t ticks, const Shape& date) {
@@ -123,19 +54,19 @@ std::optional<std::int64_t> parse_date(std::string_view text, const Shape& date,
     why = quote(text, 64) + " " + reason;
     return std::nullopt;
   };
-  std::optional<WrittenDate> written = read_date(text, date.has_whole_days());
-  if (!written) {
+  const std::optional<WrittenDate> written = read_date(text);
+  if (!written || (!written->minutes && !date.has_whole_days())) {
     why = expected_date(date) + ", got " + quote(text, 64);
     return std::nullopt;
   }
+  if (written->minutes && !written->offset)
+    return refuse("has no time zone: add Z for UTC, or an offset such as +01:00");
   if (written->second == 60) return refuse("is a leap second, which Unix time does not have");
   if (!written->day.ok() || written->second > 60) return refuse("does not exist");
-  const bool is_finer = written->fraction.find_first_not_of('0', kFractionDigits) != text.npos;
-  written->fraction.resize(kFractionDigits, '0');
-  const std::chrono::sys_seconds second = std::chrono::sys_days(written->day) + written->minutes +
-                                          std::chrono::seconds(written->second);
-  const UnixTime time{second.time_since_epoch().count(),
-                      number_in(written->fraction, 0, kFractionDigits)};
+  const bool is_finer =
+      written->fraction.find_first_not_of('0', WrittenDate::kFractionDigits) != text.npos;
+  const codec_detail::UnixTime time{written->whole_seconds().time_since_epoch().count(),
+                                    written->nanoseconds()};
   if (is_finer || !codec_detail::is_whole_ticks(time, date.tick_nanoseconds))
     return refuse("is more precise than this field, which has whole " + unit_of(date));
   const std::optional<std::int64_t> ticks = codec_detail::ticks_of(time, date.tick_nanoseconds);

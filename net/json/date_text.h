@@ -15,10 +15,13 @@ namespace coracle::net::json_detail {
 //            year has a sign and at least six digits, as in ISO 8601 and JavaScript.
 [[nodiscard]] std::string print_date(std::int64_t ticks, const Shape& date);
 
-// Takes any offset, and also `t`, `z`, and a space in place of `T`. It never rounds.
+// Takes the forms of read_date() that name one instant. It never rounds.
 //   Returns    the ticks; nothing if `why` says what is wrong.
 [[nodiscard]] std::optional<std::int64_t> parse_date(std::string_view text, const Shape& date,
                                                      std::string& why);
+
+// Returns    `milliseconds`, or `days in UTC`.
+[[nodiscard]] std::string unit_of(const Shape& date);
 
 // Returns    `expected a date such as "2027-01-04"`.
 [[nodiscard]] std::string expected_date(const Shape& date);

@@ -9,7 +9,6 @@
 #include <coracle/net/json.h>
 #include <coracle/net/json/base64.h>
 #include <coracle/net/json/date_text.h>
-#include <coracle/runtime/basics/plain_text.h>
 #include <coracle/runtime/quote.h>
 
 namespace coracle::net::json_detail {
@@ -119,7 +118,7 @@ class JsonReader final : public nlohmann::json_sax<nlohmann::json> {
     return count();
   }
 
-  bool parse_error(std::size_t /*offset*/, const std::string& /*token*/,
+  bool parse_error(std::size_t /*offset*/, const std::string& token,
                    const nlohmann::json::exception& error) override {
     const std::string_view why = error.what();  // begins with the library's [id]
     if (why.find("invalid string: surrogate") < why.find("last read")) {
@@ -129,6 +128,9 @@ class JsonReader final : public nlohmann::json_sax<nlohmann::json> {
     }
     std::string message = "not JSON: ";
     append_printable(message, why.substr(why.find(']') + 2), 300);
+    if (why.find("invalid literal") != why.npos && !token.empty() &&
+        static_cast<unsigned char>(token.back()) > '~')
+      message += "; outside of strings, there must be no curly quotes or no-break spaces";
     throw JsonError(message);
   }
 
@@ -234,11 +236,10 @@ class JsonReader final : public nlohmann::json_sax<nlohmann::json> {
 }  // namespace
 
 std::vector<std::byte> to_packed(std::string_view text, const Shape& shape) {
-  const std::string plain = to_plain_text(text);
-  // The parser would take it for the end.
-  if (plain.find('\0') != std::string::npos) throw JsonError("not JSON: it contains a zero byte");
+  if (const std::size_t at = text.find('\0'); at != text.npos)  // the parser would end there
+    throw JsonError(fmt::format("not JSON in UTF-8: byte {} is zero, as in UTF-16", at + 1));
   JsonReader reader(shape);
-  nlohmann::json::sax_parse(plain, &reader);
+  nlohmann::json::sax_parse(text, &reader);
   return reader.take();
 }
 

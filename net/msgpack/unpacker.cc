@@ -59,6 +59,15 @@ bool Unpacker::take_any_empty() {
   return take_nil() || take_byte(0x80, 0x80, none) || take_byte(0x90, 0x90, none);
 }
 
+bool Unpacker::take_timestamp(std::span<const std::byte>& payload) {
+  constexpr std::byte kTimestamp{0xff};
+  ValueHeader head;
+  const bool is_one =
+      is_lenient_ && !failed_ && !at_end() && read_head(rest(), head) == HeadStatus::whole &&
+      head.type == ValueType::extension && rest()[head.head_bytes - 1U] == kTimestamp;
+  return is_one && next(head) && take_payload(head, payload);
+}
+
 // More elements than bytes are left cannot be there: reading them will fail.
 bool Unpacker::allocate(std::size_t elements, std::size_t bytes_each) {
   const std::size_t bytes = std::min(elements, rest().size()) * bytes_each;

@@ -29,17 +29,16 @@ bool append(std::string& out, std::string_view text, std::size_t bytes_max, bool
 
 }  // namespace
 
-std::size_t printable_bytes(std::string_view text) {
+std::size_t character_bytes(std::string_view text) {
   const auto byte = [text](std::size_t at) -> unsigned {
     return at < text.size() ? static_cast<unsigned char>(text[at]) : 0;
   };
   const unsigned first = byte(0);
-  if (first < 0x80) return first >= ' ' && first != 0x7f ? 1 : 0;
+  if (first < 0x80) return text.empty() ? 0 : 1;
   if (first < 0xc2 || first > 0xf4) return 0;
   unsigned least = 0x80;
   unsigned most = 0xbf;
   switch (first) {
-    case 0xc2:  // excludes U+0080 to U+009F, which are control characters too
     case 0xe0: least = 0xa0; break;
     case 0xed: most = 0x9f; break;
     case 0xf0: least = 0x90; break;
@@ -52,6 +51,13 @@ std::size_t printable_bytes(std::string_view text) {
     if (!is_continuation(byte(at))) return 0;
   }
   return size;
+}
+
+std::size_t printable_bytes(std::string_view text) {
+  const std::size_t size = character_bytes(text);
+  const bool is_control = size == 1 ? text[0] < ' ' || text[0] == '\x7f'
+                                    : size == 2 && text < "\xc2\xa0";  // up to U+009F
+  return is_control ? 0 : size;
 }
 
 void append_printable(std::string& out, std::string_view text, std::size_t bytes_max) {

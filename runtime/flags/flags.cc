@@ -1,6 +1,7 @@
 #include <coracle/runtime/flags.h>
 
 #include <spdlog/fmt/fmt.h>
+#include <unistd.h>
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
@@ -14,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include <coracle/runtime/basics/plain_text.h>
 #include <coracle/runtime/duration_text.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/standard_output.h>
@@ -39,18 +41,56 @@ struct Form {
   std::string (*print)(const T&);
 };
 
+// As in TOML, it may have a plus, underscores between digits, or 0x.
 template <class Number>
-std::optional<Number> parse_number(std::string_view text) {
+std::optional<Number> parse_number(std::string_view given) {
+  const auto is_digit = [](char letter) {
+    return std::isxdigit(static_cast<unsigned char>(letter));
+  };
+  std::string text(trimmed(given));
+  if (text.starts_with('+') && is_digit(text[1])) text.erase(0, 1);
+  for (std::size_t at = 1; at < text.size(); ++at) {
+    if (text[at] == '_' && is_digit(text[at - 1]) && is_digit(text[at + 1])) text.erase(at, 1);
+  }
+  const char* const end = text.c_str() + text.size();
   Number number{};
-  const char* const end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, number);
-  if (error != std::errc() || stop != end) return std::nullopt;
+  std::from_chars_result read{};
+  if (std::uint64_t hex = 0; text.starts_with("0x")) {
+    read = std::from_chars(&text[2], end, hex, 16);
+    number = static_cast<Number>(hex);
+    if (static_cast<long double>(number) != static_cast<long double>(hex)) return std::nullopt;
+  } else {
+    read = std::from_chars(text.c_str(), end, number);
+  }
+  if (read.ec != std::errc() || read.ptr != end) return std::nullopt;
   return number;
 }
 
 bool is_between(const std::string& text, double least, double most) {
   const std::optional<double> number = parse_number<double>(text);
   return number && *number >= least && *number <= most;
+}
+
+// A shell would have expanded or removed these; a file, a variable or a unit of systemd does not.
+//   Returns    what the path has; empty for an ordinary one.
+std::string_view slip_in_path(std::string_view path) {
+  const auto begins = [path](std::initializer_list<std::string_view> any) {
+    return std::ranges::any_of(any, [path](auto each) { return path.starts_with(each); });
+  };
+  if (begins({"~"})) return "a `~`, which only a shell expands";
+  const auto has = [path](std::initializer_list<std::string_view> any) {
+    return std::ranges::any_of(any, [path](auto each) { return path.find(each) != path.npos; });
+  };
+  if (begins({"$"}) || has({"/$", "${"})) return "a variable, which only a shell expands";
+  if (begins({"\"", "'", "“", "”", "„", "‘", "’"})) return "a quotation mark";
+  if (has({"# ", " ;", "; "}) || path.find(" #", path.rfind('/') + 1) != path.npos)
+    return "a comment";
+  if (has({","})) return "a comma, as in a list";
+  const bool has_control = std::ranges::any_of(path, [](unsigned char byte) { return byte < ' '; });
+  const bool has_unseen = has(
+      {"\u00a0", "\u200b", "\u200e", "\u200f", "\xe2\x80\xaa", "\xe2\x80\xac", "\u202f", "\ufeff"});
+  if (has_control || has_unseen || trimmed(path) != path) return "an invisible character";
+  return {};
 }
 
 template <class T>
@@ -81,7 +121,11 @@ constexpr Form<DurationRange> kForm<DurationRange>{
     .print = print_duration_range};
 
 std::optional<SizeFlag> parse_size(std::string_view text) {
-  const std::string_view digits = text.substr(0, text.find_first_not_of("0123456789."));
+  text = trimmed(text);
+  if (const auto plain = parse_number<std::uint64_t>(text);
+      plain && *plain <= 1'000'000'000'000'000'000)
+    return SizeFlag{*plain};
+  const std::string_view digits = text.substr(0, text.find_first_not_of("0123456789._+"));
   std::optional<double> bytes = parse_number<double>(digits);
   std::string unit;
   for (const char letter : text.substr(digits.size())) {
@@ -111,7 +155,7 @@ constexpr Form<SizeFlag> kForm<SizeFlag>{
 template <class T>
 T read(const std::string& name, const std::string& text) {
   const std::optional<T> value = kForm<T>.parse(text);
-  if (!value) throw FlagError(name, fmt::format("`{}` is not {}", text, kForm<T>.description));
+  if (!value) throw FlagError(name, revealed(text) + " is not " + kForm<T>.description);
   return *value;
 }
 
@@ -129,12 +173,17 @@ CLI::Option* add_to(CLI::App& app, const std::string& name, std::optional<T>& va
 template <class T>
 CLI::Option* add_to(CLI::App& app, const std::string& name, std::vector<T>& values,
                     const std::string& help) {
-  const auto set = [name, &values](const std::vector<std::string>& texts) {
+  const bool has_commas = name.starts_with('-');
+  const auto set = [name, has_commas, &values](const std::vector<std::string>& texts) {
     values.clear();
-    for (const std::string& text : texts) values.push_back(read<T>(name, text));
+    for (const std::string& text : texts) {
+      const std::string value(has_commas ? trimmed(text) : text);
+      if (!has_commas || !value.empty()) values.push_back(read<T>(name, value));
+    }
+    if (values.empty()) values.push_back(read<T>(name, ""));  // as for an unset shell variable
   };
   CLI::Option* option = app.add_option_function<std::vector<std::string>>(name, set, help);
-  if (option->nonpositional()) option->delimiter(',');
+  if (has_commas) option->delimiter(',');
   return option->type_name(kForm<T>.type);
 }
 
@@ -276,8 +325,26 @@ Flag& Flag::one_of(const std::vector<std::string>& words) {
   for (std::size_t word = 1; word < words.size(); ++word) {
     list += (word + 1 == words.size() ? " or " : ", ") + words[word];
   }
+  option_.transform([words](const std::string& text) {
+    const auto is_meant = [&text](const std::string& word) {
+      const auto lower = [](unsigned char letter) { return std::tolower(letter); };
+      return std::ranges::equal(word, trimmed(text), {}, lower, lower);
+    };
+    const bool has_one_meaning = std::ranges::count_if(words, is_meant) == 1;
+    return has_one_meaning ? *std::ranges::find_if(words, is_meant) : text;
+  });
   return limit(list,
                [words](const std::string& text) { return std::ranges::count(words, text) > 0; });
+}
+
+Flag& Flag::path() {
+  option_.check([](const std::string& text) {
+    const std::string_view slip = slip_in_path(text);
+    if (slip.empty() || access(text.c_str(), F_OK) == 0) return std::string();
+    return fmt::format("{} has {}. Write the plain, full path; if this is its name, make it first",
+                       revealed(text), slip);
+  });
+  return *this;
 }
 
 Flag& Flag::excludes(const std::string& other) {
@@ -309,7 +376,7 @@ Flag& Flag::hidden() {
 Flag& Flag::limit(const std::string& limits, std::function<bool(const std::string&)> allows) {
   option_.description(fmt::format("{} ({})", option_.get_description(), limits));
   option_.check([limits, allows = std::move(allows)](const std::string& text) {
-    return allows(text) ? "" : fmt::format("must be {}, not `{}`", limits, text);
+    return allows(text) ? "" : fmt::format("must be {}, not {}", limits, revealed(text));
   });
   return *this;
 }

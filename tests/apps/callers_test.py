@@ -32,7 +32,7 @@ class WithFlags(WithService):
     def begin(self, servers=3, flags=()):
         self.command("certificates", self.folder, "--server", "db", "--client", "red,blue")
         tokens = self.folder / "tokens"
-        tokens.write_text(json.dumps({"secret-r": "red/ann", "secret-b": "blue/bob"}), "utf-16")
+        tokens.write_text(json.dumps({"secret-r": "red/ann", "secret-b": "blue/bob"}), "utf-8-sig")
         super().begin(servers, ["--tls", str(self.folder / "db"), "--tokens", str(tokens), *flags])
         self.be("secret-r")
 

@@ -22,10 +22,38 @@ TEST(DurationText, ReadsEachUnit) {
   EXPECT_EQ(parse_duration("0ms"), 0s);
 }
 
+TEST(DurationText, ReadsWhatHasOneMeaning) {
+  for (const char* text : {"1.5s", "1500 ms", " 1.5 S\r", "1s 500ms", "0.025min", "1.5 Seconds"})
+    EXPECT_EQ(parse_duration(text), 1500ms) << text;
+  EXPECT_EQ(parse_duration(".5h"), 30min);
+  EXPECT_EQ(parse_duration("7µs"), 7us);
+  EXPECT_EQ(parse_duration("9223372036.854775807s"), Duration::max());
+  EXPECT_EQ(parse_duration_range("1.5-3s"), (DurationRange{1500ms, 3s}));
+  EXPECT_EQ(parse_duration_range("150 - 300 ms"), (DurationRange{150ms, 300ms}));
+}
+
 TEST(DurationText, RefusesWhatIsNoDuration) {
-  for (const char* text :
-       {"", "s", "10", "-1s", "+1s", "1.5s", "1 s", " 1s", "1s ", "1S", "1min", "1ms1s", "1h1h",
-        "1h30", "1h-30m", "106751d24h", "ten", "99999999999999999999s", "9223372036854775807s"}) {
+  for (const char* text : {"",
+                           "s",
+                           "10",
+                           "-1s",
+                           "+1s",
+                           "1,5s",
+                           "1.5ns",
+                           "1.2.3s",
+                           ".s",
+                           "1M",
+                           "1 500ms",
+                           "1m.5s",
+                           "9223372036.854775808s",
+                           "1ms1s",
+                           "1h1h",
+                           "1h30",
+                           "1h-30m",
+                           "106751d24h",
+                           "ten",
+                           "99999999999999999999s",
+                           "9223372036854775807s"}) {
     EXPECT_FALSE(parse_duration(text)) << text;
   }
 }
@@ -48,7 +76,7 @@ TEST(DurationText, ReadsRanges) {
 
 TEST(DurationText, RefusesWhatIsNoRange) {
   for (const char* text : {"", "-", "150-300", "150ms-", "-300ms", "300-150ms", "2s-150ms",
-                           "1-2-3ms", "150--300ms", "150 - 300ms", "150ms-300", "a-b", "1-2h30m"}) {
+                           "1-2-3ms", "150--300ms", "150ms-300", "a-b", "1-2h30m"}) {
     EXPECT_FALSE(parse_duration_range(text)) << text;
   }
 }

@@ -3,14 +3,15 @@
 #include <gtest/gtest.h>
 
 #include <cstdlib>
+#include <filesystem>
 #include <fstream>
 #include <iostream>
 #include <sstream>
 #include <string>
 #include <vector>
 
+#include <coracle/raft/service/commands/settings_file.h>
 #include <coracle/runtime/duration_text.h>
-#include <coracle/runtime/flags/settings.h>
 #include "tests/runtime/temporary_directory.h"
 
 namespace coracle {
@@ -198,6 +199,9 @@ TEST(Flags, SayWhatIsWrong) {
       {{"--count", "1.5"}, "--count: `1.5` is not a whole number"},
       {{"--size", "1000001"}, "--size: must be 1 to 1000000, not `1000001`"},
       {{"--size", "many"}, "--size: must be 1 to 1000000, not `many`"},
+      {{"--seed", "1,000"}, "`1,000` is not a whole number"},
+      {{"--seed", "1__0"}, "`1__0` is not a whole number"},
+      {{"--count", "0x100000001"}, "is not a whole number"},
       {{"--rate", "2x"}, "--rate: `2x` is not a number"},
       {{"--timeout", "soon"}, "--timeout: `soon` is not a duration such as 10s or 150ms"},
       {{"--between", "2-1s"}, "--between: `2-1s` is not a range of durations such as 150-300ms"},
@@ -268,7 +272,8 @@ struct WithSettings : AllKinds {
     const TemporaryDirectory directory;
     const std::string path = directory / "file";
     std::ofstream(path) << text;
-    flags_detail::Settings::add_to(flags, "--file", "Settings", unknown);
+    flags_detail::Settings::add_to(flags, "--file", "Settings", service_detail::read_settings,
+                                   unknown);
     for (const auto& [variable, value] : variables) setenv(variable, value, 1);
     arguments.insert(arguments.begin(), {"here", "--file", path.c_str()});
     printed = CommandLine(flags, arguments).printed;
@@ -280,7 +285,7 @@ struct WithSettings : AllKinds {
 };
 
 TEST(Settings, FlagsWinOverVariablesAndVariablesOverTheFile) {
-  const WithSettings all("count = 1\nsize = 1\nrate = 1\nservers = file",
+  const WithSettings all("count = 1\nsize = 1\nrate = 1\nservers = 'file'",
                          {{"CORACLE_SETTING_COUNT", "2"},
                           {"CORACLE_SETTING_SIZE", "2\r"},
                           {"CORACLE_SETTING_RATE", ""},
@@ -297,50 +302,107 @@ TEST(Settings, FlagsWinOverVariablesAndVariablesOverTheFile) {
 }
 
 TEST(Settings, ListsHaveSeveralForms) {
-  for (const std::string list :
-       {"[::]:1, b", "\"[::]:1,b\"", "['[::]:1', \"b\"] # two", "[ \"[::]:1\" , 'b' ]",
-        "[\n \"[::]:1\", # it's [one\n\n \"b\",\n]", "[\n [::]:1\n b\n]", "[[::]:1, b]",
-        "[ [::]:1 ,, '', b, ]", "'[::]:1', \"b\""}) {
-    const WithSettings all("servers = " + list + "\ncount = 5");
+  for (const std::string list : {"\"[::]:1,b\"", "' [::]:1 ,, b,'", "['[::]:1', \"b\"] # two",
+                                 "[\r\n \"[::]:1\", # it's [one\r\n\r\n '', \"b\",\r\n]"}) {
+    const WithSettings all("\xef\xbb\xbfservers = " + list + "\ncount = 5");
     EXPECT_EQ(all.servers, (std::vector<std::string>{"[::]:1", "b"})) << list << all.printed;
     EXPECT_EQ(all.count, 5);
   }
 }
 
-TEST(Settings, TextsStayWhole) {
+TEST(Settings, AreToml) {
   EXPECT_EQ(WithSettings("name = \"a #b, c\" # comment").name, "a #b, c");
-  EXPECT_EQ(WithSettings("name = it's a#b=c # comment").name, "it's a#b=c");
-  EXPECT_EQ(WithSettings("name = ['a, b']").name, "a, b");
-  EXPECT_EQ(WithSettings("name = a, b").name, "a, b");
-  EXPECT_EQ(WithSettings("name = `a`").name, "`a`");
+  EXPECT_EQ(WithSettings("name = '[blue]'").name, "[blue]");
   EXPECT_EQ(WithSettings("name = 'a\\n'").name, "a\\n");
+  EXPECT_EQ(WithSettings(R"("name" = "\u00e4\"")").name, "ä\"");
+  EXPECT_EQ(WithSettings("size = 0o20# eight times two").size, 16U);
+  EXPECT_EQ(WithSettings("rate = 2.5e-1").rate, 0.25);
+  EXPECT_EQ(WithSettings("without = [4, 5]").without, (std::vector<std::uint64_t>{4, 5}));
+}
+
+TEST(Settings, HaveTheSameRulesInFlagsVariablesAndTheFile) {
+  const std::vector<std::array<const char*, 4>> values{
+      {"size", "--size", "CORACLE_SETTING_SIZE", "10_000"},
+      {"count", "--count", "CORACLE_SETTING_COUNT", "+5 "},
+      {"seed", "--seed", "CORACLE_SETTING_SEED", "0x10"},
+      {"timeout", "--timeout", "CORACLE_SETTING_TIMEOUT", "1.5 s"},
+      {"log", "--log", "CORACLE_SETTING_LOG", "NONE"},
+      {"servers", "--servers", "CORACLE_SETTING_SERVERS", "a, b,, "}};
+  std::string file;
+  std::vector<const char*> flags;
+  WithSettings::Variables variables;
+  for (const auto& [key, flag, variable, value] : values) {
+    file += std::string(key) + " = '" + value + "'\n";
+    flags.insert(flags.end(), {flag, value});
+    variables.emplace_back(variable, value);
+  }
+  const auto check = [](const WithSettings& all) {
+    EXPECT_EQ(all.printed, "");
+    EXPECT_EQ(std::tie(all.size, all.count, all.seed, all.timeout, all.log),
+              std::tuple(10'000U, 5, 16U, 1500ms, "none"));
+    EXPECT_EQ(all.servers, (std::vector<std::string>{"a", "b"}));
+  };
+  check(WithSettings(file));
+  check(WithSettings("", variables));
+  check(WithSettings("", {}, flags));
+}
+
+TEST(Flags, RefuseAPathWithASlipUnlessItExists) {
+  const TemporaryDirectory directory;
+  const std::filesystem::path before = std::filesystem::current_path();
+  std::filesystem::current_path(directory / "");
+  const auto said_of = [](const char* path) {
+    Flags flags("");
+    std::string data;
+    flags.add("--data", data, "").path();
+    return CommandLine(flags, {"--data", path}).printed;
+  };
+  for (const char* plain : {"db", "", "größe #1/a~b", "./~/db", "/a b/c$"})
+    EXPECT_EQ(said_of(plain), "");
+  for (const char* slip : {"~/db", "$HOME/db", "“/db”", "\"/db\"", "\u00a0/db", "/db ",
+                           "/db ; fast", "db\u00a0", "db #prod", "db# c", "db/${HOST}", "a,b"})
+    EXPECT_PRED_FORMAT2(testing::IsSubstring, "Write the plain, full path", said_of(slip));
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "`db<U+000D>` has an invisible", said_of("db\r"));
+  std::filesystem::create_directories("~/db");
+  EXPECT_EQ(said_of("~/db"), "");
+  EXPECT_NE(said_of("~/other"), "");
+  std::filesystem::current_path(before);
 }
 
 TEST(Settings, ASwitchThatIsOffExcludesNothing) {
   EXPECT_TRUE(WithSettings("plain = true").plain);
   EXPECT_FALSE(WithSettings("plain = true", {}, {"--plain=false"}).plain);
   EXPECT_FALSE(WithSettings("plain = true", {{"CORACLE_SETTING_PLAIN", "0"}}).plain);
-  EXPECT_EQ(WithSettings("plain = false\nname = a\nservers = a").printed, "");
-  EXPECT_EQ(WithSettings("plain = true\nservers = a", {}, {"--plain=false", "--name", "a"}).printed,
-            "");
+  EXPECT_EQ(WithSettings("plain = false\nname = 'a'\nservers = 'a'").printed, "");
+  EXPECT_EQ(
+      WithSettings("plain = true\nservers = 'a'", {}, {"--plain=false", "--name", "a"}).printed,
+      "");
 }
 
 TEST(Settings, MistakesNameTheirPlace) {
   const std::vector<std::pair<std::string, std::string>> mistakes{
-      {"cuont = 1", "file: there is no setting \"cuont\""},
+      {"cuont = 1", "file:1: there is no setting `cuont`"},
       {"--count = 1", "; write count"},
-      {"count = 1\ncount = 2", "count is set twice"},
-      {"count = 0", "file: --count: must be at least 1"},
-      {"timeout = soon", "file: --timeout: `soon` is not"},
-      {"plain = perhaps", "perhaps"},
-      {"plain = true\nname = a", "--plain excludes --name"},
-      {"\ncount: 1", "file:2: is not of the form"},
+      {"count = 1\ncount = 2", "cannot redefine"},
+      {"\ncount = 0", "file:2: --count: must be at least 1"},
+      {"timeout = 'soon'", "file:1: --timeout: `soon` is not"},
+      {"timeout = '5\u00a0s'", "`5<U+00A0>s` is not"},
+      {"plain = 'perhaps'", "perhaps"},
+      {"plain = true\nname = 'a'", "--plain excludes --name"},
+      {"\nname = ~/db", "file:2: `name`: "},
+      {"timeout = 50ms", "Only numbers, true and false need no quotes"},
+      {"name = [blue]", "need no quotes"},
+      {"name = 'a' ; comment", "a comment begins with #"},
+      {"name = “a”", "the character `<U+201C>`"},
+      {"name =\u00a0'a'", "the character `<U+00A0>`"},
+      {"count = 1.000", "`1.0` is not a whole number"},
+      {R"(name = "C:\Users")", "in single quotes"},
+      {"name = 1.10", "file:1: name is a text, and needs quotes"},
+      {"name = 2027-01-31", "file:1: name must be a text in quotes"},
+      {R"(name = "a\u0000b")", "zero byte"},
+      {"\nname = 'k\xe4se'", "file:2: byte 10 of the line is 0xE4"},
       {"[serve]", "file:1: the file must not have sections"},
-      {"name = \"a", "quotation mark is not closed"},
-      {R"(name = "a\n")", "in single quotes"},
-      {"servers = ['a' 'b']", "file:1: only a comma may follow"},
-      {"servers = [a,\ncount = 1", "file:1: a `[` is not closed"},
-      {"file = other", "must not name another file"},
+      {"file = 'other'", "must not name another file"},
       {"", "--servers is required"}};
   for (const auto& [text, message] : mistakes)
     EXPECT_PRED_FORMAT2(testing::IsSubstring, message, WithSettings(text).printed);

@@ -134,16 +134,30 @@ class ServeSettings(unittest.TestCase):
             self.serve(flag, f"{HOST}:1,{HOST}:1")
             self.expect_failure(105, "twice")
 
-    def test_a_file_in_any_encoding_and_variables_replace_all_flags(self):
+    def test_a_file_in_utf_8_and_variables_replace_all_flags(self):
         file = self.folder / "server.toml"
-        text = f'members = ["1={HOST}:{self.rpc}"]\r\ndata = "{self.folder}/é"\r\nquota = 1 GB\r\n'
-        for encoding in ("utf-8", "utf-8-sig", "utf-16", "utf-16-be"):
+        text = (f'members = ["1={HOST}:{self.rpc}"]\r\ndata = "{self.folder}/é"\r\n'
+                'quota = "1 GB"\r\nlog = "INFO"\r\n')
+        for encoding in ("utf-16", "utf-16-be", "cp1252"):
+            file.write_bytes(text.encode(encoding))
+            self.start("--id", "1", "--config-file", file)
+            self.expect_failure(105, "save the text as UTF-8")
+        for encoding in ("utf-8", "utf-8-sig"):
             file.write_bytes(text.encode(encoding))
             self.start(CORACLE_SETTING_CONFIG_FILE=str(file), CORACLE_SETTING_ID="1",
                        CORACLE_API="other", CORACLE_PORT="tcp://other")
             self.await_log("event=listens")
             self.stop()
         self.assertEqual({each.name for each in self.folder.iterdir()}, {"é", "log", file.name})
+
+    def test_a_tilde_makes_no_new_cluster(self):
+        self.start("--id", "1", "--members", f"1={HOST}:{self.rpc}", CORACLE_SETTING_DATA="~/db")
+        self.expect_failure(105, "only a shell expands")
+
+    def test_quotes_in_a_variable_are_shown(self):
+        for name in ("CORACLE_SETTING_API_HOST", "CORACLE_SETTING_API_ORIGIN"):
+            self.serve(**{name: '"https://a.example"'})
+            self.expect_failure(105, '`"https://a.example"` is no')
 
     def test_an_unreadable_file_is_an_error(self):
         for path, cause in ((self.folder / "none", "No such file"), (self.folder, "Is a directory"),
@@ -174,7 +188,7 @@ class ServeSettings(unittest.TestCase):
                          {"ignored_setting", "task_dump"})
 
     def test_the_last_error_is_json(self):
-        for code, flags in ((1, ["--tls", b'no"\n\xff']), (78, ["--api", "192.0.2.1:1"])):
+        for code, flags in ((1, ["--tls", b'no"\x7f\xff']), (78, ["--api", "192.0.2.1:1"])):
             self.serve("--log-format", "json", *flags)
             self.expect_failure(code, "exits_with_error")
             self.assertEqual(json.loads(self.log())["level"], "error")

@@ -62,7 +62,9 @@ class Tickets(WithTickets):
             self.assertIn('"due"', json.load(response)["message"])
         schemas = self.cluster.route(1, "/openapi.json")[1]["components"]["schemas"]
         fields = schemas["Ticket"]["properties"]
-        self.assertEqual(fields["opened"], {"type": "string", "format": "date-time"})
+        self.assertEqual(fields["opened"], {
+            "type": "string", "format": "date-time",
+            "description": "In whole milliseconds: a more precise date is refused"})
         self.assertIn('"format": "date"', json.dumps(fields["due"]))
 
     def test_passes_the_simulator_and_the_baseline_of_version_1(self):

@@ -33,7 +33,9 @@ tests:
       - {series: 'coracle_loop_iteration_seconds_bucket{job="coracle", instance="db1", le="0.01"}', values: "0+1000x80"}
       - {series: 'coracle_loop_iteration_seconds_bucket{job="coracle", instance="db1", le="+Inf"}', values: "0+1000x80"}
       - {series: 'coracle_certificate_expiry_timestamp_seconds{job="coracle", instance="db1"}', values: "2000000x80"}
+      - {series: 'coracle_certificate_renewal_timestamp_seconds{job="coracle", instance="db1"}', values: "790400x80"}
       - {series: 'coracle_certificate_expiry_timestamp_seconds{job="coracle", instance="db2"}', values: "0x80"}
+      - {series: 'coracle_certificate_renewal_timestamp_seconds{job="coracle", instance="db2"}', values: "0x80"}
       - {series: 'process_open_fds{job="coracle", instance="db1"}', values: "100x80"}
       - {series: 'process_max_fds{job="coracle", instance="db1"}', values: "1000x80"}
       - {series: 'coracle_map_bytes{job="coracle", instance="db1"}', values: "900x80"}
@@ -236,12 +238,16 @@ tests:
         eval_time: 20m
         exp_samples: [{labels: '{alertname="CoracleFewFileDescriptors", job="coracle", instance="db1"}', value: 1}]
 
-  - name: a certificate that expires in twelve days
+  - name: a certificate that is due for renewal, and a short-lived one that is not
     interval: 15s
     input_series:
       - {series: 'up{job="coracle", instance="db1"}', values: "1x80"}
       - {series: 'coracle_certificate_expiry_timestamp_seconds{job="coracle", instance="db1"}', values: "2000000x80"}
+      - {series: 'coracle_certificate_renewal_timestamp_seconds{job="coracle", instance="db1"}', values: "790400x80"}
       - {series: 'coracle_certificate_expiry_timestamp_seconds{job="coracle", instance="db2"}', values: "1000000x80"}
+      - {series: 'coracle_certificate_renewal_timestamp_seconds{job="coracle", instance="db2"}', values: "600x80"}
+      - {series: 'coracle_certificate_expiry_timestamp_seconds{job="coracle", instance="db3"}', values: "86400x80"}
+      - {series: 'coracle_certificate_renewal_timestamp_seconds{job="coracle", instance="db3"}', values: "69120x80"}
     promql_expr_test:
       - expr: 'count by (alertname, job, instance, reason) (ALERTS{alertstate="firing"})'
         eval_time: 20m

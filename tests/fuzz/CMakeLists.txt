@@ -29,7 +29,7 @@ function(fuzzed name folder)
 endfunction()
 
 fuzzed(fuzzed_runtime runtime basics/error.cc core/frame_pool.cc core/home.cc basics/quote.cc basics/random.cc
-  basics/plain_text.cc ../tests/fuzz/failed_check.cc)
+  basics/written_date.cc ../tests/fuzz/failed_check.cc)
 fuzzed(fuzzed_net net core/address.cc msgpack/describe_value.cc core/host_port.cc rpc/message_decoder.cc
   rpc/message_frame.cc msgpack/packer.cc rpc/read_buffer.cc rpc/rpc_fault.cc rpc/rpc_message.cc msgpack/unpacker.cc
   msgpack/codec.cc msgpack/stack_room.cc msgpack/value_header.cc msgpack/value_scanner.cc msgpack/named_fields.cc)

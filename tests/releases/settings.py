@@ -26,17 +26,17 @@ SETTINGS = """\
 # /etc/coracle/server.toml
 id = 7
 members = ["7=127.0.0.1:1"]
-listen = 127.0.0.1:0
+listen = "127.0.0.1:0"
 api = [
   "127.0.0.1:0",  # a list may have several lines
   "127.0.0.2:0",
 ]
-http = 127.0.0.1:0,127.0.0.3:0
+http = "127.0.0.1:0,127.0.0.3:0"
 data = "größe #1/data"
 log-format = 'json'
-election-timeout = 200ms-400ms
+election-timeout = "200ms-400ms"
 keep-release = 3
-quota = 2GiB
+quota = "2GiB"
 breakable = false
 api-host = ""
 """

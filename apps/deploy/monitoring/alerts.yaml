@@ -292,8 +292,8 @@ groups:
 
       - alert: CoracleCertificateExpires
         expr: >-
-          coracle_certificate_expiry_timestamp_seconds - time() < 14 * 86400
-          and coracle_certificate_expiry_timestamp_seconds > 0
+          coracle_certificate_expiry_timestamp_seconds - time()
+          and (coracle_certificate_renewal_timestamp_seconds > 0) < time()
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: certificate expires in {{ $value | humanizeDuration }}"

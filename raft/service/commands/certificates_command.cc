@@ -196,7 +196,7 @@ void add_certificates(Flags& program) {
   Flags command =
       program.add_command("certificates", "Makes certificates for --tls, or renews them");
   const auto flags = std::make_shared<CertificatesFlags>();
-  command.add("folder", flags->folder, "Where to write them; made if necessary").required();
+  command.add("folder", flags->folder, "Where to write them; made if necessary").required().path();
   command.add("--server", flags->servers, "Names of servers, such as db1,db2,db3");
   command.add("--client", flags->clients, "Names of people or programs that use the cluster");
   command.add("--name", flags->names,

@@ -25,7 +25,7 @@ std::optional<Members::value_type> parse_member(std::string_view text) {
 //            blanks and line ends between the members.
 std::string read_members(std::string_view saved, Members& members) {
   constexpr const char* kForm = "is not of the form 1=127.0.0.1:7101,2=127.0.0.1:7102";
-  std::string text = to_plain_text(saved);
+  std::string text(without_byte_order_mark(saved));
   std::ranges::replace(text, ',', ' ');
   std::istringstream words(text);
   for (std::string word; words >> word;) {
@@ -49,7 +49,7 @@ std::optional<Members> parse_members(std::string_view text) {
 Members members_with(std::uint64_t id, const std::string& text) {
   Members members;
   const std::string mistake = read_members(text, members);
-  if (!mistake.empty()) throw FlagError("--members", "`" + text + "` " + mistake);
+  if (!mistake.empty()) throw FlagError("--members", revealed(text) + " " + mistake);
   if (id == 0 || members.contains(id)) return members;
   throw FlagError("--id", std::to_string(id) + " is not among --members " + text);
 }
@@ -65,11 +65,12 @@ std::string print_members(const Members& members) {
 
 net::HostPort host_port_of(const std::string& flag, const std::string& text) {
   if (const auto member = parse_member(text)) {
-    throw FlagError(flag, "`" + text + "` begins with an id, which only --members takes: write " +
+    throw FlagError(flag, revealed(text) +
+                              " begins with an id, which only --members takes: write " +
                               member->second.to_string());
   }
   const std::optional<net::HostPort> place = net::HostPort::parse(text);
-  if (!place) throw FlagError(flag, "`" + text + "` is not of the form HOST:PORT");
+  if (!place) throw FlagError(flag, revealed(text) + " is not of the form HOST:PORT");
   return *place;
 }
 

@@ -201,7 +201,8 @@ void add_restore(Flags& program, const Definition& service) {
   const auto flags = std::make_shared<RestoreFlags>();
   command
       .add("directory", flags->directory, "Data directory to make; it must not exist, or be empty")
-      .required();
+      .required()
+      .path();
   command
       .add("--from", flags->from,
            named("What `coracle backup` wrote (a file, a pipe, or - for standard input), or the "

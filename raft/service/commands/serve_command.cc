@@ -10,12 +10,14 @@
 
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/commands/members_flag.h>
+#include <coracle/raft/service/commands/settings_file.h>
 #include <coracle/raft/service/program_name.h>
 #include <coracle/raft/service_server.h>
 #include <coracle/raft/timing_flags.h>
 #include <coracle/raft/tls_flag.h>
 #include <coracle/runtime/allocator.h>
 #include <coracle/runtime/basics/json_log.h>
+#include <coracle/runtime/basics/plain_text.h>
 #include <coracle/runtime/core/standard_streams.h>
 #include <coracle/runtime/flags/settings.h>
 #include <coracle/runtime/log.h>
@@ -55,10 +57,9 @@ void read_port(const std::string& flag, const std::vector<std::string>& texts, i
   for (const std::string& text : texts) {
     const std::optional<net::Address> address = net::Address::parse(text);
     if (!address) {
-      throw FlagError(flag,
-                      fmt::format("`{0}` is not an IP address with a port: write 127.0.0.1:{1} "
-                                  "for this machine, or 0.0.0.0:{1} for all its networks",
-                                  text, example_port));
+      throw FlagError(flag, fmt::format("{0} is not an IP address with a port: write 127.0.0.1:{1} "
+                                        "for this machine, or 0.0.0.0:{1} for all its networks",
+                                        revealed(text), example_port));
     }
     if (address->port() != 0 && (address == first || std::ranges::count(extra, *address) > 0))
       throw FlagError(flag, "has " + text + " twice");
@@ -70,13 +71,20 @@ void read_port(const std::string& flag, const std::vector<std::string>& texts, i
   }
 }
 
+// No request could match such a host or origin.
+bool has_stray_letter(std::string_view text) {
+  return std::ranges::any_of(text, [](unsigned char byte) {
+    return byte <= ' ' || byte > '~' || byte == '"' || byte == '\'';
+  });
+}
+
 void check_origin(std::string_view origin) {
   const std::size_t scheme = origin.find("://");
   std::string_view host = scheme == origin.npos ? "" : origin.substr(scheme + 3);
   if (host.ends_with('/')) host.remove_suffix(1);
-  if (host.empty() || host.find_first_of("/*?#@ ") != host.npos) {
+  if (host.empty() || host.find_first_of("/*?#@") != host.npos || has_stray_letter(origin)) {
     throw FlagError(spelled("--api-origin"),
-                    quote(origin) +
+                    revealed(origin) +
                         " is not of the form https://app.example or "
                         "http://localhost:5173, without a path or a wildcard");
   }
@@ -90,6 +98,11 @@ raft::ServerSetup setup_of(const ServeFlags& flags) {
   read_port(spelled("--http"), flags.http, 8080, server.http, server.extra_http);
   read_port(spelled("--api"), flags.api, 8080, server.api, server.extra_api);
   for (const std::string& origin : server.api_origins) check_origin(origin);
+  for (const std::string& host : server.api_hosts) {
+    if (has_stray_letter(host))
+      throw FlagError(spelled("--api-host"),
+                      revealed(host) + " is no host: write app.example,b.example");
+  }
   server.options = flags.timing.options();
   server.options.joins = flags.joins;
   server.options.priority = static_cast<std::uint32_t>(flags.priority);
@@ -114,7 +127,8 @@ raft::ServerSetup setup_of(const ServeFlags& flags) {
 
 LogLevel log_level_of(const ServeFlags& flags) {
   if (flags.log == "debug") return LogLevel::debug;
-  return flags.log == "warn" ? LogLevel::warn : LogLevel::info;
+  if (flags.log == "error") return LogLevel::error;
+  return flags.log == "info" ? LogLevel::info : LogLevel::warn;
 }
 
 // Supervisors, log rotation and tools that renew certificates send these to make other servers
@@ -230,7 +244,7 @@ void add_serve(Flags& program, const raft::Program& service) {
       named("Lets whoever reaches this server cut and slow down its links to the others, "
             "stall its disk and its state machine, and see its latest commands and its state: for "
             "experiments, as in `coracle demo`"));
-  command.add("--data", flags->server.data, "This server's data directory").required();
+  command.add("--data", flags->server.data, "This server's data directory").required().path();
   command
       .add("--keep-release", flags->keep_release,
            "Pins the cluster version: a rolling upgrade is not finalized beyond it, so that all "
@@ -259,16 +273,18 @@ void add_serve(Flags& program, const raft::Program& service) {
               "this long. With 0, it only warns");
   command
       .add("--log", flags->log,
-           "What to log: every event, elections and connections, or only warnings and errors")
-      .one_of({"debug", "info", "warn"});
+           "What to log: every event, elections and connections, warnings and errors, or only "
+           "errors")
+      .one_of({"debug", "info", "warn", "warning", "error"});
   command.add("--log-format", flags->log_format, "The format of log lines")
       .one_of({"text", "json"});
   flags_detail::Settings::add_to(
       command, "--config-file",
-      "A file with options, as lines such as `data = /var/lib/data`. Each option also has a "
+      "A TOML file with options, as lines such as `data = \"/var/lib/data\"`. Each option also has "
+      "a "
       "variable, such as CORACLE_SETTING_DATA. Flags win over variables, and variables over the "
       "file",
-      flags->unknown_variables);
+      read_settings, flags->unknown_variables);
   command.explain(named(
       "A new cluster starts once all its members have connected. After that, --members does not\n"
       "change who belongs to it: `coracle add` and `coracle remove` do. Its addresses are tried\n"

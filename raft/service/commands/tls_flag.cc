@@ -25,7 +25,8 @@ void TlsFlag::add_to(Flags& command) {
            service_detail::named("Encrypts all connections, with mutual TLS. A folder with ca.crt, "
                                  "tls.crt and tls.key, "
                                  "as made by `coracle certificates`"))
-      .environment("CORACLE_TLS");
+      .environment("CORACLE_TLS")
+      .path();
 }
 
 const net::Encryption* TlsFlag::encryption() const {

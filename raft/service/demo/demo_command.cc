@@ -113,8 +113,10 @@ void add_demo(Flags& program, const Definition& service) {
   const auto flags = std::make_shared<DemoFlags>();
   flags->service = &service;
   command.add("--nodes", flags->nodes, "Number of servers").between(1, 9);
-  command.add("--data", flags->data,
-              "Data directory, to keep the data for the next run (default: a temporary directory)");
+  command
+      .add("--data", flags->data,
+           "Data directory, to keep the data for the next run (default: a temporary directory)")
+      .path();
   command
       .add("--port", flags->port,
            "Port of server 1, instead of a free one; the others get the next ports")

@@ -165,8 +165,10 @@ Task<> stream_events(EncodedEvents<std::string>& encoded, raft::Node& node,
   } catch (const raft::WatchExpired&) {
     if (!exchange.has_begun_response()) throw;  // else the client connects again, and hears why
   } catch (const net::HttpError& refusal) {
-    const bool is_browser = request.header("Sec-Fetch-Site").has_value();
-    if (refusal.status() != 503 || !(is_browser || exchange.has_begun_response())) throw;
+    // An EventSource says so, and gives up for good after any status but 200.
+    const bool is_event_source =
+        request.header("Accept").value_or("").find("text/event-stream") != std::string_view::npos;
+    if (refusal.status() != 503 || !(is_event_source || exchange.has_begun_response())) throw;
   } catch (const raft::NotLeader&) {  // NOLINT(bugprone-empty-catch): below
   }
   if (exchange.has_begun_response()) co_return;

@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 
+#include <coracle/net/json/date_text.h>
 #include <coracle/raft/service/page/json.h>
 #include <coracle/raft/service/server/interfaces.h>
 #include <coracle/runtime/duration_text.h>
@@ -88,8 +89,13 @@ class Schemas {
 
  private:
   static Json integer(const Shape& shape) {
-    if (shape.is_date())
-      return {{"type", "string"}, {"format", shape.has_whole_days() ? "date" : "date-time"}};
+    if (shape.is_date() && shape.has_whole_days()) return {{"type", "string"}, {"format", "date"}};
+    if (shape.is_date()) {
+      return {{"type", "string"},
+              {"format", "date-time"},
+              {"description", "In whole " + net::json_detail::unit_of(shape) +
+                                  ": a more precise date is refused"}};
+    }
     if (shape.is_quoted) return {{"type", "string"}, {"pattern", "^-?[0-9]+$"}};
     const bool is_small = shape.highest <= std::numeric_limits<std::int32_t>::max();
     Json all{{"type", "integer"}, {"format", is_small ? "int32" : "int64"}};

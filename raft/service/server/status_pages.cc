@@ -64,12 +64,15 @@ Task<HttpResponse> readiness_of(raft::Node& node, std::optional<raft::ReadBounds
 }
 
 // The two differ after a renewal that browsers accept, but peers would refuse.
-WallTime first_expiry(const StatusPagesSetup& setup) {
+std::int64_t first_second(const StatusPagesSetup& setup,
+                          WallTime (net::Encryption::*date)() const) {
   std::optional<WallTime> first;
   for (const net::Encryption* each : {setup.encryption, setup.http_encryption}) {
-    if (each != nullptr) first = std::min(first.value_or(WallTime::max()), each->expires());
+    if (each != nullptr) first = std::min(first.value_or(WallTime::max()), (each->*date)());
   }
-  return first.value_or(WallTime());
+  return std::chrono::floor<std::chrono::seconds>(first.value_or(WallTime()))
+      .time_since_epoch()
+      .count();
 }
 
 }  // namespace
@@ -83,10 +86,12 @@ void add_health_checks(net::HttpServer& server, raft::Node& node) {
 StatusPages::StatusPages(raft::Node& node, net::Metrics& metrics, const StatusPagesSetup& setup)
     : node_(node), setup_(setup), metrics_(metrics) {
   metrics_.add([setup](net::MetricWriter& out) {
-    const WallTime expiry = first_expiry(setup);
     out.gauge("coracle_certificate_expiry_timestamp_seconds",
               "When this server's certificate expires: seconds since 1970; 0 without --tls",
-              std::chrono::floor<std::chrono::seconds>(expiry).time_since_epoch().count());
+              first_second(setup, &net::Encryption::expires));
+    out.gauge("coracle_certificate_renewal_timestamp_seconds",
+              "When this server begins to warn of that: seconds since 1970; 0 without --tls",
+              first_second(setup, &net::Encryption::renewal_due));
   });
 
   server_.get("/", [](HttpRequest& /*request*/) { return page_response(); });

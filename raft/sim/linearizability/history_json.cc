@@ -192,6 +192,11 @@ ClientOperation parse_line(std::string_view line) {
   return operation;
 }
 
+[[noreturn]] void refuse_line(std::size_t number, const std::exception& why) {
+  throw Error(std::make_error_code(std::errc::invalid_argument), "read history",
+              fmt::format("line {}: {}", number, why.what()));
+}
+
 }  // namespace
 
 std::string to_json(const ClientOperation& operation) {
@@ -217,7 +222,7 @@ std::string to_json(const ClientOperation& operation) {
   return object.dump();
 }
 
-std::vector<ClientOperation> parse_json_lines(std::string_view text) {
+std::vector<ClientOperation> parse_json_lines(std::string_view text) try {
   const std::string plain = to_plain_text(text);
   text = plain;
   std::vector<ClientOperation> operations;
@@ -227,12 +232,13 @@ std::vector<ClientOperation> parse_json_lines(std::string_view text) {
       const std::string_view line = text.substr(0, end);
       if (line.find_first_not_of(" \t") != line.npos) operations.push_back(parse_line(line));
     } catch (const BadLine& bad) {
-      throw Error(std::make_error_code(std::errc::invalid_argument), "read history",
-                  fmt::format("line {}: {}", number, bad.what()));
+      refuse_line(number, bad);
     }
     text.remove_prefix(end == std::string_view::npos ? text.size() : end + 1);
   }
   return operations;
+} catch (const NotUtf8& bad) {
+  refuse_line(bad.line, bad);
 }
 
 }  // namespace coracle::raft::sim

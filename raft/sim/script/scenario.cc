@@ -68,17 +68,23 @@ Action parse(const Line& line, Cast& cast) {
 
 // Causes that are easy to overlook.
 std::string hint_for(std::string_view line) {
+  if (std::ranges::any_of(line, [](unsigned char c) { return c > '~' || (c < ' ' && c != '\t'); }))
+    return "\n  (the line has special characters: " + revealed(line) + ")";
   if (std::ranges::any_of(line, [](char c) { return c >= 'A' && c <= 'Z'; })) {
-    return "\n  (keywords and units are written in lower case)";
+    return "\n  (keywords are written in lower case)";
   }
-  if (line.find("\xc2\xa0") != line.npos) return "\n  (the line contains a no-break space)";
   return {};
 }
 
 }  // namespace
 
 Scenario::Scenario(std::string name, std::string_view text) : name_(std::move(name)) {
-  const std::string plain = to_plain_text(text);
+  std::string plain;
+  try {
+    plain = to_plain_text(text);
+  } catch (const NotUtf8& bad) {
+    throw ScriptError(bad.line, at(bad.line) + bad.what());
+  }
   claim_ = opening_comment(plain);
   Cast cast;
   for (const Line& line : split_lines(plain)) {

@@ -7,7 +7,8 @@
 //   run until leader among 2,3 within 2s
 //   expect on 1: role=leader
 //
-// A `#` begins a comment. Servers are called 1, 2, 3, ... unless `cluster` names them. With `at
+// A word that begins with `#` begins a comment.
+// Servers are called 1, 2, 3, ... unless `cluster` names them. With `at
 // 12s` before a statement, time passes until then. With `try` before it, a statement that is not
 // possible is skipped, such as the restart of a server that still runs.
 #pragma once

@@ -4,16 +4,27 @@
 #include <charconv>
 #include <sstream>
 
+#include <coracle/runtime/basics/plain_text.h>
+
 namespace coracle::raft::sim {
+namespace {
+
+// As in a shell, a comment begins only where a word would.
+std::string_view without_comment(std::string_view line) {
+  std::size_t at = line.find('#');
+  while (at != line.npos && at > 0 && line[at - 1] != ' ' && line[at - 1] != '\t')
+    at = line.find('#', at + 1);
+  return trimmed(line.substr(0, at));
+}
+
+}  // namespace
 
 std::vector<Line> split_lines(std::string_view text) {
   std::vector<Line> lines;
   std::istringstream in{std::string(text)};
   std::string whole;
   for (std::size_t number = 1; std::getline(in, whole); ++number) {
-    Line line{.number = number, .text = whole.substr(0, whole.find('#')), .words = {}};
-    line.text.erase(line.text.find_last_not_of(" \t") + 1);
-    line.text.erase(0, line.text.find_first_not_of(" \t"));
+    Line line{.number = number, .text = std::string(without_comment(whole)), .words = {}};
     std::istringstream words(line.text);
     for (std::string word; words >> word;) line.words.push_back(word);
     if (!line.words.empty()) lines.push_back(std::move(line));

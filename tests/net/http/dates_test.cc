@@ -56,7 +56,10 @@ TEST(Date, IsReadWithAnyOffset) {
   for (const char* text :
        {"2027-01-31T08:30:00Z", "2027-01-31t08:30:00z", "2027-01-31 08:30:00+00:00",
         "2027-01-31T14:15:00+05:45", "2027-01-30T23:30:00-09:00", "2027-01-31T08:30:00-00:00",
-        "2027-01-31T08:30:00.000Z", "2027-01-31T08:30:00.000000000000Z"})
+        "2027-01-31T08:30:00.000Z", "2027-01-31T08:30:00.000000000000Z", "2027-01-31T09:30:00+0100",
+        "2027-01-31 09:30:00+01", "2027-01-31T09:30+01:00", "2027-01-31T08:30Z",
+        "2027-01-31 03:00:00 -0530", "2027-01-31 08:30:00 UTC",
+        "2027-01-31T09:30:00,000000000+01:00"})
     EXPECT_EQ(read<sys_seconds>(text), R"("2027-01-31T08:30:00Z")") << text;
   EXPECT_EQ(read<Millis>("2027-01-31T08:30:00.5Z"), R"("2027-01-31T08:30:00.500Z")");
   EXPECT_EQ(read<sys_days>("2027-01-31T00:00:00.000Z"), R"("2027-01-31")");
@@ -71,11 +74,13 @@ TEST(Date, IsNeverRounded) {
 }
 
 TEST(Date, MustBeWellFormed) {
-  for (const char* text : {"", "2027-01-31", "2027-01-31T08:30:00", "2027-01-31T08:30Z",
-                           "2027-1-31T08:30:00Z", "2027-01-31T24:00:00Z", "2027-01-31T08:30:00.Z",
-                           "2027-01-31T08:30:00+0100", "2027-01-31T08:30:00+24:00",
-                           "2027-01-31T08:30:00Z ", "+2027-01-31T08:30:00Z", "1800000000"})
+  for (const char* text :
+       {"", "2027-01-31", "2027-01-31T08Z", "2027-01-31T08:30.5Z", "2027-1-31T08:30:00Z",
+        "2027-01-31T24:00:00Z", "2027-01-31T08:30:00.Z", "2027-01-31T08:30:00+100",
+        "2027-01-31T08:30:00+0160", "2027-01-31T08:30:00+01:", "2027-01-31T08:30:00+24:00",
+        "2027-01-31T08:30:00Z ", "+2027-01-31T08:30:00Z", "1800000000"})
     EXPECT_REFUSED(read<sys_seconds>(text), "expected a date such as") << text;
+  EXPECT_REFUSED(read<sys_seconds>("2027-01-31T08:30:00"), "has no time zone");
   EXPECT_REFUSED(read<sys_days>("2027-02-29"), "does not exist");
   EXPECT_REFUSED(read<sys_days>("2027-00-01"), "does not exist");
   EXPECT_REFUSED(read<sys_seconds>("2027-01-31T08:30:61Z"), "does not exist");
@@ -93,6 +98,52 @@ TEST(Date, MustBeInRange) {
   EXPECT_REFUSED(read<sys_seconds>("0000-01-01T00:00:00+00:01"), "out of range");
   EXPECT_EQ(read<Millis>("9999-12-31T23:59:59.999Z"), R"("9999-12-31T23:59:59.999Z")");
   EXPECT_EQ(read<sys_days>("0000-01-01"), R"("0000-01-01")");
+}
+
+template <class Date>
+std::string read_timestamp(std::initializer_list<unsigned char> given, bool is_stored = false) {
+  const auto bytes = std::as_bytes(std::span(given));
+  Unpacker in =
+      is_stored ? Unpacker(bytes) : json_detail::wary_unpacker(bytes, UnknownFields::refuse);
+  Date date;
+  return unpack_value(in, date) && in.at_end() ? print_json(date) : in.error();
+}
+
+TEST(Date, MayBeATimestampOfMessagePackInAMessage) {
+  const std::initializer_list<unsigned char> last_of_32 = {0xd6, 0xff, 0xff, 0xff, 0xff, 0xff};
+  const std::initializer_list<unsigned char> with_half = {0xd7, 0xff, 0x77, 0x35, 0x94,
+                                                          0x01, 0,    0,    0,    0};
+  EXPECT_EQ(read_timestamp<Millis>(last_of_32), R"("2106-02-07T06:28:15.000Z")");
+  EXPECT_EQ(read_timestamp<Millis>(with_half), R"("2106-02-07T06:28:16.500Z")");
+  EXPECT_EQ(read_timestamp<WallTime>(
+                {0xc7, 12, 0xff, 0, 0, 0, 1, 255, 255, 255, 255, 255, 255, 255, 255}),
+            R"("1969-12-31T23:59:59.000000001Z")");
+  EXPECT_REFUSED(read_timestamp<sys_seconds>(with_half), "more precise than this field");
+  EXPECT_REFUSED(read_timestamp<sys_time<duration<std::int32_t>>>(last_of_32), "outside the range");
+  EXPECT_REFUSED(read_timestamp<WallTime>({0xc7, 12, 0xff, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0}),
+                 "outside the range");
+  EXPECT_REFUSED(read_timestamp<Millis>({0xd7, 0xff, 0xff, 0xff, 0xff, 0xfc, 0, 0, 0, 0}),
+                 "less than a second");
+  EXPECT_REFUSED(read_timestamp<Millis>({0xd5, 0xff, 0, 0}), "4, 8 or 12 bytes");
+  EXPECT_REFUSED(read_timestamp<Millis>({0xd6, 0xff, 0, 0}), "cut off");
+  EXPECT_REFUSED(read_timestamp<Millis>({0xd6, 1, 0, 0, 0, 0}), "got extension");
+  EXPECT_REFUSED(read_timestamp<Millis>(last_of_32, /*is_stored=*/true), "got extension");
+}
+
+TEST(JsonText, IsUtf8AndNothingElse) {
+  using Texts = std::vector<std::string>;
+  const auto refusal = [](std::string_view json) -> std::string {
+    try {
+      return parse_json<Texts>(json).front();
+    } catch (const JsonError& error) {
+      return error.what();
+    }
+  };
+  EXPECT_EQ(refusal("\xef\xbb\xbf[\r\n\"Zoë\"\r]"), "Zoë");
+  EXPECT_REFUSED(refusal("[\"Zoë\",\n\"5 \xe2\x82\"]"), "line 2, column 6");
+  EXPECT_REFUSED(refusal("[\"k\xe4se\"]"), "ill-formed UTF-8");
+  EXPECT_REFUSED(refusal("[“a”]"), "no curly quotes");
+  EXPECT_REFUSED(refusal(std::string_view("[\0]\0", 4)), "byte 2 is zero, as in UTF-16");
 }
 
 TEST(Date, BeyondTheYear9999IsStoredButNotAcceptedFromAClient) {

@@ -84,9 +84,7 @@ TEST(Json, ErrorsNameTheField) {
 
 TEST(Json, IsReadAsEditorsSaveIt) {
   const std::string text = "{\"name\": \"a\",\r\n \"age\": 2.0}\r\n";
-  std::string wide = "\xff\xfe";
-  for (const char letter : text) wide += {letter, '\0'};
-  for (const std::string& saved : {text, "\xef\xbb\xbf" + text, wide}) {
+  for (const std::string& saved : {text, "\xef\xbb\xbf" + text}) {
     EXPECT_EQ(json_fault<Twig>(saved), R"({"name":"a","age":2,"twigs":[]})");
   }
 }

@@ -360,7 +360,7 @@ TEST_F(ServiceApi, DescribesItself) {
   EXPECT_EQ(net::print_json(document.at("servers")), R"([{"url":"."}])");
   EXPECT_HAS(net::print_json(document.at("components")),
              R"("Count":{"type":"object","properties":{"key":{"type":"string"},"plus":)"
-             R"({"anyOf":[{"type":"string","format":"date-time"},{"type":"null"}]},"twice":)");
+             R"({"anyOf":[{"type":"string","format":"date-time","description":"In whole )");
   const auto schemas =
       unpack<Object>(unpack<Object>(document.at("components").bytes).value().at("schemas").bytes);
   const std::string fields = R"("properties":{"key":{"type":"string"},"text":{"type":"string"}})";

@@ -450,7 +450,7 @@ TEST_F(Overload, RefusesStreamsBeforeProbes) {
     net::HttpClientRequest events("GET", url + "/events");
     response = co_await http.send(events);
     EXPECT_EQ(response.header("Retry-After"), "1");
-    response = co_await http.send(events.set_header("Sec-Fetch-Site", "same-origin"));
+    response = co_await http.send(events.set_header("Accept", "text/event-stream"));
     EXPECT_EQ(response.body(), "event: unavailable\ndata: {}\n\n") << "a browser tries again";
     streams.pop_front();
     co_await sleep_for(3s);

@@ -30,10 +30,14 @@ std::string failure_of(std::string_view text) {
 
 TEST(Script, IsReadAsEditorsSaveIt) {
   EXPECT_EQ(error_of("\xef\xbb\xbf# a claim\rcluster 3\rrun 1s\r"), "no error");
-  EXPECT_EQ(Scenario("a.txt", "# k\xe4se\r\ncluster 3\r\n").claim(), "käse");
+  EXPECT_EQ(Scenario("a.txt", "# käse\r\ncluster 3\r\n").claim(), "käse");
   EXPECT_TRUE(contains(error_of("cluster 3\r\rexplode\r"), "a.txt:3: "));
   EXPECT_TRUE(contains(error_of("Cluster 3\n"), "lower case"));
-  EXPECT_TRUE(contains(error_of("cluster 3\nrun\u00a01s\n"), "no-break space"));
+  EXPECT_TRUE(contains(error_of("cluster 3\nrun\u00a01s\n"), "run<U+00A0>1s"));
+  EXPECT_TRUE(contains(error_of("cluster 3\n# k\xe4se\n"), ":2: byte 4 of the line is 0xE4"));
+  const std::vector<Line> lines = split_lines("propose 1 last=order#1 # a#b\n\t#c\nrun 1s\t#d");
+  ASSERT_EQ(lines.size(), 2U);
+  EXPECT_EQ(lines[0].text + "," + lines[1].text, "propose 1 last=order#1,run 1s");
 }
 
 TEST(Script, SaysWhereAnUnknownWordStandsAndWhatIsAllowed) {

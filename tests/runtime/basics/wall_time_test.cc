@@ -65,6 +65,19 @@ TEST(WallTime, RefusesWhatIsNone) {
   }
 }
 
+// Services call it in apply(), so it must not learn the forms of JSON.
+TEST(WallTime, AcceptsNoFurtherForms) {
+  for (const char* text :
+       {"2000-01-01t00:00:00Z", "2000-01-01T00:00:00z", "2000-01-01T00:00Z",
+        "2000-01-01T00:00:00,5Z", "2000-01-01T00:00:00 Z", "2000-01-01T00:00:00UTC",
+        "2000-01-01T00:00:00+00", "2000-01-01T00:00:00.0000000000Z", "2000-01-01T23:59:99Z",
+        "2261-12-31T23:59:60Z"})
+    EXPECT_EQ(parse_wall_time(text), std::nullopt) << text;
+  EXPECT_EQ(parse_wall_time("1969-12-31T23:59:59.999999999Z"), WallTime(-1ns));
+  EXPECT_TRUE(parse_wall_time("1678-01-01T00:00:00.000Z"));
+  EXPECT_TRUE(parse_wall_time("2261-12-31T23:59:59.999999999Z"));
+}
+
 RC_GTEST_PROP(WallTime, IsReadAsItWasPrinted, (std::int64_t microseconds)) {
   const WallTime time{std::chrono::microseconds(microseconds % 9'000'000'000'000'000)};
   RC_ASSERT(parse_wall_time(print_wall_time(time)) == time);
