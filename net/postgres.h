@@ -219,6 +219,7 @@ class PostgresConnection {
       ended = co_await shielded(Duration::max(), try_for(kCleanupTimeout, link_.receive()));
     if (!ended) throw PostgresError("the commit got no answer: nobody knows whether it was done");
     if (ended->done() != "COMMIT") throw_uncommitted();
+    session_.note_commit();
   } catch (const PostgresError& error) {
     note_failure(error);
     throw;

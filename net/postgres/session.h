@@ -75,30 +75,37 @@ class Session {
       settings_.clear();
       is_repeatable_ = true;
     }
-    if (mentions(sql, {"set_config"})) {
-      forget_if([&](const Setting& each) {
+    if (done == "BEGIN" || done == "START TRANSACTION" ||
+        (!is_in_transaction && done != "COMMIT")) {
+      for (Setting& each : settings_) each.is_overridden = false;
+    }
+    const bool is_local = mentions(sql, {",true)", ", true)"}) && !mentions(sql, {"false"});
+    if (mentions(sql, {"set_config"}) && !is_local) {
+      override_if([&](const Setting& each) {
         const std::string literal = "'" + each.name + "'";
         return mentions(sql, {literal.c_str()}) || std::ranges::count(values, each.name) > 0;
       });
+      if (!is_in_transaction) note_commit();
     }
+    if (done == "COMMIT") note_commit();
     if (done != "SET" && done != "RESET") return;
     const std::vector<std::string> words = first_words(sql, 3);
     std::string name = words[1] == "session" ? words[2] : words[1];
     if (name == "characteristics") name = sql;  // there are several
     if (name == "local" || name == "transaction") return;
+    const auto is_named = [&name](const Setting& each) {  // ALL leaves the role as it is
+      return name == "all" ? each.name != "role" && each.name != "authorization"
+                           : each.name == name;
+    };
     if (is_in_transaction) {
-      if (name != "constraints")
-        forget_if([&](const Setting& each) { return name == "all" || each.name == name; });
+      if (name != "constraints") override_if(is_named);
       return;
     }
-    if (name == "all") {  // which leaves the role as it is
-      std::erase_if(settings_, [](const Setting& each) {
-        return each.name != "role" && each.name != "authorization";
-      });
-      return;
-    }
-    std::erase_if(settings_, [&](const Setting& each) { return each.name == name; });
-    settings_.push_back({name, sql});
+    std::erase_if(settings_, is_named);
+    if (name != "all") settings_.push_back({name, sql});
+  }
+  void note_commit() {
+    std::erase_if(settings_, [](const Setting& each) { return each.is_overridden; });
   }
 
   // Whether settings() has all that statements are known to have set.
@@ -123,6 +130,7 @@ class Session {
   struct Setting {
     std::string name;
     std::string sql;
+    bool is_overridden = false;  // by the latest transaction, if that commits
   };
   // What a new connection has to repeat, in this order.
   [[nodiscard]] const std::vector<Setting>& settings() const { return settings_; }
@@ -142,8 +150,8 @@ class Session {
 
  private:
   template <class IsOverridden>
-  void forget_if(IsOverridden is_overridden) {
-    std::erase_if(settings_, is_overridden);
+  void override_if(IsOverridden is_overridden) {
+    for (Setting& each : settings_) each.is_overridden |= is_overridden(each);
     is_repeatable_ = false;
   }
 

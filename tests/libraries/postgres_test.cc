@@ -137,6 +137,18 @@ TEST_F(PostgresTest, NeverComesBackWithASettingThatWasOverridden) {
   }());
 }
 
+TEST_F(PostgresTest, ComesBackWithASettingThatWasOverriddenOnlyForAWhile) {
+  run([]() -> Task<> {
+    PostgresConnection database(options());
+    for (const char* sql : {"set app.tenant = 'ann'", "begin", "set app.tenant = 'bob'", "rollback",
+                            "begin", "select set_config('app.tenant', 'cy', true)", "commit"})
+      co_await database.query(sql);
+    co_await error_of(database.query("select pg_terminate_backend(pg_backend_pid())"));
+    const std::string after = co_await ask_postgres(database, "show app.tenant");
+    EXPECT_EQ(after, "ann");
+  }());
+}
+
 TEST_F(PostgresTest, TakesNumbersAndOptionalValues) {
   run([]() -> Task<> {
     PostgresConnection database(options());
