@@ -231,7 +231,8 @@ Task<> Node::Server::write_changes() {
     if (!served_.empty()) co_await yield_to_woken_tasks();
     const std::vector<Change> changes = state_.take_changes();
     snapshots_.stores(changes);
-    if (snapshots_.is_outrun_by_log()) follow_space();  // keep_space() may be busy for long
+    // keep_space() may be busy for long.
+    if (snapshots_.is_outrun_by_log() || state_.space() == Space::exhausted) follow_space();
     const TimePoint began = now();
     co_await core_.storage.write(changes);
     const TimePoint ended = now();

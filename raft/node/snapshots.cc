@@ -110,11 +110,15 @@ void Snapshots::applied(std::uint64_t bytes) {
   stored_total_ = has_all ? applied_total_ : std::max(stored_total_, applied_total_);
 }
 
+// Only entries that arrive committed count: a follower that the leader waits for never holds back.
 void Snapshots::stores(std::span<const Change> changes) {
   for (const Change& change : changes) {
-    const auto* const appended = std::get_if<AppendedEntry>(&change.what);
-    if (appended != nullptr && appended->index > state_.applied_index())
-      stored_total_ += bytes_of(appended->entry);
+    if (const auto* const appended = std::get_if<AppendedEntry>(&change.what)) {
+      if (appended->index > state_.applied_index()) stored_total_ += bytes_of(appended->entry);
+      if (appended->index > state_.commit_index()) covered_total_ = stored_total_;
+    } else if (const auto* const beginning = std::get_if<Beginning>(&change.what)) {
+      if (beginning->emptied) stored_total_ = applied_total_;
+    }
   }
 }
 
@@ -127,11 +131,13 @@ bool Snapshots::is_outrun_by_log() const {
   const bool can_take = folder->kept().back().header.position.index < state_.commit_index() &&
                         takes_snapshots_ && loan_ == nullptr && !is_held_back_ &&
                         (!fails_since_ || now() - *fails_since_ < kFailuresMax);
-  return can_take && (stored_total_ - covered_total_) / 2 > interval() &&
+  return can_take && (stored_total_ - std::min(stored_total_, covered_total_)) / 2 > interval() &&
          node_.storage.spare_bytes() / 3 < interval();
 }
 
+// A due snapshot that does not begin counts as failing: a database may need further entries first.
 void Snapshots::hurry() {
+  if (applied_bytes_ >= due_ && !taken_ && !takes_image_ && !fails_since_) fails_since_ = now();
   applied_bytes_ = std::max(applied_bytes_, due_);
   node_.committed.notify_one();
 }
