@@ -166,6 +166,7 @@ class PostgresConnection {
 
   // A lease does not go on with another connection.
   void note_failure(const PostgresError& error) {
+    session_.note_failure(/*is_refused=*/!error.sqlstate().empty() && link_.is_idle());
     const bool tells_of_loss = error.sqlstate().empty() || error.sqlstate() == kLostSession;
     if (tells_of_loss && !is_pooled() && !connecting_.locked() && !link_.is_usable())
       is_in_use_ = false;
@@ -192,12 +193,16 @@ class PostgresConnection {
       session_.has_transaction = !link_.is_idle();
     });
     link_.send(sql, values);
+    session_.note_sent(sql);
     PostgresResult result = co_await with_cleanup(link_.receive(), link_.stop());
     session_.note(sql, values, result.done(), !link_.is_idle());
     if (result.done() == "ROLLBACK" && postgres_detail::Session::commits(sql)) throw_uncommitted();
     co_return result;
   } catch (const PostgresError& error) {
     note_failure(error);
+    throw;
+  } catch (const Canceled&) {
+    session_.note_failure(/*is_refused=*/false);
     throw;
   }
 
@@ -210,6 +215,7 @@ class PostgresConnection {
     const Mutex::Guard turn = take_turn();
     if (!link_.is_usable()) throw postgres_detail::lost_transaction();
     link_.send("commit", {});
+    session_.note_sent("commit");
     std::optional<PostgresResult> ended;
     try {
       ended = co_await link_.receive();

@@ -40,9 +40,14 @@ inline std::vector<std::string> split_at_commas(const std::string& text) {
   return parts;
 }
 
-inline bool mentions(std::string text, std::initializer_list<const char*> any) {
+inline std::string in_lower_case(std::string text) {
   for (char& letter : text)
     letter = static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
+  return text;
+}
+
+inline bool mentions(std::string text, std::initializer_list<const char*> any) {
+  text = in_lower_case(std::move(text));
   return std::ranges::any_of(any, [&](const char* part) { return text.find(part) != text.npos; });
 }
 

@@ -26,15 +26,41 @@ inline std::vector<std::string> first_words(std::string_view sql, std::size_t co
     } else if (sql.starts_with("/*")) {
       end = std::min(sql.find("*/"), sql.size() - 2) + 2;
     } else if (end > 0) {
-      for (char& letter : words.emplace_back(sql.substr(0, end))) {
-        if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
-      }
-      std::erase(words.back(), '"');
+      std::erase(words.emplace_back(in_lower_case(std::string(sql.substr(0, end)))), '"');
     }
     sql.remove_prefix(std::max<std::size_t>(end, 1));
   }
   words.resize(count);
   return words;
+}
+
+// Returns    the last argument of the call with which `sql` begins, without spaces and quotes.
+inline std::string last_argument(std::string_view sql) {
+  std::string argument;
+  int depth = 0;
+  bool is_quoted = false;
+  for (const char letter : sql) {
+    if (letter == '\'') is_quoted = !is_quoted;
+    if (!is_quoted && letter == ')' && --depth == 0) return argument;
+    if (letter > ' ' && letter != '\'') argument += letter;
+    if (!is_quoted && letter == '(') ++depth;
+    if (!is_quoted && letter == ',' && depth == 1) argument.clear();
+  }
+  return {};
+}
+
+// Whether a statement calls set_config() in a way that may outlast its transaction.
+inline bool sets_config_of_session(const std::string& sql,
+                                   const std::vector<PostgresValue>& values) {
+  const std::string text = in_lower_case(sql);
+  for (auto at = text.find("set_config"); at != text.npos; at = text.find("set_config", at + 1)) {
+    std::string is_local = last_argument(std::string_view(text).substr(at));
+    for (std::size_t i = 0; i < values.size(); ++i) {
+      if (is_local == "$" + std::to_string(i + 1)) is_local = values[i].value_or("");
+    }
+    if (is_local != "true" && is_local != "t") return true;
+  }
+  return false;
 }
 
 inline PostgresError lost_transaction() {
@@ -75,19 +101,18 @@ class Session {
       settings_.clear();
       is_repeatable_ = true;
     }
-    if (done == "BEGIN" || done == "START TRANSACTION" ||
-        (!is_in_transaction && done != "COMMIT")) {
+    is_committing_ = false;
+    if (!has_transaction || (done == "ROLLBACK" && !verb_of(sql).empty())) {
       for (Setting& each : settings_) each.is_overridden = false;
     }
-    const bool is_local = mentions(sql, {",true)", ", true)"}) && !mentions(sql, {"false"});
-    if (mentions(sql, {"set_config"}) && !is_local) {
+    if (sets_config_of_session(sql, values)) {
       override_if([&](const Setting& each) {
         const std::string literal = "'" + each.name + "'";
         return mentions(sql, {literal.c_str()}) || std::ranges::count(values, each.name) > 0;
       });
       if (!is_in_transaction) note_commit();
     }
-    if (done == "COMMIT") note_commit();
+    if (done == "COMMIT" || done == "PREPARE TRANSACTION") note_commit();
     if (done != "SET" && done != "RESET") return;
     const std::vector<std::string> words = first_words(sql, 3);
     std::string name = words[1] == "session" ? words[2] : words[1];
@@ -104,7 +129,13 @@ class Session {
     std::erase_if(settings_, is_named);
     if (name != "all") settings_.push_back({name, sql});
   }
+  void note_sent(std::string_view sql) { is_committing_ = has_transaction && commits(sql); }
+  // A commit that the server has not refused may have been done.
+  void note_failure(bool is_refused) {
+    if (std::exchange(is_committing_, false) && !is_refused) note_commit();
+  }
   void note_commit() {
+    is_committing_ = false;
     std::erase_if(settings_, [](const Setting& each) { return each.is_overridden; });
   }
 
@@ -163,6 +194,7 @@ class Session {
 
   std::vector<Setting> settings_;
   bool is_repeatable_ = true;
+  bool is_committing_ = false;
 };
 
 }  // namespace coracle::net::postgres_detail

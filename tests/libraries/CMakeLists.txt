@@ -1,7 +1,7 @@
 # The clients of databases, with real servers: run.py starts a server, and then this
 # program with the suites that need it.
 coracle_app(libraries_tests SOURCES postgres_faults_test.cc postgres_test.cc redis_test.cc
-  USES net clients gtest gtest_main)
+  USES net net_sim clients gtest gtest_main)
 set_target_properties(libraries_tests PROPERTIES EXCLUDE_FROM_ALL ON)
 add_dependencies(libraries_tests postgres_notes redis_visits)
 find_package(Python3 COMPONENTS Interpreter REQUIRED)

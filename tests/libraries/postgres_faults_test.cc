@@ -175,6 +175,37 @@ TEST_F(PostgresTest, SaysThatTheOutcomeOfACommitIsUnknown) {
   }());
 }
 
+TEST_F(PostgresTest, ForgetsASettingThatACommitWithoutAnswerMayHaveOverridden) {
+  for (const bool is_own : {false, true}) {
+    run([&]() -> Task<> {
+      PostgresConnection database(options());
+      PostgresConnection administrator(options());
+      co_await make_commits_wait(database, administrator);
+      co_await database.query("set app.tenant = 'ann'");
+      const auto work = [&]() -> Task<> {
+        co_await database.query("set app.tenant = 'bob'");
+        co_await database.query("insert into paid values (1)");
+      };
+      const auto pay = [&]() -> Task<> {
+        if (!is_own) co_return co_await database.transaction(work);
+        co_await database.query("begin");
+        co_await work();
+        co_await database.query("commit");
+      };
+      const auto end_session = [&]() -> Task<> {
+        co_await until_a_commit_waits();
+        co_await administrator.query(
+            "select pg_terminate_backend(pid) from pg_locks where not granted");
+      };
+      co_await when_all(error_of(pay()), end_session());
+      co_await error_of(database.query("select 1"));
+      const std::string after = co_await ask_postgres(
+          database, "select coalesce(current_setting('app.tenant', true), '')");
+      EXPECT_EQ(after, "");
+    }());
+  }
+}
+
 TEST_F(PostgresTest, LetsALargeStatementWaitForALock) {
   run([]() -> Task<> {
     PostgresConnection database(options() + " tcp_user_timeout=300");

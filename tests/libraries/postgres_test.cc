@@ -12,10 +12,12 @@
 #include <string>
 #include <vector>
 
+#include <coracle/net/sim/network.h>
 #include <coracle/net/tcp.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/retry.h>
 #include <coracle/runtime/run.h>
+#include <coracle/runtime/sim/simulation.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task_group.h>
 #include "tests/apps/program.h"
@@ -137,16 +139,54 @@ TEST_F(PostgresTest, NeverComesBackWithASettingThatWasOverridden) {
   }());
 }
 
-TEST_F(PostgresTest, ComesBackWithASettingThatWasOverriddenOnlyForAWhile) {
-  run([]() -> Task<> {
-    PostgresConnection database(options());
-    for (const char* sql : {"set app.tenant = 'ann'", "begin", "set app.tenant = 'bob'", "rollback",
-                            "begin", "select set_config('app.tenant', 'cy', true)", "commit"})
-      co_await database.query(sql);
-    co_await error_of(database.query("select pg_terminate_backend(pg_backend_pid())"));
-    const std::string after = co_await ask_postgres(database, "show app.tenant");
-    EXPECT_EQ(after, "ann");
-  }());
+TEST_F(PostgresTest, ComesBackWithASettingOnlyIfItWasStillInForce) {
+  constexpr const char* kBob = "set app.tenant = 'bob'";
+  constexpr const char* kFails = "insert into once values (1), (1)";
+  const std::vector<std::pair<std::vector<std::string>, std::string>> cases = {
+      {{"begin", kBob, "rollback", "begin", "commit"}, "ann"},
+      {{"begin", kBob, "rollback and chain", "commit"}, "ann"},
+      {{"begin", kBob, kFails, "commit", "begin", "commit"}, "ann"},
+      {{"begin", "select set_config('app.tenant', 'a (false, b', TRUE )", "commit"}, "ann"},
+      {{"begin", "select set_config('app.tenant', 'bob', $1)", "commit"}, "ann"},
+      {{"select set_config('app.tenant', current_setting('app.x', true), 'f')"}, ""},
+      {{"begin", kBob, "begin", "commit"}, ""},
+      {{"begin", kBob, "savepoint a", "rollback to a", "commit"}, ""}};
+  for (const auto& each : cases) {
+    run([&]() -> Task<> {
+      PostgresConnection database(options());
+      co_await database.query("create temporary table once (id int unique initially deferred)");
+      co_await database.query("set app.tenant = 'ann'");
+      for (const std::string& sql : each.first) {
+        const std::vector<PostgresValue> values(sql.find('$') == sql.npos ? 0 : 1, "true");
+        co_await error_of(database.query(sql, values));
+      }
+      co_await error_of(database.query("select pg_terminate_backend(pg_backend_pid())"));
+      const std::string after = co_await ask_postgres(
+          database, "select coalesce(current_setting('app.tenant', true), '')");
+      EXPECT_EQ(after, each.second) << testing::PrintToString(each.first);
+    }());
+  }
+}
+
+TEST_F(PostgresTest, BalancesOverTheAddressesOfOneName) {
+  coracle::sim::Simulation world(1);
+  sim::Network network(world);
+  std::vector<Address> addresses;
+  for (const char* name : {"a", "b", "c"})
+    addresses.push_back(sim::Network::address_of(world.add_host(name), 0));
+  network.set_addresses("db.test", addresses);
+  for (const std::string balance : {"disable", "random"}) {
+    const postgres_detail::Options server = {{"host", "db.test"}, {"load_balance_hosts", balance}};
+    std::set<std::string> first;
+    world.add_host(balance).start([&]() -> Task<> {
+      for (int i = 0; i < 30; ++i) {
+        const auto found = co_await postgres_detail::addresses_of(server);
+        first.insert(found.front().at("hostaddr"));
+      }
+    });
+    world.run_for(1min);
+    EXPECT_EQ(first.size(), balance == "random" ? 3U : 1U);
+  }
 }
 
 TEST_F(PostgresTest, TakesNumbersAndOptionalValues) {
