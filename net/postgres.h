@@ -202,7 +202,7 @@ class PostgresConnection {
     note_failure(error);
     throw;
   } catch (const Canceled&) {
-    session_.note_failure(/*is_refused=*/false);
+    session_.note_canceled(sql, values);
     throw;
   }
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -63,6 +64,14 @@ inline bool sets_config_of_session(const std::string& sql,
   return false;
 }
 
+// Returns    the name of what `SET word ...` changes, as set_config() takes it.
+inline std::string setting_named(const std::string& word) {
+  if (word == "time") return "timezone";
+  if (word == "schema") return "search_path";
+  if (word == "names") return "client_encoding";
+  return word == "authorization" ? "session_authorization" : word;
+}
+
 inline PostgresError lost_transaction() {
   return PostgresError("the connection was lost during the transaction");
 }
@@ -101,25 +110,28 @@ class Session {
       settings_.clear();
       is_repeatable_ = true;
     }
-    is_committing_ = false;
+    sent_ = Sent::nothing;
     if (!has_transaction || (done == "ROLLBACK" && !verb_of(sql).empty())) {
       for (Setting& each : settings_) each.is_overridden = false;
     }
     if (sets_config_of_session(sql, values)) {
       override_if([&](const Setting& each) {
         const std::string literal = "'" + each.name + "'";
-        return mentions(sql, {literal.c_str()}) || std::ranges::count(values, each.name) > 0;
+        return mentions(sql, {literal.c_str()}) ||
+               std::ranges::any_of(values, [&each](const PostgresValue& value) {
+                 return value && in_lower_case(*value) == each.name;
+               });
       });
       if (!is_in_transaction) note_commit();
     }
     if (done == "COMMIT" || done == "PREPARE TRANSACTION") note_commit();
     if (done != "SET" && done != "RESET") return;
     const std::vector<std::string> words = first_words(sql, 3);
-    std::string name = words[1] == "session" ? words[2] : words[1];
+    std::string name = setting_named(words[1] == "session" ? words[2] : words[1]);
     if (name == "characteristics") name = sql;  // there are several
     if (name == "local" || name == "transaction") return;
     const auto is_named = [&name](const Setting& each) {  // ALL leaves the role as it is
-      return name == "all" ? each.name != "role" && each.name != "authorization"
+      return name == "all" ? each.name != "role" && each.name != "session_authorization"
                            : each.name == name;
     };
     if (is_in_transaction) {
@@ -129,13 +141,26 @@ class Session {
     std::erase_if(settings_, is_named);
     if (name != "all") settings_.push_back({name, sql});
   }
-  void note_sent(std::string_view sql) { is_committing_ = has_transaction && commits(sql); }
+  void note_sent(std::string_view sql) {
+    const bool ends = has_transaction && (commits(sql) || prepares(sql));
+    sent_ = ends ? Sent::commit : Sent::other;
+  }
   // A commit that the server has not refused may have been done.
   void note_failure(bool is_refused) {
-    if (std::exchange(is_committing_, false) && !is_refused) note_commit();
+    if (std::exchange(sent_, Sent::nothing) == Sent::commit && !is_refused) note_commit();
+  }
+  // The statement may have been carried out, and the connection may go on.
+  void note_canceled(const std::string& sql, const std::vector<PostgresValue>& values) {
+    if (sent_ == Sent::nothing) return;
+    note_failure(/*is_refused=*/false);
+    const std::vector<std::string> words = first_words(sql, 2);
+    note(sql, values, words[0] == "set" || words[0] == "reset" ? "SET" : "", true);
+    if (words[0] == "discard" && words[1] == "all")
+      override_if([](const Setting&) { return true; });
+    if (!has_transaction) note_commit();
   }
   void note_commit() {
-    is_committing_ = false;
+    sent_ = Sent::nothing;
     std::erase_if(settings_, [](const Setting& each) { return each.is_overridden; });
   }
 
@@ -192,9 +217,16 @@ class Session {
     return words[1] == "to" || words[2] == "to" ? std::string() : words[0];
   }
 
+  static bool prepares(std::string_view sql) {
+    const std::vector<std::string> words = first_words(sql, 2);
+    return words[0] == "prepare" && words[1] == "transaction";
+  }
+
+  enum class Sent : std::uint8_t { nothing, commit, other };  // and not answered yet
+
   std::vector<Setting> settings_;
   bool is_repeatable_ = true;
-  bool is_committing_ = false;
+  Sent sent_ = Sent::nothing;
 };
 
 }  // namespace coracle::net::postgres_detail

@@ -168,6 +168,37 @@ TEST_F(PostgresTest, ComesBackWithASettingOnlyIfItWasStillInForce) {
   }
 }
 
+TEST_F(PostgresTest, ForgetsASettingUnderEachOfItsNames) {
+  postgres_detail::Session session;
+  for (const char* sql : {"SET TIME ZONE 'UTC'", "set schema 'ann'", "set app.tenant = 'ann'",
+                          "set session authorization ann", "set app.kept = 1"})
+    session.note(sql, {}, "SET", false);
+  for (const char* name : {"TimeZone", "search_path", "App.Tenant", "session_authorization"})
+    session.note("select set_config($1, 'bob', false)", {name}, "SELECT 1", false);
+  ASSERT_EQ(session.settings().size(), 1U);
+  EXPECT_EQ(session.settings()[0].name, "app.kept");
+}
+
+TEST_F(PostgresTest, ForgetsASettingThatACanceledStatementMayHaveOverridden) {
+  for (const char* sql : {"set app.tenant = 'bob'", "reset all", "discard all", "select 1"}) {
+    run([&]() -> Task<> {
+      PostgresConnection database(options());
+      co_await database.query("set app.tenant = 'ann'");
+      const std::string pid = co_await pid_of(database);
+      kill(std::stoi(pid), SIGSTOP);
+      const auto thaw = [&]() -> Task<> {
+        co_await sleep_for(100ms);
+        kill(std::stoi(pid), SIGCONT);
+      };
+      co_await when_all(try_for(10ms, database.query(sql)), thaw());
+      co_await error_of(database.query("select pg_terminate_backend(pg_backend_pid())"));
+      const std::string after = co_await ask_postgres(
+          database, "select coalesce(current_setting('app.tenant', true), '')");
+      EXPECT_EQ(after, std::string(sql) == "select 1" ? "ann" : "") << sql;
+    }());
+  }
+}
+
 TEST_F(PostgresTest, BalancesOverTheAddressesOfOneName) {
   coracle::sim::Simulation world(1);
   sim::Network network(world);
