@@ -137,7 +137,8 @@ bool Snapshots::is_outrun_by_log() const {
 
 // A due snapshot that does not begin counts as failing: a database may need further entries first.
 void Snapshots::hurry() {
-  if (applied_bytes_ >= due_ && !taken_ && !takes_image_ && !fails_since_) fails_since_ = now();
+  const bool is_busy = taken_ || takes_image_ || state_.applied_index() < state_.commit_index();
+  if (applied_bytes_ >= due_ && !is_busy && !fails_since_) fails_since_ = now();
   applied_bytes_ = std::max(applied_bytes_, due_);
   node_.committed.notify_one();
 }
