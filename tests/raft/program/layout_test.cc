@@ -154,6 +154,9 @@ TEST_F(RecordedLayout, AlsoFollowsAChangeWithoutANewVersion) {
   run_all(first_);
   cluster_.start(1, unversioned_);
   cluster_.start(2, unversioned_);
+  for (int restarts = 0; cluster_.leader() == 3 && restarts < 5; ++restarts)
+    cluster_.start(3, first_);
+  ASSERT_NE(cluster_.leader(), 3U);
   cluster_.world.run_for(3s);
   EXPECT_EQ(cluster_.refusal_of(1, first_), "") << "one server has not got the change";
   run_all(unversioned_);

@@ -236,6 +236,7 @@ TEST_F(RetiredMigration, TooEarlyIsRefusedBeforeAnyVoteAndLeavesTheWayBack) {
   cluster_.world.run_for(2s);
   for (ServerId id = 1; id <= 3; ++id)
     EXPECT_TRUE(says(describe_exception(cluster_.host(id).failure()), "has retired"));
+  EXPECT_PRED_FORMAT2(IsSubstring, "event=dismissed", cluster_.logged);
   EXPECT_PRED_FORMAT2(IsNotSubstring, "restored_snapshot", cluster_.logged);
   cluster_.start_all(v2_);
   EXPECT_EQ(settled().sum, 10 * kRecords);
