@@ -22,6 +22,7 @@
 #include <coracle/raft/proposal_errors.h>
 #include <coracle/raft/rpc_transport.h>
 #include <coracle/raft/service_server.h>
+#include <coracle/runtime/allocator.h>
 #include <coracle/runtime/run.h>
 #include <coracle/runtime/task_group.h>
 #include "bench/commit/latencies.h"
@@ -212,6 +213,7 @@ int main(int argc, char** argv) {
   if (!settings.members.contains(settings.id) || !has_data) return usage();
   RunOptions options;
   options.log_level = LogLevel::warn;
+  tune_allocator();  // as `serve` does
   run(serve(settings), options);
   return 0;
 }
