@@ -5,8 +5,9 @@ coracle_library(net
     core/back_end.cc
     core/buffered_reader.cc
     core/buffered_writer.cc
-    core/datagram.cc
     core/connector.cc
+    core/datagram.cc
+    core/handshake_turns.cc
     core/held_bytes.cc
     core/host_port.cc
     core/listen_all.cc
@@ -14,7 +15,6 @@ coracle_library(net
     core/resolve.cc
     core/serve.cc
     core/service_manager.cc
-    core/handshake_turns.cc
     core/silent_clients.cc
     core/statistics.cc
     core/stream.cc
@@ -74,9 +74,9 @@ coracle_library(net
     core/back_end.h
     core/connector.h
     core/database_values.h
+    core/handshake_turns.h
     core/held_bytes.h
     core/listener_core.h
-    core/handshake_turns.h
     core/number_text.h
     core/serve_handler.h
     core/silent_clients.h
@@ -165,7 +165,7 @@ coracle_library(net_sim
 if(DEFINED CORACLE_DEPENDENCY_llhttp AND DEFINED CORACLE_DEPENDENCY_zlib)
   coracle_library(http
     SOURCES
-      http/wire/deflate.cc
+      http_wire/deflate.cc
       http/form_parser.cc
       http/gzip_body.cc
       http/http_client_connection.cc
@@ -179,9 +179,9 @@ if(DEFINED CORACLE_DEPENDENCY_llhttp AND DEFINED CORACLE_DEPENDENCY_zlib)
       http/http_date.cc
       http/http_exchange.cc
       http/http_exchange_sending.cc
-      http/wire/http_fields.cc
+      http_wire/http_fields.cc
       http/http_form.cc
-      http/wire/http_grammar.cc
+      http_wire/http_grammar.cc
       http/http_parser.cc
       http/http_preconditions.cc
       http/http_proxies.cc

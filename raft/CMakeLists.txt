@@ -9,6 +9,7 @@ coracle_library(raft
     client/dispatcher.cc
     client/known_servers.cc
     client/refusals.cc
+    delays/pauses.cc
     disk/disk_log.cc
     disk/disk_storage.cc
     disk/entry_index.cc
@@ -42,16 +43,15 @@ coracle_library(raft
     machine/sessions.cc
     machine/snapshot_begin.cc
     machine/timers.cc
+    machine/watch.cc
     map/copy_on_write_map.cc
     map/map_command.cc
     map/replicated_map.cc
-    map/table_tree.cc
     node/apply_loop.cc
     node/candidate.cc
     node/clients.cc
     node/command_queue.cc
     node/core.cc
-    node/events.cc
     node/follower.cc
     node/forwarding.cc
     node/keyed_proposals.cc
@@ -61,20 +61,14 @@ coracle_library(raft
     node/node.cc
     node/pre_candidate.cc
     node/progress_journal.cc
-    node/proposal_errors.cc
     node/server.cc
     node/snapshot_sender.cc
     node/snapshots.cc
-    node/state_age.cc
-    node/statistics.cc
     node/timekeeper.cc
     node/vote_requests.cc
-    node/wall_clocks.cc
-    node/watch.cc
     node/watchdog.cc
     node/watches.cc
     peers/liveness.cc
-    peers/pauses.cc
     peers/peers.cc
     peers/progress.cc
     peers/read_rounds.cc
@@ -82,6 +76,10 @@ coracle_library(raft
     policy/election_timer.cc
     policy/patience.cc
     policy/succession.cc
+    report/events.cc
+    report/proposal_errors.cc
+    report/statistics.cc
+    state/age.cc
     state/proposals.cc
     state/state.cc
     state/state_append.cc
@@ -97,6 +95,8 @@ coracle_library(raft
     state/state_snapshots.cc
     state/state_transfer.cc
     state/state_voter.cc
+    state/wall_clocks.cc
+    table/table_tree.cc
     transport/breakable_transport.cc
     transport/large_packets.cc
     transport/nesting.cc
@@ -126,11 +126,11 @@ coracle_library(raft
     identity/cluster_version.cc
     identity/handshake.cc
     node/comparisons.cc
-    node/explain.cc
     node/members.cc
-    node/must_not_run.cc
     node/state_digests.cc
     node/transfer.cc
+    report/explain.cc
+    report/must_not_run.cc
     state/options.cc
   HEADERS
     auto_join.h
@@ -142,6 +142,7 @@ coracle_library(raft
     command.h
     comparison.h
     copy_on_write_map.h
+    delays/lag.h
     disk/disk_log.h
     disk/entry_index.h
     disk/entry_reader.h
@@ -184,7 +185,6 @@ coracle_library(raft
     machine/packed_map.h
     machine/sessions.h
     machine/timers.h
-    map/table_tree.h
     membership.h
     migrations.h
     must_not_run.h
@@ -199,12 +199,10 @@ coracle_library(raft
     node/snapshot_sender.h
     node/snapshots.h
     node/transfer.h
-    node/wall_clocks.h
     node/watchdog.h
     node/watches.h
     options.h
     peers/binary.h
-    peers/lag.h
     peers/peers.h
     peers/progress.h
     peers/read_rounds.h
@@ -222,10 +220,12 @@ coracle_library(raft
     snapshot_info.h
     state/proposals.h
     state/state.h
+    state/wall_clocks.h
     state_machine.h
     state_table.h
     statistics.h
     storage.h
+    table/table_tree.h
     transport.h
     transport/breakable_transport.h
     transport/transport_wrapper.h
@@ -236,7 +236,7 @@ coracle_library(raft
 
 # The metrics of a node, for Prometheus.
 if(TARGET coracle_metrics)
-  coracle_library(raft_metrics SOURCES node/metrics.cc
+  coracle_library(raft_metrics SOURCES report/metrics.cc
     HEADERS
       metrics.h
     USES raft metrics)
@@ -321,27 +321,27 @@ set_source_files_properties(${page_document} PROPERTIES COMPILE_OPTIONS -Wno-ove
 # The server, the commands and the demo.
 coracle_library(program
   SOURCES
-    service/database_state.cc
-    service/caller.cc
-    service/definition.cc
-    service/loss_watch.cc
-    service/service.cc
-    service/service_client.cc
-    service/struct_machine.cc
-    service/struct_migrations.cc
-    service/struct_pieces.cc
-    service/call_guard.cc
+    service/observer/server_history.cc
+    service/observer/server_observer.cc
     service/server/access_control.cc
+    service/server/call_guard.cc
     service/server/event_streams.cc
     service/server/http_routes.cc
     service/server/queries.cc
     service/server/read_options.cc
     service/server/rpc_methods.cc
     service/server/service_server.cc
-    service/view/server_history.cc
-    service/view/server_observer.cc
+    service/typed/caller.cc
+    service/typed/database_state.cc
+    service/typed/definition.cc
+    service/typed/loss_watch.cc
+    service/typed/service.cc
+    service/typed/service_client.cc
+    service/typed/struct_machine.cc
+    service/typed/struct_migrations.cc
+    service/typed/struct_pieces.cc
   COLD_SOURCES
-    service/program_name.cc
+    service/ask/server_status.cc
     service/commands/add_command.cc
     service/commands/backup_command.cc
     service/commands/call_command.cc
@@ -352,7 +352,6 @@ coracle_library(program
     service/commands/log_command.cc
     service/commands/measure_command.cc
     service/commands/members_command.cc
-    service/commands/members_flag.cc
     service/commands/membership_flags.cc
     service/commands/promote_command.cc
     service/commands/read_flags.cc
@@ -362,8 +361,8 @@ coracle_library(program
     service/commands/restore_command.cc
     service/commands/result_files.cc
     service/commands/serve_command.cc
-    service/commands/settings_file.cc
     service/commands/servers_flags.cc
+    service/commands/settings_file.cc
     service/commands/status_command.cc
     service/commands/timing_flags.cc
     service/commands/tls_flag.cc
@@ -389,8 +388,8 @@ coracle_library(program
     service/elections/measurement_report.cc
     service/elections/testimony.cc
     service/elections/timeout_advice.cc
-    service/migration_commands.cc
-    service/page/json.cc
+    service/flags/members_flag.cc
+    service/flags/program_name.cc
     service/page/leader_gaps.cc
     service/page/lessons.cc
     service/page/page.cc
@@ -402,24 +401,25 @@ coracle_library(program
     service/server/run_server.cc
     service/server/status_pages.cc
     service/server/web_pages.cc
-    service/layout.cc
-    service/trailing_defaults.cc
+    service/text/data_texts.cc
+    service/text/json.cc
+    service/typed/layout.cc
+    service/typed/migration_commands.cc
+    service/typed/trailing_defaults.cc
     service/view/browser_feed.cc
-    service/view/data_texts.cc
     service/view/live_view.cc
-    service/view/server_status.cc
     ${page_document}
   HEADERS
+    caller.h
     database_state.h
     local_cluster.h
     long_read.h
     program.h
     read_flags.h
     servers_flags.h
-    caller.h
     service.h
-    service/lost_fields.h
-    service/method.h
+    service/typed/lost_fields.h
+    service/typed/method.h
     service_client.h
     service_server.h
     service_simulation.h

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include <coracle/raft/service/method.h>
+#include <coracle/raft/service/typed/method.h>
 #include <coracle/runtime/random.h>
 #include <coracle/runtime/task.h>
 #include <coracle/runtime/time.h>

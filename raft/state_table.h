@@ -19,7 +19,7 @@
 
 #include <coracle/net/codec.h>
 #include <coracle/net/msgpack/outline.h>
-#include <coracle/raft/map/table_tree.h>
+#include <coracle/raft/table/table_tree.h>
 #include <coracle/runtime/check.h>
 
 namespace coracle::raft {

@@ -61,7 +61,7 @@ TEST(Directions, AreWrittenInOneForm) {
   EXPECT_EQ(directions("apps/a.cc", R"("net/tcp.h")"), Lines{2});
   EXPECT_EQ(directions("apps/a.cc", R"("apps/flags.h")"), Lines{});
   EXPECT_EQ(directions("apps/a.cc", "<coracle/raft/service.h>"), Lines{});
-  EXPECT_NE(directions("apps/a.cc", "<coracle/raft/service/definition.h>"), Lines{});
+  EXPECT_NE(directions("apps/a.cc", "<coracle/raft/service/typed/definition.h>"), Lines{});
   EXPECT_NE(directions("raft/service/server/a.cc", "<coracle/raft/service/demo/demo_log.h>"),
             Lines{});
 }

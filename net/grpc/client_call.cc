@@ -3,7 +3,7 @@
 #include <array>
 
 #include <coracle/net/grpc/messages.h>
-#include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/http_wire/http_grammar.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/core/waiting_for.h>
 #include <coracle/runtime/timeout.h>

@@ -3,8 +3,8 @@
 
 #include <coracle/net/grpc/client_call.h>
 #include <coracle/net/grpc/messages.h>
-#include <coracle/net/http/wire/http_fields.h>
-#include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/http_wire/http_fields.h>
+#include <coracle/net/http_wire/http_grammar.h>
 #include <coracle/net/resolve.h>
 #include <coracle/net/tcp.h>
 #include <coracle/net/unix.h>

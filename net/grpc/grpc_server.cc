@@ -1,8 +1,8 @@
 #include <coracle/net/grpc_server.h>
 
 #include <coracle/net/grpc/messages.h>
-#include <coracle/net/http/wire/http_fields.h>
 #include <coracle/net/http2/server_exchange.h>
+#include <coracle/net/http_wire/http_fields.h>
 #include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/run/limit_reports.h>

@@ -4,8 +4,8 @@
 #include <array>
 #include <cerrno>
 
-#include <coracle/net/http/wire/http_fields.h>
-#include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/http_wire/http_fields.h>
+#include <coracle/net/http_wire/http_grammar.h>
 #include <coracle/net/json/base64.h>
 #include <coracle/runtime/quote.h>
 

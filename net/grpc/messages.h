@@ -6,7 +6,7 @@
 #include <climits>
 
 #include <coracle/net/grpc/wire.h>
-#include <coracle/net/http/wire/deflate.h>
+#include <coracle/net/http_wire/deflate.h>
 #include <coracle/runtime/run/run_aside.h>
 #include <coracle/runtime/shielded.h>
 

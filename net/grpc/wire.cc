@@ -4,8 +4,8 @@
 
 #include <array>
 
-#include <coracle/net/http/wire/deflate.h>
-#include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/http_wire/deflate.h>
+#include <coracle/net/http_wire/http_grammar.h>
 #include <coracle/net/percent_encode.h>
 #include <coracle/runtime/quote.h>
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include <coracle/net/http/wire/http_fields.h>
-#include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/http_wire/http_fields.h>
+#include <coracle/net/http_wire/http_grammar.h>
 
 namespace coracle::net {
 namespace {

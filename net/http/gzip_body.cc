@@ -2,7 +2,7 @@
 
 #include <cerrno>
 
-#include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/http_wire/http_grammar.h>
 
 namespace coracle::net {
 

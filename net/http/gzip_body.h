@@ -5,7 +5,7 @@
 #include <string>
 
 #include <coracle/net/http/http_response_source.h>
-#include <coracle/net/http/wire/deflate.h>
+#include <coracle/net/http_wire/deflate.h>
 
 namespace coracle::net {
 

@@ -10,8 +10,8 @@
 #include <coracle/net/http/http_redirects.h>
 #include <coracle/net/http/http_shared_connections.h>
 #include <coracle/net/http/http_url.h>
-#include <coracle/net/http/wire/http_fields.h>
-#include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/http_wire/http_fields.h>
+#include <coracle/net/http_wire/http_grammar.h>
 #include <coracle/net/tcp.h>
 #include <coracle/net/unix.h>
 #include <coracle/runtime/check.h>

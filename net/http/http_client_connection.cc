@@ -10,7 +10,7 @@
 #include <utility>
 
 #include <coracle/net/buffered_reader.h>
-#include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/http_wire/http_grammar.h>
 #include <coracle/runtime/core/waiting_for.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/timeout.h>

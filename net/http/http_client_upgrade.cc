@@ -3,7 +3,7 @@
 
 #include <coracle/net/core/back_end.h>
 #include <coracle/net/http/http_client_connection.h>
-#include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/http_wire/http_grammar.h>
 #include <coracle/net/json/base64.h>
 #include <coracle/net/websocket/websocket_core.h>
 #include <coracle/runtime/core/waiting_for.h>

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include <coracle/net/http/wire/http_fields.h>
+#include <coracle/net/http_wire/http_fields.h>
 
 namespace coracle::net {
 namespace {

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include <coracle/net/http/http_connection.h>
-#include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/http_wire/http_grammar.h>
 #include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/core/timer_heap.h>
 #include <coracle/runtime/error.h>

@@ -1,6 +1,6 @@
 // How a connection of an HttpServer becomes a WebSocket.
 #include <coracle/net/http/http_connection.h>
-#include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/http_wire/http_grammar.h>
 #include <coracle/net/websocket/websocket_core.h>
 #include <coracle/runtime/core/scope_guard.h>
 

@@ -3,8 +3,8 @@
 
 #include <cerrno>
 
-#include <coracle/net/http/wire/http_grammar.h>
 #include <coracle/net/http_message.h>
+#include <coracle/net/http_wire/http_grammar.h>
 #include <coracle/net/percent_encode.h>
 #include <coracle/runtime/quote.h>
 

@@ -11,8 +11,8 @@
 
 #include <coracle/net/core/held_bytes.h>
 #include <coracle/net/http/http_reader.h>
-#include <coracle/net/http/wire/deflate.h>
 #include <coracle/net/http_server.h>
+#include <coracle/net/http_wire/deflate.h>
 #include <coracle/runtime/task_group.h>
 
 namespace coracle::net {

@@ -4,7 +4,7 @@
 
 #include <coracle/net/http/http_compression.h>
 #include <coracle/net/http/http_exchange.h>
-#include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/http_wire/http_grammar.h>
 #include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/run/run_aside.h>

@@ -13,7 +13,7 @@
 #include <coracle/net/http/http_compression.h>
 #include <coracle/net/http/http_date.h>
 #include <coracle/net/http/http_range.h>
-#include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/http_wire/http_grammar.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
 

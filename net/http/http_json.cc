@@ -1,7 +1,7 @@
 #include <coracle/net/http_json.h>
 
 #include <coracle/net/http/http_exchange.h>
-#include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/http_wire/http_grammar.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/run/run_aside.h>
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cerrno>
 
-#include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/http_wire/http_grammar.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/quote.h>
 

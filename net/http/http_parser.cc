@@ -10,7 +10,7 @@
 
 #include <llhttp.h>
 
-#include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/http_wire/http_grammar.h>
 
 namespace coracle::net {
 

@@ -5,8 +5,8 @@
 
 #include <coracle/net/http/http_compression.h>
 #include <coracle/net/http/http_date.h>
-#include <coracle/net/http/wire/http_grammar.h>
 #include <coracle/net/http_request.h>
+#include <coracle/net/http_wire/http_grammar.h>
 
 namespace coracle::net {
 namespace {

@@ -6,8 +6,8 @@
 
 #include <coracle/net/address.h>
 #include <coracle/net/http/http_client_connection.h>
-#include <coracle/net/http/wire/http_fields.h>
-#include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/http_wire/http_fields.h>
+#include <coracle/net/http_wire/http_grammar.h>
 
 namespace coracle::net {
 namespace {

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include <coracle/net/http/http_repair.h>
-#include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/http_wire/http_grammar.h>
 
 namespace coracle::net {
 namespace {

@@ -7,7 +7,7 @@
 #include <cerrno>
 
 #include <coracle/net/http/http_url.h>
-#include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/http_wire/http_grammar.h>
 #include <coracle/net/percent_encode.h>
 
 namespace coracle::net {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <optional>
 
-#include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/http_wire/http_grammar.h>
 
 namespace coracle::net {
 namespace {

@@ -4,8 +4,8 @@
 #include <cerrno>
 
 #include <coracle/net/http/http_exchange.h>
-#include <coracle/net/http/wire/http_fields.h>
-#include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/http_wire/http_fields.h>
+#include <coracle/net/http_wire/http_grammar.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/error.h>
 

@@ -5,7 +5,7 @@
 #include <optional>
 #include <utility>
 
-#include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/http_wire/http_grammar.h>
 #include <coracle/runtime/check.h>
 
 namespace coracle::net {

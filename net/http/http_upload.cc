@@ -8,7 +8,7 @@
 
 #include <spdlog/fmt/fmt.h>
 
-#include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/http_wire/http_grammar.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/quote.h>
 

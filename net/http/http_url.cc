@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <optional>
 
-#include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/http_wire/http_grammar.h>
 #include <coracle/net/json/base64.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/quote.h>

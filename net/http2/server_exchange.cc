@@ -2,7 +2,7 @@
 
 #include <array>
 
-#include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/http_wire/http_grammar.h>
 #include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/run/limit_reports.h>
 

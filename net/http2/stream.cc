@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <cerrno>
 
-#include <coracle/net/http/wire/http_grammar.h>
 #include <coracle/net/http2/session.h>
+#include <coracle/net/http_wire/http_grammar.h>
 
 namespace coracle::net {
 namespace {

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <utility>
 
-#include <coracle/net/http/wire/deflate.h>
+#include <coracle/net/http_wire/deflate.h>
 #include <coracle/net/websocket/payload.h>
 
 namespace coracle::net {

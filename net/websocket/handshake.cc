@@ -6,8 +6,8 @@
 #include <cerrno>
 #include <set>
 
-#include <coracle/net/http/wire/http_fields.h>
-#include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/http_wire/http_fields.h>
+#include <coracle/net/http_wire/http_grammar.h>
 #include <coracle/net/json/base64.h>
 #include <coracle/runtime/quote.h>
 

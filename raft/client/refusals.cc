@@ -4,7 +4,7 @@
 #include <array>
 
 #include <coracle/raft/client_service.h>
-#include <coracle/raft/node/proposal_failure.h>
+#include <coracle/raft/report/proposal_failure.h>
 
 namespace coracle::raft::client_detail {
 namespace {

@@ -342,7 +342,7 @@ struct AppendEntries {
   // current one. (U1)
   std::optional<Release> release{};
   std::optional<SharedBytes> comparison{};                      // a question (node/comparisons.h)
-  std::optional<message_detail::ConfirmedReading> confirmed{};  // (node/state_age.h)
+  std::optional<message_detail::ConfirmedReading> confirmed{};  // (state/age.h)
 
   static auto fields(auto& self) {
     return std::tie(self.header, self.term, self.previous, self.commit, self.read_round, self.rank,
@@ -382,7 +382,7 @@ struct AppendEntriesReply {
   std::optional<Fitness> fitness{};
   std::optional<std::int64_t> wall_time{};              // as in RequestVoteReply
   std::optional<SharedBytes> comparison{};              // the answer
-  std::optional<message_detail::ClockReading> clock{};  // to a heartbeat (node/state_age.h)
+  std::optional<message_detail::ClockReading> clock{};  // to a heartbeat (state/age.h)
 
   static auto fields(auto& self) {
     return std::tie(self.header, self.term, self.success, self.refusal, self.matched, self.durable,

@@ -10,7 +10,8 @@ namespace coracle::raft {
 // The texts of exceptions differ between C libraries.
 std::uint64_t hash_of_outcome(LogIndex index, std::span<const std::byte> result,
                               const CommandEffects& effects) {
-  constexpr std::string_view kThrown = "\xc1\x93\xaeinternal_error";  // service/struct_machine.cc
+  constexpr std::string_view kThrown =
+      "\xc1\x93\xaeinternal_error";  // service/typed/struct_machine.cc
   std::uint64_t hash = index;
   const auto add = [&hash](std::string_view bytes) {
     hash = XXH3_64bits_withSeed(bytes.data(), bytes.size(), hash);

@@ -3,7 +3,7 @@
 //   (a) It wins, with the votes of a majority.
 //   (b) It hears a leader, or a later term. That ends the epoch, and cancels this task.
 //   (c) Its election timeout passes. It waits for that even if a majority has refused (K6).
-#include <coracle/raft/node/node_server.h>
+#include <coracle/raft/node/server.h>
 #include <coracle/raft/policy/election_timer.h>
 
 namespace coracle::raft {

@@ -8,10 +8,10 @@
 
 #include <coracle/raft/events.h>
 #include <coracle/raft/machine/applier.h>
-#include <coracle/raft/node/wall_clocks.h>
 #include <coracle/raft/node/watchdog.h>
 #include <coracle/raft/options.h>
 #include <coracle/raft/state/state.h>
+#include <coracle/raft/state/wall_clocks.h>
 #include <coracle/raft/state_machine.h>
 #include <coracle/raft/statistics.h>
 #include <coracle/raft/storage.h>

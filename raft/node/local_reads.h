@@ -8,7 +8,7 @@
 #include <coracle/raft/node/apply_loop.h>
 #include <coracle/raft/node/clients.h>
 #include <coracle/raft/node/core.h>
-#include <coracle/raft/node/state_age.h>
+#include <coracle/raft/state/age.h>
 
 namespace coracle::raft {
 

@@ -6,7 +6,7 @@
 
 #include <coracle/raft/machine/machine_call.h>
 #include <coracle/raft/node/first_command.h>
-#include <coracle/raft/node/node_server.h>
+#include <coracle/raft/node/server.h>
 
 namespace coracle::raft {
 

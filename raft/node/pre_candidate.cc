@@ -8,7 +8,7 @@
 //   (c) Its election timeout passes. It begins another round of pre-votes.
 #include <chrono>
 
-#include <coracle/raft/node/node_server.h>
+#include <coracle/raft/node/server.h>
 #include <coracle/raft/policy/election_timer.h>
 #include <coracle/runtime/backoff.h>
 #include <coracle/runtime/sleep.h>

@@ -1,4 +1,4 @@
-#include <coracle/raft/node/node_server.h>
+#include <coracle/raft/node/server.h>
 
 #include <algorithm>
 #include <chrono>

@@ -3,7 +3,7 @@
 #include <memory>
 #include <type_traits>
 
-#include <coracle/raft/node/node_server.h>
+#include <coracle/raft/node/server.h>
 #include <coracle/raft/policy/election_timer.h>
 
 namespace coracle::raft {

@@ -8,7 +8,7 @@
 #include <memory>
 #include <string_view>
 
-#include <coracle/raft/peers/lag.h>
+#include <coracle/raft/delays/lag.h>
 #include <coracle/raft/state/state.h>
 #include <coracle/runtime/task.h>
 #include <coracle/runtime/time.h>

@@ -11,9 +11,9 @@
 
 #include <optional>
 
+#include <coracle/raft/delays/pauses.h>
 #include <coracle/raft/log/configuration.h>
 #include <coracle/raft/options.h>
-#include <coracle/raft/peers/pauses.h>
 #include <coracle/raft/peers/peers.h>
 #include <coracle/raft/types.h>
 #include <coracle/runtime/time.h>

@@ -8,10 +8,10 @@
 #include <string>
 #include <vector>
 
+#include <coracle/raft/delays/lag.h>
 #include <coracle/raft/events.h>
 #include <coracle/raft/membership.h>
 #include <coracle/raft/peers/binary.h>
-#include <coracle/raft/peers/lag.h>
 #include <coracle/raft/peers/progress.h>
 #include <coracle/raft/peers/read_rounds.h>
 #include <coracle/raft/peers/replay_window.h>

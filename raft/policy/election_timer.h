@@ -18,10 +18,10 @@
 #include <cstdint>
 #include <optional>
 
+#include <coracle/raft/delays/latest_times.h>
 #include <coracle/raft/log/configuration.h>
 #include <coracle/raft/log/messages.h>
 #include <coracle/raft/options.h>
-#include <coracle/raft/peers/latest_times.h>
 #include <coracle/raft/peers/liveness.h>
 #include <coracle/raft/policy/patience.h>
 #include <coracle/runtime/random.h>

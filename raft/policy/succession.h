@@ -7,12 +7,12 @@
 #include <optional>
 #include <vector>
 
+#include <coracle/raft/delays/lag.h>
 #include <coracle/raft/events.h>
 #include <coracle/raft/log/configuration.h>
 #include <coracle/raft/log/durable_changes.h>
 #include <coracle/raft/log/log.h>
 #include <coracle/raft/log/messages.h>
-#include <coracle/raft/peers/lag.h>
 #include <coracle/raft/peers/liveness.h>
 #include <coracle/raft/peers/peers.h>
 #include <coracle/raft/policy/election_timer.h>

@@ -178,7 +178,7 @@ void State::forget_entries() {
   log_.forget_beyond(options_.replication.cache_bytes);
 }
 
-// Ends the running role (node_server.h), and forgets the votes: a vote counts only in its round.
+// Ends the running role (node/server.h), and forgets the votes: a vote counts only in its round.
 void State::enter_next_epoch() {
   epoch_ = static_cast<Epoch>(static_cast<std::uint64_t>(epoch_) + 1);
   grants_.clear();

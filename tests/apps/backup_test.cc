@@ -5,7 +5,7 @@
 
 #include <coracle/raft/client_backup.h>
 #include <coracle/raft/restore.h>
-#include <coracle/raft/service/view/server_status.h>
+#include <coracle/raft/service/ask/server_status.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/sleep.h>
 #include "tests/apps/map_world.h"

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include <coracle/raft/service/commands/members_flag.h>
+#include <coracle/raft/service/flags/members_flag.h>
 #include <coracle/runtime/run.h>
 #include "apps/cli/commands.h"
 

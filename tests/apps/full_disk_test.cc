@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include <coracle/raft/service/commands/members_flag.h>
 #include <coracle/raft/service/demo/demo_cluster.h>
+#include <coracle/raft/service/flags/members_flag.h>
 #include <coracle/runtime/file.h>
 #include <coracle/runtime/run.h>
 #include <coracle/runtime/sleep.h>

@@ -1,7 +1,7 @@
 // One server of the key-value store, as `coracle serve` runs it.
 #pragma once
 
-#include <coracle/raft/service/commands/members_flag.h>
+#include <coracle/raft/service/flags/members_flag.h>
 #include <coracle/raft/service_server.h>
 #include "apps/cli/map/store.h"
 

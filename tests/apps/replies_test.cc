@@ -10,8 +10,8 @@
 #include <coracle/net/codec.h>
 #include <coracle/raft/client.h>
 #include <coracle/raft/client_backup.h>
-#include <coracle/raft/service/view/server_observer.h>
-#include <coracle/raft/service/view/server_status.h>
+#include <coracle/raft/service/ask/server_status.h>
+#include <coracle/raft/service/observer/server_observer.h>
 #include "apps/cli/map/map_messages.h"
 
 namespace coracle::app {

@@ -1,4 +1,4 @@
-#include <coracle/raft/service/view/server_history.h>
+#include <coracle/raft/service/observer/server_history.h>
 
 #include <gtest/gtest.h>
 

@@ -38,10 +38,10 @@ file(GLOB state_sources RELATIVE ${root}/raft CONFIGURE_DEPENDS ${root}/raft/sta
 fuzzed(fuzzed_raft raft ${state_sources} machine/sessions.cc disk/entry_index.cc node/events.cc disk/hard_state.cc
   disk/log_record.cc disk/log_scan.cc disk/log_segment.cc disk/release_0_0.cc
   node/proposal_errors.cc map/map_command.cc transport/wire.cc)
-fuzzed(fuzzed_http net http/wire/http_grammar.cc http/http_parser.cc http/http_range.cc
+fuzzed(fuzzed_http net http_wire/http_grammar.cc http/http_parser.cc http/http_range.cc
   http/http_reader.cc http/http_repair.cc http/http_url.cc http/http_message.cc
   json/base64.cc json/date_text.cc json/json_reader.cc json/json_writer.cc json/shape.cc
-  http/wire/deflate.cc http/form_parser.cc http/http_compression.cc http/http_cookies.cc http/wire/http_fields.cc
+  http_wire/deflate.cc http/form_parser.cc http/http_compression.cc http/http_cookies.cc http_wire/http_fields.cc
   http/http_redirects.cc websocket/frames.cc websocket/handshake.cc websocket/payload.cc
   grpc/grpc_status.cc grpc/wire.cc)
 target_sources(fuzzed_http PRIVATE ${coracle_llhttp_objects})

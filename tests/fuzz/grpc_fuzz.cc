@@ -2,7 +2,7 @@
 #include <cstdint>
 
 #include <coracle/net/grpc/wire.h>
-#include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/http_wire/http_grammar.h>
 #include <coracle/runtime/check.h>
 
 namespace {

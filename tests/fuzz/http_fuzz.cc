@@ -13,7 +13,7 @@
 #include <coracle/net/http/http_range.h>
 #include <coracle/net/http/http_reader.h>
 #include <coracle/net/http/http_url.h>
-#include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/http_wire/http_grammar.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/error.h>
 

@@ -5,7 +5,7 @@
 #include <coracle/net/http/form_parser.h>
 #include <coracle/net/http/http_compression.h>
 #include <coracle/net/http/http_redirects.h>
-#include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/http_wire/http_grammar.h>
 #include <coracle/net/websocket/handshake.h>
 #include <coracle/runtime/check.h>
 

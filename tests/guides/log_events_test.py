@@ -11,7 +11,7 @@ PAGE = (ROOT / "docs/reference/log-events.md").read_text("utf-8")
 FOLDERS = ("runtime", "net", "raft", "apps/cli")
 LOGGER = ("runtime/log.h", "runtime/run/log.cc")  # they define the functions
 RAFT_LOGGER = "raft/node/core.cc"
-RAFT_EVENTS = "raft/node/events.cc"
+RAFT_EVENTS = "raft/report/events.cc"
 
 LITERAL = r'R"\((?s:.*?)\)"|"(?:[^"\\\n]|\\.)*"'
 LITERALS = rf"(?:(?:{LITERAL})\s*)+"

@@ -73,7 +73,7 @@ class Tables(unittest.TestCase):
         self.assertEqual(set(rows("method")), {f"coracle.{name}" for name in reserved} | set(store))
 
     def test_internal_methods_are_named(self):
-        for name in in_sources(r'\.handle\(\s*"(\w+)"', "raft/service/view/server_observer.cc"):
+        for name in in_sources(r'\.handle\(\s*"(\w+)"', "raft/service/observer/server_observer.cc"):
             self.assertTrue(f"`{name}`" in PAGE, name)
 
     def test_notifications(self):

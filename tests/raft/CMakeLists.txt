@@ -77,7 +77,7 @@ target_compile_definitions(raft_tests PRIVATE
   RAFT_OPERATIONS="${PROJECT_SOURCE_DIR}/docs/reference/limits.md")
 
 # Without the whole library, so that it builds quickly with ThreadSanitizer.
-coracle_test(table_tests SOURCES map/table_test.cc ${PROJECT_SOURCE_DIR}/raft/map/table_tree.cc
+coracle_test(table_tests SOURCES map/table_test.cc ${PROJECT_SOURCE_DIR}/raft/table/table_tree.cc
   USES runtime rapidcheck)
 coracle_test(raft_sqlite_test PART long:system SOURCES map/sqlite_test.cc USES raft sqlite)
 

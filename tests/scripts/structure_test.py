@@ -11,7 +11,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 # Lowest first: a folder may include only those before it.
 ORDER = {
-    "net": "core msgpack json rpc tls http/wire websocket http http2 grpc metrics postgres redis "
+    "net": "core msgpack json rpc tls http_wire websocket http http2 grpc metrics postgres redis "
            "uv sim",
     "raft": "log peers machine transport disk identity policy state node client map "
             "sim/linearizability sim sim/script service service/page service/view "

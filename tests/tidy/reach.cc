@@ -49,7 +49,7 @@ bool knows_net(std::string_view path) {
                                                         "raft/transport/wire.",
                                                         "raft/disk/snapshot.cc",
                                                         "raft/metrics.h",
-                                                        "raft/node/metrics.cc",
+                                                        "raft/report/metrics.cc",
                                                         "raft/transport/large_packets.",
                                                         "raft/transport/nesting.cc"};
   return std::ranges::any_of(kPlaces,

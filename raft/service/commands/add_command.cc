@@ -7,7 +7,7 @@
 
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/commands/membership_flags.h>
-#include <coracle/raft/service/program_name.h>
+#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/runtime/error.h>
 
 namespace coracle::service_detail {

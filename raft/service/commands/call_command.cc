@@ -10,7 +10,7 @@
 #include <coracle/raft/read_flags.h>
 #include <coracle/raft/servers_flags.h>
 #include <coracle/raft/service/commands/commands.h>
-#include <coracle/raft/service/program_name.h>
+#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/raft/service_client.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/shielded.h>

@@ -16,7 +16,7 @@
 #include <coracle/raft/rpc_transport.h>
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/commands/whole_file.h>
-#include <coracle/raft/service/program_name.h>
+#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
 #include <coracle/runtime/quote.h>

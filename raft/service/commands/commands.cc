@@ -9,8 +9,8 @@
 #include <coracle/raft/must_not_run.h>
 #include <coracle/raft/release.h>
 #include <coracle/raft/service/commands/commands.h>
-#include <coracle/raft/service/layout.h>
-#include <coracle/raft/service/program_name.h>
+#include <coracle/raft/service/flags/program_name.h>
+#include <coracle/raft/service/typed/layout.h>
 #include <coracle/runtime/core/standard_streams.h>
 #include <coracle/runtime/standard_output.h>
 #include <coracle/runtime/version.h>

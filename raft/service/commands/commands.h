@@ -8,7 +8,7 @@
 
 #include <coracle/raft/client.h>
 #include <coracle/raft/identity/cluster_version.h>
-#include <coracle/raft/service/definition.h>
+#include <coracle/raft/service/typed/definition.h>
 #include <coracle/runtime/run_command.h>
 
 namespace coracle::service_detail {

@@ -6,9 +6,9 @@
 #include <coracle/raft/log/keyed_command.h>
 #include <coracle/raft/log/skipped_entry.h>
 #include <coracle/raft/machine/sessions.h>
-#include <coracle/raft/service/page/json.h>
-#include <coracle/raft/service/struct_machine.h>
-#include <coracle/raft/service/view/data_texts.h>
+#include <coracle/raft/service/text/data_texts.h>
+#include <coracle/raft/service/text/json.h>
+#include <coracle/raft/service/typed/struct_machine.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/wall_time.h>
 

@@ -6,7 +6,7 @@
 
 #include <coracle/raft/command.h>
 #include <coracle/raft/log/messages.h>
-#include <coracle/raft/service/definition.h>
+#include <coracle/raft/service/typed/definition.h>
 
 namespace coracle::service_detail {
 

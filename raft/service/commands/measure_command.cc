@@ -7,7 +7,7 @@
 #include <coracle/raft/service/commands/whole_file.h>
 #include <coracle/raft/service/elections/account_text.h>
 #include <coracle/raft/service/elections/measurement_report.h>
-#include <coracle/raft/service/program_name.h>
+#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/runtime/shielded.h>
 
 namespace coracle::service_detail {

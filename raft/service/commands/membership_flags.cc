@@ -7,8 +7,8 @@
 #include <vector>
 
 #include <coracle/raft/client/one_cluster.h>
-#include <coracle/raft/service/commands/members_flag.h>
-#include <coracle/raft/service/program_name.h>
+#include <coracle/raft/service/flags/members_flag.h>
+#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task_group.h>

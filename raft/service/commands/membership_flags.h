@@ -7,7 +7,7 @@
 
 #include <coracle/raft/client.h>
 #include <coracle/raft/servers_flags.h>
-#include <coracle/raft/service/view/server_status.h>
+#include <coracle/raft/service/ask/server_status.h>
 #include <coracle/runtime/task.h>
 #include <coracle/runtime/time.h>
 

@@ -15,11 +15,11 @@
 #include <coracle/raft/identity/cluster_version.h>
 #include <coracle/raft/log/skipped_entry.h>
 #include <coracle/raft/machine/applier.h>
-#include <coracle/raft/service/call_guard.h>
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/commands/entry_json.h>
-#include <coracle/raft/service/migration_commands.h>
-#include <coracle/raft/service/struct_machine.h>
+#include <coracle/raft/service/server/call_guard.h>
+#include <coracle/raft/service/typed/migration_commands.h>
+#include <coracle/raft/service/typed/struct_machine.h>
 #include <coracle/runtime/core/leaf.h>
 #include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/duration_text.h>

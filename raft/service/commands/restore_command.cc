@@ -15,8 +15,8 @@
 #include <coracle/raft/machine/applier.h>
 #include <coracle/raft/restore.h>
 #include <coracle/raft/service/commands/commands.h>
-#include <coracle/raft/service/commands/members_flag.h>
-#include <coracle/raft/service/program_name.h>
+#include <coracle/raft/service/flags/members_flag.h>
+#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
 #include <coracle/runtime/files/named_stream.h>

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include <coracle/raft/service/commands/commands.h>
-#include <coracle/raft/service/commands/members_flag.h>
 #include <coracle/raft/service/commands/settings_file.h>
-#include <coracle/raft/service/program_name.h>
+#include <coracle/raft/service/flags/members_flag.h>
+#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/raft/service_server.h>
 #include <coracle/raft/timing_flags.h>
 #include <coracle/raft/tls_flag.h>

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include <coracle/raft/service/commands/members_flag.h>
+#include <coracle/raft/service/flags/members_flag.h>
 
 namespace coracle::raft {
 namespace {

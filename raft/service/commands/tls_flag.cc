@@ -4,7 +4,7 @@
 
 #include <coracle/net/tls.h>
 #include <coracle/raft/rpc_transport.h>
-#include <coracle/raft/service/program_name.h>
+#include <coracle/raft/service/flags/program_name.h>
 
 namespace coracle::raft {
 namespace {

@@ -2,9 +2,9 @@
 
 #include <cerrno>
 
+#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/raft/service/page/page.h>
 #include <coracle/raft/service/page/page_index.h>
-#include <coracle/raft/service/program_name.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
 

@@ -1,7 +1,7 @@
 #include <coracle/raft/service/demo/demo_client.h>
 
 #include <coracle/raft/durable_state_machine.h>
-#include <coracle/raft/service/view/data_texts.h>
+#include <coracle/raft/service/text/data_texts.h>
 #include <coracle/raft/service_client.h>
 #include <coracle/runtime/sleep.h>
 

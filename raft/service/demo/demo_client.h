@@ -6,8 +6,8 @@
 #include <string>
 
 #include <coracle/raft/client.h>
-#include <coracle/raft/service/commands/members_flag.h>
-#include <coracle/raft/service/definition.h>
+#include <coracle/raft/service/flags/members_flag.h>
+#include <coracle/raft/service/typed/definition.h>
 #include <coracle/raft/service/view/live_view.h>
 
 namespace coracle::service_detail {

@@ -11,9 +11,9 @@
 #include <vector>
 
 #include <coracle/raft/client.h>
-#include <coracle/raft/service/commands/members_flag.h>
 #include <coracle/raft/service/demo/demo_client.h>
 #include <coracle/raft/service/demo/demo_server.h>
+#include <coracle/raft/service/flags/members_flag.h>
 #include <coracle/raft/service/view/live_view.h>
 #include <coracle/raft/timing_flags.h>
 

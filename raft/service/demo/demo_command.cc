@@ -11,7 +11,7 @@
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/demo/demo_console.h>
 #include <coracle/raft/service/demo/demo_page.h>
-#include <coracle/raft/service/program_name.h>
+#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/raft/timing_flags.h>
 #include <coracle/runtime/file.h>
 #include <coracle/runtime/run.h>

@@ -9,9 +9,9 @@
 #include <string>
 #include <string_view>
 
-#include <coracle/raft/service/definition.h>
 #include <coracle/raft/service/demo/demo_cluster.h>
 #include <coracle/raft/service/demo/demo_log.h>
+#include <coracle/raft/service/typed/definition.h>
 #include <coracle/runtime/task.h>
 #include <coracle/runtime/task_group.h>
 

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include <coracle/raft/service/demo/pipe_lines.h>
-#include <coracle/raft/service/program_name.h>
+#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/flags/settings.h>
 

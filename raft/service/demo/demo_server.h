@@ -8,9 +8,9 @@
 #include <vector>
 
 #include <coracle/net/host_port.h>
+#include <coracle/raft/service/ask/server_status.h>
 #include <coracle/raft/service/demo/demo_log.h>
 #include <coracle/raft/service/view/live_view.h>
-#include <coracle/raft/service/view/server_status.h>
 #include <coracle/runtime/condition.h>
 #include <coracle/runtime/event.h>
 #include <coracle/runtime/process.h>

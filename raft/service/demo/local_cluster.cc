@@ -1,7 +1,7 @@
 #include <coracle/raft/local_cluster.h>
 
 #include <coracle/raft/service/demo/demo_cluster.h>
-#include <coracle/raft/service/program_name.h>
+#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/runtime/file.h>
 #include <coracle/runtime/shielded.h>
 

@@ -5,7 +5,7 @@
 #include <string>
 
 #include <coracle/raft/service/elections/account.h>
-#include <coracle/raft/service/page/json.h>
+#include <coracle/raft/service/text/json.h>
 
 namespace coracle::service_detail {
 

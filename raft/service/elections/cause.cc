@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include <coracle/raft/peers/pauses.h>
+#include <coracle/raft/delays/pauses.h>
 #include <coracle/raft/service/elections/account.h>
 
 namespace coracle::service_detail {

@@ -10,7 +10,7 @@
 
 #include <coracle/net/encryption.h>
 #include <coracle/net/host_port.h>
-#include <coracle/raft/service/view/server_observer.h>
+#include <coracle/raft/service/observer/server_observer.h>
 #include <coracle/runtime/task.h>
 
 namespace coracle::service_detail {

@@ -1,4 +1,4 @@
-#include <coracle/net/http/wire/deflate.h>
+#include <coracle/net/http_wire/deflate.h>
 #include <coracle/raft/service/page/document.h>
 #include <coracle/raft/service/page/page.h>
 

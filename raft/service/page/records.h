@@ -13,7 +13,7 @@
 
 #include <coracle/raft/log/log.h>
 #include <coracle/raft/options.h>
-#include <coracle/raft/service/page/json.h>
+#include <coracle/raft/service/text/json.h>
 #include <coracle/raft/types.h>
 
 namespace coracle::service_detail {

@@ -23,7 +23,7 @@
 #include <coracle/raft/service/page/records.h>
 #include <coracle/raft/service/recorder/cables.h>
 #include <coracle/raft/service/recorder/messages_in_flight.h>
-#include <coracle/raft/service/view/data_texts.h>
+#include <coracle/raft/service/text/data_texts.h>
 #include <coracle/raft/sim/script/notes.h>
 #include <coracle/raft/sim/script/scenario_run.h>
 #include <coracle/raft/sim/workload.h>

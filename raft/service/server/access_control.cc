@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include <coracle/net/http/http_exchange.h>
-#include <coracle/net/http/wire/http_grammar.h>
+#include <coracle/net/http_wire/http_grammar.h>
 #include <coracle/raft/rpc_transport.h>
+#include <coracle/raft/service/observer/server_observer.h>
 #include <coracle/raft/service/server/interfaces.h>
-#include <coracle/raft/service/view/server_observer.h>
 #include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/quote.h>

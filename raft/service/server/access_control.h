@@ -7,7 +7,7 @@
 #include <set>
 #include <string>
 
-#include <coracle/raft/service/definition.h>
+#include <coracle/raft/service/typed/definition.h>
 #include <coracle/raft/service_server.h>
 #include <coracle/runtime/core/local_values.h>
 #include <coracle/runtime/log_throttle.h>

@@ -6,8 +6,8 @@
 
 #include <coracle/net/http/http_exchange.h>
 #include <coracle/raft/client/refusals.h>
-#include <coracle/raft/node/proposal_failure.h>
 #include <coracle/raft/read_flags.h>
+#include <coracle/raft/report/proposal_failure.h>
 #include <coracle/raft/service/server/access_control.h>
 #include <coracle/raft/service/server/interfaces.h>
 #include <coracle/raft/service/server/read_options.h>

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include <coracle/raft/service/definition.h>
+#include <coracle/raft/service/typed/definition.h>
 #include <coracle/raft/service_server.h>
 
 namespace coracle::service_detail {

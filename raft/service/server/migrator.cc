@@ -4,8 +4,8 @@
 
 #include <coracle/raft/machine/machine_call.h>
 #include <coracle/raft/node/first_command.h>
-#include <coracle/raft/service/migration_commands.h>
 #include <coracle/raft/service/server/interfaces.h>
+#include <coracle/raft/service/typed/migration_commands.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/sleep.h>
 

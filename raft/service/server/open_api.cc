@@ -6,8 +6,8 @@
 #include <set>
 
 #include <coracle/net/json/date_text.h>
-#include <coracle/raft/service/page/json.h>
 #include <coracle/raft/service/server/interfaces.h>
+#include <coracle/raft/service/text/json.h>
 #include <coracle/runtime/duration_text.h>
 
 namespace coracle::service_detail {

@@ -3,8 +3,8 @@
 #include <string>
 #include <string_view>
 
-#include <coracle/net/http/wire/http_grammar.h>
 #include <coracle/net/http_server.h>
+#include <coracle/net/http_wire/http_grammar.h>
 #include <coracle/runtime/duration_text.h>
 #include <coracle/runtime/quote.h>
 

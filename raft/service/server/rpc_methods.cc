@@ -5,7 +5,7 @@
 #include <coracle/raft/client/refusals.h>
 #include <coracle/raft/service/server/access_control.h>
 #include <coracle/raft/service/server/interfaces.h>
-#include <coracle/raft/service/struct_machine.h>
+#include <coracle/raft/service/typed/struct_machine.h>
 
 namespace coracle::service_detail {
 namespace {

@@ -5,10 +5,10 @@
 #include <coracle/raft/log/keyed_command.h>
 #include <coracle/raft/log/version_rules.h>
 #include <coracle/raft/metrics.h>
-#include <coracle/raft/service/definition.h>
 #include <coracle/raft/service/server/access_control.h>
 #include <coracle/raft/service/server/interfaces.h>
-#include <coracle/raft/service/struct_machine.h>
+#include <coracle/raft/service/typed/definition.h>
+#include <coracle/raft/service/typed/struct_machine.h>
 #include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/run/limit_reports.h>
 

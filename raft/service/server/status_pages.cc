@@ -7,9 +7,9 @@
 #include <vector>
 
 #include <coracle/raft/client_service.h>
+#include <coracle/raft/service/ask/server_status.h>
 #include <coracle/raft/service/server/read_options.h>
 #include <coracle/raft/service/view/counted.h>
-#include <coracle/raft/service/view/server_status.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/shielded.h>

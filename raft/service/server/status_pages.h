@@ -17,7 +17,7 @@
 #include <coracle/net/serve.h>
 #include <coracle/net/tcp.h>
 #include <coracle/raft/node.h>
-#include <coracle/raft/service/commands/members_flag.h>
+#include <coracle/raft/service/flags/members_flag.h>
 #include <coracle/raft/service/view/live_view.h>
 #include <coracle/runtime/event.h>
 #include <coracle/runtime/task.h>

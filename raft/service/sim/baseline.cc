@@ -6,13 +6,13 @@
 #include <map>
 
 #include <coracle/raft/client_codec.h>
-#include <coracle/raft/service/layout.h>
-#include <coracle/raft/service/migration_commands.h>
 #include <coracle/raft/service/sim/crash_report.h>
 #include <coracle/raft/service/sim/model.h>
 #include <coracle/raft/service/sim/report.h>
 #include <coracle/raft/service/sim/simulated_program.h>
-#include <coracle/raft/service/struct_machine.h>
+#include <coracle/raft/service/typed/layout.h>
+#include <coracle/raft/service/typed/migration_commands.h>
+#include <coracle/raft/service/typed/struct_machine.h>
 
 namespace coracle::service_detail {
 namespace {

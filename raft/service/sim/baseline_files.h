@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include <coracle/raft/service/definition.h>
+#include <coracle/raft/service/typed/definition.h>
 
 namespace coracle::service_detail {
 

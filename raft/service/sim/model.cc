@@ -4,10 +4,10 @@
 
 #include <algorithm>
 
-#include <coracle/raft/service/loss_watch.h>
 #include <coracle/raft/service/sim/crash_report.h>
 #include <coracle/raft/service/sim/report.h>
-#include <coracle/raft/service/struct_machine.h>
+#include <coracle/raft/service/typed/loss_watch.h>
+#include <coracle/raft/service/typed/struct_machine.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/sleep.h>
 

@@ -6,7 +6,7 @@
 #include <coracle/raft/durable_state_machine.h>
 #include <coracle/raft/service/sim/crash_report.h>
 #include <coracle/raft/service/sim/report.h>
-#include <coracle/raft/service/struct_machine.h>
+#include <coracle/raft/service/typed/struct_machine.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/timeout.h>
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include <coracle/raft/log/bytes_codec.h>
-#include <coracle/raft/service/definition.h>
+#include <coracle/raft/service/typed/definition.h>
 #include <coracle/runtime/sim/simulation.h>
 
 namespace coracle::service_detail {

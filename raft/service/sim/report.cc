@@ -8,7 +8,7 @@
 #include <coracle/raft/client_codec.h>
 #include <coracle/raft/service/commands/entry_json.h>
 #include <coracle/raft/service/sim/crash_report.h>
-#include <coracle/raft/service/struct_machine.h>
+#include <coracle/raft/service/typed/struct_machine.h>
 #include <coracle/runtime/duration_text.h>
 #include <coracle/runtime/quote.h>
 

@@ -5,7 +5,7 @@
 #include <string>
 
 #include <coracle/raft/service/sim/replica.h>
-#include <coracle/raft/service/view/data_texts.h>
+#include <coracle/raft/service/text/data_texts.h>
 
 namespace coracle::service_detail {
 

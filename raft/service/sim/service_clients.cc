@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include <coracle/raft/client_service.h>
-#include <coracle/raft/service/loss_watch.h>
 #include <coracle/raft/service/sim/crash_report.h>
 #include <coracle/raft/service/sim/no_encryption.h>
 #include <coracle/raft/service/sim/report.h>
+#include <coracle/raft/service/typed/loss_watch.h>
 #include <coracle/raft/service_client.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task_group.h>

@@ -8,7 +8,7 @@
 
 #include <coracle/raft/log/keyed_command.h>
 #include <coracle/raft/service/sim/report.h>
-#include <coracle/raft/service/struct_machine.h>
+#include <coracle/raft/service/typed/struct_machine.h>
 #include <coracle/runtime/quote.h>
 
 namespace coracle::service_detail {

@@ -17,7 +17,7 @@
 
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/commands/whole_file.h>
-#include <coracle/raft/service/program_name.h>
+#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/raft/service/recorder/recording.h>
 #include <coracle/raft/service/sim/baseline_files.h>
 #include <coracle/raft/service/sim/crash_report.h>

@@ -1,10 +1,10 @@
 #include <coracle/raft/service/sim/simulated_program.h>
 
 #include <coracle/raft/service/commands/commands.h>
-#include <coracle/raft/service/migration_commands.h>
 #include <coracle/raft/service/server/run_server.h>
 #include <coracle/raft/service/sim/crash_report.h>
 #include <coracle/raft/service/sim/simulated_service.h>
+#include <coracle/raft/service/typed/migration_commands.h>
 #include <coracle/raft/sim/script/scenario.h>
 
 namespace coracle::service_detail {

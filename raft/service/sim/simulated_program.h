@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include <coracle/raft/service/definition.h>
+#include <coracle/raft/service/typed/definition.h>
 #include <coracle/raft/sim/random_script.h>
 #include <coracle/raft/sim/workload.h>
 

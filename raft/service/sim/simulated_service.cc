@@ -5,12 +5,12 @@
 
 #include <coracle/raft/disk_options.h>
 #include <coracle/raft/rpc_transport.h>
-#include <coracle/raft/service/migration_commands.h>
 #include <coracle/raft/service/server/run_server.h>
 #include <coracle/raft/service/sim/crash_report.h>
 #include <coracle/raft/service/sim/no_encryption.h>
 #include <coracle/raft/service/sim/report.h>
-#include <coracle/raft/service/struct_machine.h>
+#include <coracle/raft/service/typed/migration_commands.h>
+#include <coracle/raft/service/typed/struct_machine.h>
 #include <coracle/raft/sim/random_script_text.h>
 #include <coracle/raft/sim/simulated_server.h>
 #include <coracle/runtime/core/scope_guard.h>

@@ -7,9 +7,9 @@
 #include <utility>
 
 #include <coracle/net/rpc_client.h>
+#include <coracle/raft/service/ask/server_status.h>
+#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/raft/service/page/page.h>
-#include <coracle/raft/service/program_name.h>
-#include <coracle/raft/service/view/server_status.h>
 #include <coracle/runtime/duration_text.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/sleep.h>

@@ -18,11 +18,11 @@
 #include <coracle/net/host_port.h>
 #include <coracle/net/http_server.h>
 #include <coracle/net/rpc_client.h>
+#include <coracle/raft/service/observer/server_observer.h>
 #include <coracle/raft/service/page/leader_gaps.h>
 #include <coracle/raft/service/page/records.h>
+#include <coracle/raft/service/text/data_texts.h>
 #include <coracle/raft/service/view/browser_feed.h>
-#include <coracle/raft/service/view/data_texts.h>
-#include <coracle/raft/service/view/server_observer.h>
 #include <coracle/raft/types.h>
 #include <coracle/runtime/condition.h>
 #include <coracle/runtime/task.h>

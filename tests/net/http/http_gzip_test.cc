@@ -1,6 +1,6 @@
 // Compressed responses, on both sides.
 #include <coracle/net/buffered_reader.h>
-#include <coracle/net/http/wire/deflate.h>
+#include <coracle/net/http_wire/deflate.h>
 #include "tests/net/http/http_world.h"
 
 namespace coracle::net {

@@ -2,7 +2,7 @@
 // code.
 #pragma once
 
-#include <coracle/net/http/wire/deflate.h>
+#include <coracle/net/http_wire/deflate.h>
 #include "tests/net/http/http_world.h"
 
 namespace coracle::net {

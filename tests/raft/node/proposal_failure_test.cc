@@ -1,5 +1,5 @@
 // What each exception of a proposal means, and that a service's own errors mean nothing.
-#include <coracle/raft/node/proposal_failure.h>
+#include <coracle/raft/report/proposal_failure.h>
 
 #include <gtest/gtest.h>
 

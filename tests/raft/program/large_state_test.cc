@@ -8,7 +8,7 @@
 #include <coracle/raft/replicated_map.h>
 #include <coracle/raft/service/server/interfaces.h>
 #include <coracle/raft/service/sim/replica.h>
-#include <coracle/raft/service/struct_pieces.h>
+#include <coracle/raft/service/typed/struct_pieces.h>
 #include <coracle/raft/service_server.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/core/loop.h>

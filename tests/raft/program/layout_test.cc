@@ -1,5 +1,5 @@
 // A binary never misreads what another binary has stored. (U8)
-#include <coracle/raft/service/layout.h>
+#include <coracle/raft/service/typed/layout.h>
 
 #include <gtest/gtest.h>
 

@@ -1,10 +1,10 @@
 // Migrations on simulated servers, and in the tools that check a service.
 #include <gtest/gtest.h>
 
+#include <coracle/raft/service/ask/server_status.h>
 #include <coracle/raft/service/sim/baseline.h>
 #include <coracle/raft/service/sim/simulated_program.h>
 #include <coracle/raft/service/sim/simulated_service.h>
-#include <coracle/raft/service/view/server_status.h>
 #include <coracle/raft/sim/rehearsal.h>
 
 #include "tests/raft/program/prices.h"

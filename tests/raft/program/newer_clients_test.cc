@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <coracle/net/json.h>
-#include <coracle/raft/service/trailing_defaults.h>
+#include <coracle/raft/service/typed/trailing_defaults.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/core/loop.h>
 

@@ -5,7 +5,7 @@
 #include <coracle/net/http_client.h>
 #include <coracle/net/sim/network.h>
 #include <coracle/raft/client_codec.h>
-#include <coracle/raft/service/definition.h>
+#include <coracle/raft/service/typed/definition.h>
 #include <coracle/raft/service_server.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/flags.h>

@@ -5,7 +5,7 @@
 
 #include <chrono>
 
-#include <coracle/raft/peers/lag.h>
+#include <coracle/raft/delays/lag.h>
 
 namespace coracle::raft {
 namespace {

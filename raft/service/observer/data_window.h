@@ -1,0 +1,42 @@
+// What a server of the demo shows of its data. No other server has one.
+#pragma once
+
+#include <coracle/raft/service/observer/server_observer.h>
+#include <coracle/raft/service/text/data_texts.h>
+
+namespace coracle::service_detail {
+
+class DataWindow {
+ public:
+  //   Borrows    everything for its lifetime.
+  DataWindow(const Definition& service, const StallingStorage& storage, StallingMachine& machine)
+      : service_(service),
+        storage_(storage),
+        machine_(machine),
+        texts_([this](std::span<const std::byte> command) {
+          const bool is_map =
+              !service_.describe_command &&
+              dynamic_cast<const raft::ReplicatedMap*>(&machine_.inner()) != nullptr;
+          return is_map ? text_of_map_command(command) : text_of_command(service_, command);
+        }) {
+    machine.on_change = [this] {
+      if (holds_ != kTooLargeToShow) holds_ = summary_of(service_, machine_.inner());
+    };
+    if (machine.as_durable() == nullptr) machine.on_change();
+  }
+
+  void add_to(Observation& seen, const raft::Log& log) {
+    for (const raft::AppendedEntry& each : storage_.latest()) texts_.add(each.index, each.entry);
+    seen.commands = texts_.of(log);
+    seen.holds = holds_;
+  }
+
+ private:
+  const Definition& service_;
+  const StallingStorage& storage_;
+  const StallingMachine& machine_;
+  EntryTexts texts_;
+  std::string holds_;
+};
+
+}  // namespace coracle::service_detail
