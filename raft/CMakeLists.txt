@@ -21,6 +21,7 @@ coracle_library(raft
     disk/segment_slice.cc
     disk/snapshot.cc
     disk/snapshot_file.cc
+    identity/envelopes.cc
     identity/incarnations.cc
     identity/verdict.cc
     log/configuration.cc
@@ -68,6 +69,7 @@ coracle_library(raft
     node/vote_requests.cc
     node/watchdog.cc
     node/watches.cc
+    peers/leading.cc
     peers/liveness.cc
     peers/peers.cc
     peers/progress.cc
@@ -82,18 +84,19 @@ coracle_library(raft
     state/age.cc
     state/proposals.cc
     state/state.cc
+    state/state_accept.cc
     state/state_append.cc
     state/state_candidate.cc
     state/state_changes.cc
     state/state_connections.cc
     state/state_forwarding.cc
     state/state_handshake.cc
-    state/state_identity.cc
     state/state_leader.cc
     state/state_reads.cc
     state/state_release.cc
     state/state_snapshots.cc
     state/state_transfer.cc
+    state/state_trial.cc
     state/state_voter.cc
     state/wall_clocks.cc
     table/table_tree.cc

@@ -123,20 +123,22 @@ bool ClusterVersion::has_same_machine(const Binary& other) const {
 }
 
 // A member that is silent may come back with an earlier binary.
-const Binary* ClusterVersion::binary_of(ServerId member, const Peers& peers, TimePoint now) const {
+const Binary* ClusterVersion::binary_of(ServerId member, const Peers& peers, const Leading& leading,
+                                        TimePoint now) const {
   const Peer* const peer = peers.find(member);
   if (peer == nullptr) return &own_;
-  const bool answers = peer->durable.index > 0 && Liveness::is_proven_alive(*peer, now);
+  const Follower& follower = leading.follower(member);
+  const bool answers = follower.durable.index > 0 && Liveness::is_proven_alive(follower, now);
   return answers && peer->binary ? &*peer->binary : nullptr;
 }
 
 std::optional<Membership> ClusterVersion::finalized(const Membership& members, const Peers& peers,
-                                                    TimePoint now) const {
+                                                    const Leading& leading, TimePoint now) const {
   Release newest = own_.accepts;
   bool have_one_machine = true;
   bool have_one_layout = true;
   for (const Member& member : members.members) {
-    const Binary* const binary = binary_of(member.id, peers, now);
+    const Binary* const binary = binary_of(member.id, peers, leading, now);
     if (binary == nullptr) return std::nullopt;
     newest = common(newest, binary->accepts);
     have_one_machine = have_one_machine && has_same_machine(*binary);
@@ -156,11 +158,11 @@ std::optional<Membership> ClusterVersion::finalized(const Membership& members, c
 }
 
 std::vector<ServerId> ClusterVersion::waits_for(const Membership& members, const Peers& peers,
-                                                TimePoint now) const {
+                                                const Leading& leading, TimePoint now) const {
   std::vector<ServerId> waits;
   if (members.release.includes(own_.knows)) return waits;
   for (const Member& member : members.members) {
-    const Binary* const binary = binary_of(member.id, peers, now);
+    const Binary* const binary = binary_of(member.id, peers, leading, now);
     const bool is_ready =
         binary != nullptr && binary->accepts.includes(own_.knows) && has_same_machine(*binary);
     if (!is_ready) waits.push_back(member.id);

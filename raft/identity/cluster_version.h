@@ -13,6 +13,7 @@
 #include <coracle/raft/membership.h>
 #include <coracle/raft/options.h>
 #include <coracle/raft/peers/binary.h>
+#include <coracle/raft/peers/leading.h>
 #include <coracle/raft/peers/peers.h>
 #include <coracle/runtime/time.h>
 
@@ -68,11 +69,11 @@ class ClusterVersion {
   // Returns    the configuration that finalizes the upgrade to the newest version that all members
   //            accept; nothing while a member is silent, or has another state machine.
   [[nodiscard]] std::optional<Membership> finalized(const Membership& members, const Peers& peers,
-                                                    TimePoint now) const;
+                                                    const Leading& leading, TimePoint now) const;
   // Returns    the members, this server included, that hold up the upgrade to the newest version
   //            that this server knows.
   [[nodiscard]] std::vector<ServerId> waits_for(const Membership& members, const Peers& peers,
-                                                TimePoint now) const;
+                                                const Leading& leading, TimePoint now) const;
 
  private:
   [[nodiscard]] bool can_add_kind(const Membership& members) const;
@@ -80,7 +81,8 @@ class ClusterVersion {
   [[nodiscard]] std::optional<Objection> objection_to_layout(const Membership& members) const;
   [[nodiscard]] bool has_same_machine(const Binary& other) const;
   // Returns    the binary of a member; nothing if the member is silent.
-  [[nodiscard]] const Binary* binary_of(ServerId member, const Peers& peers, TimePoint now) const;
+  [[nodiscard]] const Binary* binary_of(ServerId member, const Peers& peers, const Leading& leading,
+                                        TimePoint now) const;
 
   Binary own_;
   LayoutRules layout_;

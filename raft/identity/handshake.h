@@ -66,8 +66,18 @@ class Handshake {
 
   [[nodiscard]] const Verdict& verdict() const { return verdict_; }
   [[nodiscard]] const ClusterVersion& version() const { return version_; }
-  // Returns    nothing once the server has a configuration.
-  [[nodiscard]] const std::optional<Bootstrap>& bootstrap() const { return bootstrap_; }
+
+  // Return     the members of the new cluster, those that it waits for, and why some of them do not
+  //            count. All are empty once the server has a configuration.
+  [[nodiscard]] Addresses bootstrap_members() const {
+    return bootstrap_ ? bootstrap_->members() : Addresses();
+  }
+  [[nodiscard]] std::vector<ServerId> awaited_members() const {
+    return bootstrap_ ? bootstrap_->awaited() : std::vector<ServerId>();
+  }
+  [[nodiscard]] std::string bootstrap_problem() const {
+    return bootstrap_ ? bootstrap_->problem() : std::string();
+  }
 
   // Returns    whether this server's command would bootstrap a cluster by itself, if the server had
   //            no data. Such a server must be the only member. (M9)
@@ -114,6 +124,10 @@ class Handshake {
     if (newcomer_.id != newcomer) newcomer_ = {.id = newcomer};
   }
   [[nodiscard]] const Newcomer& newcomer() const { return newcomer_; }
+  // Returns    0 unless this server is looked for, and has answered.
+  [[nodiscard]] std::uint64_t directory_of(ServerId newcomer) const {
+    return newcomer == newcomer_.id ? newcomer_.directory : 0;
+  }
 
  private:
   template <class Introduction>

@@ -4,7 +4,6 @@
 
 #include <coracle/raft/machine/machine_call.h>
 #include <coracle/raft/node/state_digests.h>
-#include <coracle/raft/peers/liveness.h>
 #include <coracle/raft/policy/admission.h>
 #include <coracle/raft/proposal_errors.h>
 #include <coracle/runtime/core/leaf.h>
@@ -120,7 +119,7 @@ Task<> ApplyLoop::restore(bool can_abandon) {
   const Mutex::Guard turn = co_await changing_.lock();
   if (journal_) {
     // Until the log durably begins after a snapshot, a crash would discard that snapshot.
-    co_await node_.durable(state_.last_change());
+    co_await node_.durable(state_.changes().last());
     co_await journal_->clear();
   }
   const std::optional<Snapshot> snapshot = co_await snapshots_.restore(can_abandon);
@@ -176,7 +175,7 @@ Task<std::size_t> ApplyLoop::apply_next(std::span<const Entry> entries) {
   {
     const Watchdog::Call call(node_.watchdog, "apply");
     const TimePoint began = now();
-    node_.admission->begin_applying(entries.size(), began);
+    node_.admission.begin_applying(entries.size(), began);
     applied =
         co_await node_.applier.apply(first, entries, release, kHeldBytesMax, began + kApplyTurn);
   }
@@ -187,11 +186,11 @@ Task<std::size_t> ApplyLoop::apply_next(std::span<const Entry> entries) {
   const TimePoint applied_at = now();
   if (journal_) co_await journal_->commit(first, entries, applied);
   const TimePoint ended = journal_ ? now() : applied_at;
-  node_.admission->end_applying(has_run ? applied.size() : 0, ended - applied_at, ended);
+  node_.admission.end_applying(has_run ? applied.size() : 0, ended - applied_at, ended);
   node_.statistics.applied_entries += entries.size();
   state_.applied_up_to(first + entries.size() - 1);
-  if (state_.role() == Role::leader && first <= state_.first_index_of_term() &&
-      state_.first_index_of_term() <= state_.applied_index()) {
+  if (state_.role() == Role::leader && first <= state_.leading().first_index &&
+      state_.leading().first_index <= state_.applied_index()) {
     const LogIndex last = state_.log().last().index;
     state_.finalize_upgrade(ended);
     if (state_.log().last().index > last) node_.state_changed();
@@ -206,7 +205,7 @@ Task<std::size_t> ApplyLoop::apply_next(std::span<const Entry> entries) {
   if (node_.applier.take_new_first_timer()) node_.earlier_timer.notify_all();
   node_.applied.notify_all();
   node_.room.notify_all();
-  if (state_.hands_over()) node_.changed.notify_all();  // a transfer waits for these results
+  if (state_.is_transferring()) node_.changed.notify_all();  // a transfer waits for these results
   co_return entries.size();
 }
 

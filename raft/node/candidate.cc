@@ -4,7 +4,6 @@
 //   (b) It hears a leader, or a later term. That ends the epoch, and cancels this task.
 //   (c) Its election timeout passes. It waits for that even if a majority has refused (K6).
 #include <coracle/raft/node/server.h>
-#include <coracle/raft/policy/election_timer.h>
 
 namespace coracle::raft {
 

@@ -7,8 +7,6 @@
 #include <coracle/raft/log/skipped_entry.h>
 #include <coracle/raft/log/version_rules.h>
 #include <coracle/raft/node/clients.h>
-#include <coracle/raft/node/command_queue.h>
-#include <coracle/raft/peers/liveness.h>
 #include <coracle/raft/proposal_errors.h>
 #include <coracle/raft/transport/nesting.h>
 #include <coracle/runtime/check.h>
@@ -59,15 +57,10 @@ SharedBytes repetition_of(EntryKind kind, const SharedBytes& data) {
 }  // namespace
 
 Clients::Clients(NodeCore& node)
-    : node_(node),
-      state_(node.state),
-      forwarding_(node),
-      queue_(std::make_unique<CommandQueue>(node, forwarding_)) {
+    : node_(node), state_(node.state), forwarding_(node), queue_(node, forwarding_) {
   declare_limits({"command_bytes_max", "command_wait_max", "idempotency_bytes_max",
                   "proposal_bytes_max", "queries", "quota"});
 }
-
-Clients::~Clients() = default;
 
 // ---- Commands ----
 
@@ -151,9 +144,9 @@ Task<Clients::Done> Clients::repeat_proposal(EntryKind kind, SharedBytes data, B
     TimePoint admitted_at = now();
     const CommandQueue::Ticket ticket{.bytes = bytes,
                                       .waits = if_busy == Busy::wait || may_be_applied,
-                                      .arrived = node_.admission->busy_time(admitted_at)};
-    if (!queue_->is_open_to(ticket)) {
-      const bool is_admitted = co_await queue_->await_turn(ticket);
+                                      .arrived = node_.admission.busy_time(admitted_at)};
+    if (!queue_.is_open_to(ticket)) {
+      const bool is_admitted = co_await queue_.await_turn(ticket);
       if (!is_admitted) throw ClusterOverloaded();
       admitted_at = now();
     }
@@ -168,7 +161,7 @@ Task<Clients::Done> Clients::repeat_proposal(EntryKind kind, SharedBytes data, B
       done = co_await forwarding_.forward(kind, data, ticket.waits);
     }
     if (done.outcome == Outcome::applied) {
-      queue_->answered_in(now() - admitted_at);
+      queue_.answered_in(now() - admitted_at);
       co_return Done{
           .index = done.index, .result = std::move(done.result), .was_repeated = may_be_applied};
     }
@@ -218,8 +211,8 @@ void Clients::set_quota(std::function<std::string(std::span<const std::byte>)> o
 
 // The retry of a command that was applied needs no quota.
 std::string Clients::lack_of_space(EntryKind kind, const SharedBytes& data) const {
-  if (!state_.full_disks().empty())
-    return "servers with a full disk: " + print_ids(state_.full_disks());
+  if (!state_.leading().full_disks.empty())
+    return "servers with a full disk: " + print_ids(state_.leading().full_disks);
   if (!quota_ || kind == EntryKind::session) return {};
   std::span<const std::byte> command = data;
   if (kind == EntryKind::session_command) {
@@ -353,7 +346,8 @@ Task<std::optional<LogIndex>> Clients::own_read_index() {
   if (!leads()) co_return std::nullopt;
   const ReadTicket ticket = state_.ask_read();
   node_.read_round.notify_all();
-  while (leads() && !state_.read_confirmed(ticket.round)) co_await node_.read_confirmed.wait();
+  while (leads() && !state_.leading().reads.is_confirmed(ticket.round))
+    co_await node_.read_confirmed.wait();
   if (!leads()) co_return std::nullopt;
   co_return ticket.index;
 }
@@ -377,12 +371,12 @@ Task<std::optional<AnyReply>> Clients::answer(const Propose& request) {
 Task<std::vector<CommandResult>> Clients::propose_forwarded(
     const std::vector<ForwardedCommand>& commands) {
   std::deque<Proposal> proposals(commands.size());
-  CommandQueue::Ticket ticket{.arrived = node_.admission->busy_time(now())};
+  CommandQueue::Ticket ticket{.arrived = node_.admission.busy_time(now())};
   for (std::size_t i = 0; i < commands.size(); ++i) {
     ticket.bytes = bytes_of(Entry{.data = commands[i].data});
     ticket.waits = commands[i].waits || commands[i].kind == EntryKind::session;
-    bool is_admitted = queue_->is_open_to(ticket);
-    if (!is_admitted) is_admitted = co_await queue_->await_turn(ticket);
+    bool is_admitted = queue_.is_open_to(ticket);
+    if (!is_admitted) is_admitted = co_await queue_.await_turn(ticket);
     if (is_admitted) {
       append_command(commands[i].kind, commands[i].data, proposals[i]);
       ticket.batch_is_partly_admitted = true;

@@ -4,12 +4,12 @@
 
 #include <cstddef>
 #include <functional>
-#include <memory>
 #include <optional>
 #include <vector>
 
 #include <coracle/raft/idempotency_key.h>
 #include <coracle/raft/machine/sessions.h>
+#include <coracle/raft/node/command_queue.h>
 #include <coracle/raft/node/core.h>
 #include <coracle/raft/node/forwarding.h>
 #include <coracle/runtime/log_throttle.h>
@@ -18,12 +18,9 @@
 
 namespace coracle::raft {
 
-class CommandQueue;  // command_queue.h
-
 class Clients {
  public:
   explicit Clients(NodeCore& node);
-  ~Clients();
 
   // Whether a command waits or is refused while the cluster is overloaded.
   enum class Busy : std::uint8_t { wait, refuse };
@@ -96,7 +93,7 @@ class Clients {
   NodeCore& node_;
   State& state_;
   Forwarding forwarding_;
-  const std::unique_ptr<CommandQueue> queue_;
+  CommandQueue queue_;
   std::function<std::string(std::span<const std::byte>)> quota_;
   LogThrottle keys_full_;
   LogThrottle replies_dropped_;

@@ -9,7 +9,7 @@ CommandQueue::CommandQueue(NodeCore& node, const Forwarding& forwarding)
     : node_(node), state_(node.state), forwarding_(forwarding) {}
 
 bool CommandQueue::is_open_to(const Ticket& ticket) {
-  return waiting_ == 0 && !state_.hands_over() && has_room_for(ticket.bytes) &&
+  return waiting_ == 0 && !state_.is_transferring() && has_room_for(ticket.bytes) &&
          judge(ticket, 0) == Admission::Verdict::admit;
 }
 
@@ -33,8 +33,8 @@ Task<bool> CommandQueue::await_turn(Ticket ticket) {
   while (!node_.ended) {
     const Admission::Verdict verdict = judge(ticket, 0);
     if (verdict == refuse) co_return refused("apply() is behind");
-    if (verdict == admit && !state_.hands_over() && has_room_for(ticket.bytes)) break;
-    const TimePoint again = ticket.waits ? kNever : now() + node_.admission->recheck_interval();
+    if (verdict == admit && !state_.is_transferring() && has_room_for(ticket.bytes)) break;
+    const TimePoint again = ticket.waits ? kNever : now() + node_.admission.recheck_interval();
     co_await node_.room.wait_until(again);
   }
   co_return true;
@@ -63,11 +63,11 @@ Admission::Verdict CommandQueue::judge(const Ticket& ticket, std::size_t before)
   const LogIndex last =
       state_.proposals().empty() ? state_.commit_index() : state_.log().last().index;
   const TimePoint time = now();
-  return node_.admission->judge({.unapplied = last - std::min(last, state_.applied_index()),
-                                 .held = before,
-                                 .waited = node_.admission->busy_time(time) - ticket.arrived,
-                                 .batch_is_partly_admitted = ticket.batch_is_partly_admitted},
-                                time);
+  return node_.admission.judge({.unapplied = last - std::min(last, state_.applied_index()),
+                                .held = before,
+                                .waited = node_.admission.busy_time(time) - ticket.arrived,
+                                .batch_is_partly_admitted = ticket.batch_is_partly_admitted},
+                               time);
 }
 
 }  // namespace coracle::raft

@@ -5,7 +5,6 @@
 
 #include <coracle/raft/client_codec.h>
 #include <coracle/raft/log/version_rules.h>
-#include <coracle/raft/peers/liveness.h>
 #include <coracle/raft/proposal_errors.h>
 #include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/sleep.h>
@@ -56,15 +55,16 @@ void Comparisons::meet(ServerId peer, const Incarnation& incarnation) {
 std::string Comparisons::obstacle_to(ServerId peer) const {
   if (!state_.is_peer(peer)) return "it was removed";
   if (!pairs_.contains(peer)) return "it does not answer";
-  const Release theirs = state_.release_known_by(peer);
-  if (theirs == state_.knows()) return {};
+  const Release theirs = state_.peer(peer).knows();
+  if (theirs == state_.handshake().version().binary().knows) return {};
   return "its binary knows " + to_string(theirs) + ", and the leader's " +
-         to_string(state_.knows());
+         to_string(state_.handshake().version().binary().knows);
 }
 
 bool Comparisons::is_silent(ServerId peer) const {
   constexpr Duration kSilence = std::chrono::seconds(10);
-  return now() - state_.last_answer(peer) > std::max(kSilence, state_.liveness().quorum_timeout());
+  return now() - state_.leading().follower(peer).heard >
+         std::max(kSilence, state_.liveness().quorum_timeout());
 }
 
 void Comparisons::results_differ(Pair& pair, LogIndex first, LogIndex last) {
@@ -188,13 +188,14 @@ Task<StateVerification> Comparisons::verify(Duration patience) {
   announced_.id = rng().next() | 1U;
   for (const Member& member : state_.members().members) {
     std::string& failure = reports_[member.id].failure;
-    if (!state_.full_disks().empty()) failure = "the entry cannot be stored: a disk is full";
+    if (!state_.leading().full_disks.empty())
+      failure = "the entry cannot be stored: a disk is full";
     if (!has_verify_entries(state_.release())) failure = "the cluster version is below 4";
   }
   co_await await_reports(leadership, now() + (deadline - now()) / 2);
   const auto takes_part = [](const auto& each) { return !each.second.is_final(); };
   if (std::ranges::count_if(reports_, takes_part) < 2) co_return conclude();
-  if (state_.hands_over() || !state_.still(leadership)) throw NotLeader("verify", kNobody);
+  if (state_.is_transferring() || !state_.still(leadership)) throw NotLeader("verify", kNobody);
   const TimePoint time = now();
   announced_.index =
       state_.append(EntryKind::verify, announced_.entry_data(), time, node_.wall_clocks.date(time))

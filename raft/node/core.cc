@@ -24,12 +24,8 @@ NodeCore::NodeCore(Storage& storage_of_node, const Addresses& members, Transport
   transport.use_sizes(options.replication);
 }
 
-std::shared_ptr<Admission> NodeCore::make_admission() const {
-  return std::make_shared<Admission>(state.options().command_wait_max);
-}
-
 Task<> NodeCore::durable(ChangeNumber change) {
-  while (!state.is_durable(change)) co_await became_durable.wait();
+  while (!state.changes().is_durable(change)) co_await became_durable.wait();
 }
 
 void NodeCore::demand_leadership(std::string_view operation) const {

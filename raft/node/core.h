@@ -3,13 +3,13 @@
 #pragma once
 
 #include <functional>
-#include <memory>
 #include <string_view>
 
 #include <coracle/raft/events.h>
 #include <coracle/raft/machine/applier.h>
 #include <coracle/raft/node/watchdog.h>
 #include <coracle/raft/options.h>
+#include <coracle/raft/policy/admission.h>
 #include <coracle/raft/state/state.h>
 #include <coracle/raft/state/wall_clocks.h>
 #include <coracle/raft/state_machine.h>
@@ -21,8 +21,6 @@
 #include <coracle/runtime/task.h>
 
 namespace coracle::raft {
-
-class Admission;  // policy/admission.h
 
 class NodeCore {
  public:
@@ -49,7 +47,6 @@ class NodeCore {
  private:
   // Logs an event, counts it, and passes it to the observer.
   void record(const Event& event);
-  [[nodiscard]] std::shared_ptr<Admission> make_admission() const;
 
   const EventSink observer_;
   LogThrottle ignored_;  // limits how often ignored messages are logged
@@ -64,7 +61,7 @@ class NodeCore {
   State state;
   Watchdog watchdog{state, applier.call()};
   WallClocks wall_clocks{state};
-  const std::shared_ptr<Admission> admission = make_admission();
+  Admission admission{state.options().command_wait_max};
   Duration apply_time{};  // of the last batch of entries
   bool ended = false;     // Node::run() is over
   bool stops = false;     // it only answers the requests in progress

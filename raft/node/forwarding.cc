@@ -4,7 +4,6 @@
 #include <utility>
 
 #include <coracle/raft/node/forwarding.h>
-#include <coracle/raft/peers/liveness.h>
 #include <coracle/raft/policy/admission.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/core/scope_guard.h>
@@ -72,13 +71,13 @@ Task<> Forwarding::forward_commands() {
 TimePoint Forwarding::next_batch_at() const {
   if (batches_.size() < kUsualBatchesMax) return TimePoint::min();
   if (impatient_ == 0 || batches_.size() >= kBatchesMax) return kNever;
-  const bool is_full = commands_.size() >= node_.admission->commands_per_message();
+  const bool is_full = commands_.size() >= node_.admission.commands_per_message();
   if (is_full && !commands_.front()->command.waits) return TimePoint::min();
-  return *std::prev(batches_.end(), kUsualBatchesMax) + node_.admission->recheck_interval();
+  return *std::prev(batches_.end(), kUsualBatchesMax) + node_.admission.recheck_interval();
 }
 
 Forwarding::Batch Forwarding::take_batch() {
-  const std::size_t commands_max = node_.admission->commands_per_message();
+  const std::size_t commands_max = node_.admission.commands_per_message();
   Batch batch;
   std::size_t bytes = 0;
   do {

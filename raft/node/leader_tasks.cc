@@ -33,7 +33,7 @@ Task<> LeaderTasks::run_once(const Function& task, Term term) {
     if (term_ != term) co_return;
     const auto place = running_.insert(running_.end(), &scope);
     const ScopeGuard at_end([&] { running_.erase(place); });
-    const std::uint64_t token = node_.applier.fencing_token_at(node_.state.first_index_of_term());
+    const std::uint64_t token = node_.applier.fencing_token_at(first_index_);
     co_await task(Leadership(clients_, term, token));
   });
 }
@@ -41,8 +41,9 @@ Task<> LeaderTasks::run_once(const Function& task, Term term) {
 void LeaderTasks::update() {
   const State& state = node_.state;
   const bool leads = !node_.ended && !node_.stops && state.role() == Role::leader &&
-                     state.applied_index() >= state.first_index_of_term();
+                     state.applied_index() >= state.leading().first_index;
   const Term term = leads ? state.term() : 0;
+  if (leads) first_index_ = state.leading().first_index;
   if (std::exchange(term_, term) == term && !node_.ended) return;
   for (TaskGroup* scope : running_) scope->cancel();
   changed_.notify_all();

@@ -30,7 +30,8 @@ class LeaderTasks {
 
   NodeCore& node_;
   Clients& clients_;
-  Term term_ = 0;  // in which tasks may run; 0 for none
+  Term term_ = 0;             // in which tasks may run; 0 for none
+  LogIndex first_index_ = 0;  // of that term
   Condition changed_;
   std::list<TaskGroup*> running_;
 };

@@ -8,7 +8,6 @@
 #include <utility>
 
 #include <coracle/raft/node/members.h>
-#include <coracle/raft/peers/liveness.h>
 #include <coracle/raft/proposal_errors.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/timeout.h>
@@ -190,7 +189,7 @@ Task<> MemberChanges::begin_to_add(ServerId id, const std::string& address, As r
       co_await node_.changed.wait();
     } else if (!was_tried) {
       was_tried = true;
-      is_new ? look_for({{id, address}}) : state_.look_for(id);
+      is_new ? look_for({{id, address}}) : state_.handshake().look_for(id);
       trouble = co_await node_.transport.try_address(id, address, deadline);
       const bool is_late = now() >= deadline;
       meetings_in_vain_ = is_late ? std::min(meetings_in_vain_ + 1, kDoublingsMax) : 0;
@@ -213,13 +212,13 @@ Task<> MemberChanges::begin_to_add(ServerId id, const std::string& address, As r
 }
 
 void MemberChanges::look_for(Addresses newcomer) {
-  state_.look_for(newcomer.empty() ? kNobody : newcomer.begin()->first);
+  state_.handshake().look_for(newcomer.empty() ? kNobody : newcomer.begin()->first);
   newcomer_ = std::move(newcomer);
   update_peers();
 }
 
 bool MemberChanges::has_met_another(ServerId newcomer) const {
-  const std::uint64_t directory = state_.directory_of(newcomer);
+  const std::uint64_t directory = state_.handshake().directory_of(newcomer);
   const Member* const abandoned = state_.members().find(newcomer);
   return directory != 0 && (abandoned == nullptr || abandoned->directory != directory);
 }
@@ -264,12 +263,12 @@ void MemberChanges::add_newcomer(ServerId id, const std::string& address, As rol
                 "(a cluster has at most " + std::to_string(kMembersMax) + " members)");
   }
   Member next{.id = id,
-              .directory = state_.directory_of(id),
+              .directory = state_.handshake().directory_of(id),
               .address = address,
               .votes = false,
               .joins = role == As::replacement ? !replaced->is_read_replica() : role == As::voter};
   newcomer_.clear();
-  state_.look_for(kNobody);  // the next server with this id has another directory
+  state_.handshake().look_for(kNobody);  // the next server with this id has another directory
   change_members(state_.members().with(std::move(next)));
 }
 
@@ -367,7 +366,7 @@ PeerAddresses MemberChanges::addresses_of_peers() const {
   for (const auto& [id, address] : started_with_) {
     if (!state_.has_configuration() || state_.is_peer(id)) add(id, address);
   }
-  for (const auto& [id, address] : state_.founders()) add(id, address);
+  for (const auto& [id, address] : state_.handshake().bootstrap_members()) add(id, address);
   for (const Member& member : state_.members().members) add(member.id, member.address);
   for (const auto& [id, address] : newcomer_) add(id, address);
   return peers;

@@ -122,7 +122,7 @@ MachineCall& MachineCall::of(Node& node) { return *node.server_->core_.applier.c
 const MachineCall& MachineCall::of(const Node& node) { return *node.server_->core_.applier.call(); }
 
 void FirstCommand::set(Node& node, SharedBytes command) {
-  node.server_->core_.state.first_command_ = std::move(command);
+  node.server_->core_.state.set_first_command(std::move(command));
 }
 
 Task<> Node::lend_image(const Snapshots::Borrower& use) { return server_->snapshots_.lend(use); }

@@ -9,7 +9,6 @@
 #include <chrono>
 
 #include <coracle/raft/node/server.h>
-#include <coracle/raft/policy/election_timer.h>
 #include <coracle/runtime/backoff.h>
 #include <coracle/runtime/sleep.h>
 

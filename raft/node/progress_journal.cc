@@ -128,7 +128,7 @@ Task<> ProgressJournal::read(std::span<const SharedBytes> records) {
 void ProgressJournal::check_log() const {
   if (!is_ahead() || stored_.index < state_.log().beginning().index) return;
   const bool is_missing =
-      state_.role() == Role::leader && state_.first_index_of_term() <= stored_.index;
+      state_.role() == Role::leader && state_.leading().first_index <= stored_.index;
   const bool differs = state_.commit_index() >= stored_.index && !state_.log().holds(stored_);
   if (!is_missing && !differs) return;
   refuse("includes entry " + std::to_string(stored_.index) +

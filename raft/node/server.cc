@@ -7,9 +7,6 @@
 #include <utility>
 
 #include <coracle/raft/must_not_run.h>
-#include <coracle/raft/peers/liveness.h>
-#include <coracle/raft/policy/election_timer.h>
-#include <coracle/raft/policy/succession.h>
 #include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/log.h>
@@ -58,7 +55,8 @@ Task<> Node::Server::run() {
     log_warn("node={} event=cured_damage what=\"{}\"", state_.identity().self, damage);
   }
   members_.update_peers();
-  if (!state_.dismissal().empty()) throw MustNotRun(core_.storage.name(), state_.dismissal());
+  if (!state_.handshake().verdict().dismissal().empty())
+    throw MustNotRun(core_.storage.name(), state_.handshake().verdict().dismissal());
   co_await task_group([this](TaskGroup& outer) -> Task<> {
     outer.spawn("await_cancellation", &Server::await_cancellation, this);
     co_await shielded(Duration::max(), run_tasks());
@@ -114,9 +112,9 @@ void Node::Server::end() {
 
 // Waits until the dismissal is stored, so that the next start ends here, too.
 Task<> Node::Server::await_dismissal() {
-  while (state_.dismissal().empty()) co_await dismissed_.wait();
-  co_await core_.durable(state_.last_change());
-  throw MustNotRun(core_.storage.name(), state_.dismissal());
+  while (state_.handshake().verdict().dismissal().empty()) co_await dismissed_.wait();
+  co_await core_.durable(state_.changes().last());
+  throw MustNotRun(core_.storage.name(), state_.handshake().verdict().dismissal());
 }
 
 // Tells the members of each checkpoint of this incarnation, by which they recognize an old copy of
@@ -128,7 +126,7 @@ Task<> Node::Server::keep_checkpoints() {
     }
     if (!state_.begin_checkpoint(now())) continue;
     core_.unsaved.notify_one();
-    co_await core_.durable(state_.last_change());
+    co_await core_.durable(state_.changes().last());
     state_.handshake().end_checkpoint();
     core_.transport.introduce_again();
   }
@@ -204,12 +202,13 @@ void Node::Server::wake_tasks() {
   leader_tasks_.update();
   if (core_.stops) watches_.wake_all();
   members_.update_peers();
-  if (state_.has_changes()) core_.unsaved.notify_one();
+  if (state_.changes().has_news()) core_.unsaved.notify_one();
   if (state_.commit_index() > state_.applied_index()) core_.committed.notify_one();
-  if (state_.read_round_began()) core_.read_round.notify_all();
+  if (state_.role() == Role::leader && state_.leading().reads.is_new())
+    core_.read_round.notify_all();
   if (state_.lacks_entries_for_followers()) snapshot_sender_.is_needed();
   if (state_.needs_checkpoint()) checkpoint_needed_.notify_one();
-  if (!state_.dismissal().empty()) dismissed_.notify_one();
+  if (!state_.handshake().verdict().dismissal().empty()) dismissed_.notify_one();
   if (state_.leader() == kNobody) core_.leader_unknown.notify_all();
   wake_senders();
   core_.read_confirmed.notify_all();
@@ -226,7 +225,7 @@ void Node::Server::wake_tasks() {
 // wait for them. Changes that accumulate during one write go into the next write (group commit).
 Task<> Node::Server::write_changes() {
   for (;;) {
-    while (!state_.has_changes()) co_await core_.unsaved.wait();
+    while (!state_.changes().has_news()) co_await core_.unsaved.wait();
     // A leader with followers sends new entries before it writes them: their way is longer.
     if (!served_.empty()) co_await yield_to_woken_tasks();
     const std::vector<Change> changes = state_.take_changes();
@@ -354,7 +353,7 @@ void Node::Server::entries_unreadable(ServerId peer) {
 }
 
 void Node::Server::transfer_progresses(ServerId peer) {
-  state_.transfer_progresses(peer, now());
+  state_.heard_part_of_message(peer, now());
   state_changed();
 }
 
@@ -364,7 +363,7 @@ void Node::Server::connection_refused(ServerId peer) {
 }
 
 std::string Node::Server::why_ignored(const RequestHeader& header) const {
-  const MessageFault fault = state_.fault_of(header);
+  const MessageFault fault = state_.envelopes().fault_of(header);
   if (fault == MessageFault::none && !state_.handshake().verdict().takes_part()) {
     return "the receiver does not take part: see its status";
   }
@@ -400,10 +399,10 @@ Status Node::Server::status() const {
                 .applied_index = state_.applied_index(),
                 .last_index = state_.log().last().index,
                 .first_index = state_.log().beginning().index + 1,
-                .awaited_members = state_.awaited_members(),
-                .founding_problem = state_.founding_problem(),
+                .awaited_members = state_.handshake().awaited_members(),
+                .founding_problem = state_.handshake().bootstrap_problem(),
                 .release = state_.release(),
-                .known_release = state_.knows(),
+                .known_release = state_.handshake().version().binary().knows,
                 .objection = state_.handshake().verdict().objection(),
                 .state_machine = state_.handshake().version().state_machine_of(state_.members()),
                 .timers = core_.applier.timers().size(),
@@ -424,8 +423,8 @@ Status Node::Server::status() const {
   for (const ServerId peer : state_.peers()) {
     status.members.push_back({.id = peer,
                               .matched_index = state_.progress(peer).matched(),
-                              .silent = now() - state_.last_answer(peer),
-                              .knows = state_.release_known_by(peer)});
+                              .silent = now() - state_.leading().follower(peer).heard,
+                              .knows = state_.peer(peer).knows()});
   }
   return status;
 }

@@ -122,7 +122,7 @@ class Node::Server final : private MessageHandler {
   Task<std::optional<HelloReply>> answer(const Hello& request) override;
   Hello make_hello(ServerId peer) override;
   [[nodiscard]] bool announces_restart(const Hello& request) const override {
-    return state_.announces_restart(request);
+    return state_.envelopes().announces_restart(request);
   }
   [[nodiscard]] std::optional<HelloReply> refuse_copy(const Hello& request) override {
     return state_.refuse_copy(request, now());

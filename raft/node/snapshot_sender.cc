@@ -9,7 +9,6 @@
 #include <utility>
 #include <vector>
 
-#include <coracle/raft/peers/liveness.h>
 #include <coracle/runtime/backoff.h>
 #include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/error.h>
@@ -52,8 +51,8 @@ struct SnapshotSender::Transfer {
 Task<> SnapshotSender::run() {
   co_await task_group([this](TaskGroup& sending) -> Task<> {
     for (;;) {
-      for (const ServerId follower : state_.followers_without_entries()) {
-        if (!served_.insert(follower).second) continue;
+      for (const ServerId follower : state_.peers()) {
+        if (!state_.needs_snapshot(follower) || !served_.insert(follower).second) continue;
         sending.spawn("send_snapshot", &SnapshotSender::serve, this, follower);
       }
       co_await needed_.wait();

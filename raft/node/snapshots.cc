@@ -383,7 +383,7 @@ LogPosition Snapshots::position_before_newest() const {
 // stay until it is durable that the log begins later.
 Task<> Snapshots::delete_old() {
   const LogIndex begin = state_.log().beginning().index;
-  co_await node_.durable(state_.last_change());
+  co_await node_.durable(state_.changes().last());
   co_await node_.storage.snapshots()->delete_before(begin);
 }
 

@@ -33,7 +33,7 @@ void warn_of_time_ahead(const State& state, Duration ahead) {
 // Soon after the election, and then at doubling intervals: so even leaders that last only a moment
 // advance the clock.
 TimePoint next_record(const State& state, TimePoint elected) {
-  const TimePoint last = state.log_clock().stamped_at();
+  const TimePoint last = state.leading().clock.stamped_at();
   const Duration pause = std::max<Duration>(last - elected, std::chrono::milliseconds(1));
   return deadline_after(last, std::min(pause, state.options().tick_interval));
 }
@@ -53,20 +53,21 @@ Task<> keep_time(NodeCore& node, Epoch leadership) {
   State& state = node.state;
   const ReplicatedTimers& timers = node.applier.timers();
   const TimePoint elected = now();
-  while (state.applied_index() < state.first_index_of_term()) co_await node.applied.wait();
+  while (state.still(leadership) && state.applied_index() < state.leading().first_index)
+    co_await node.applied.wait();
   for (std::size_t burst = kFirstBurst; state.still(leadership);) {
     const std::optional<std::int64_t> deadline = timers.first_deadline();
     if (!deadline) {
       co_await node.earlier_timer.wait();
       continue;
     }
-    if (state.hands_over() || !state.full_disks().empty()) {
+    if (state.is_transferring() || !state.leading().full_disks.empty()) {
       co_await node.changed.wait();
       continue;
     }
     const TimePoint time = now();
     const std::int64_t steady =
-        node.applier.steady_time_at(state.term(), state.log_clock().time_at(time));
+        node.applier.steady_time_at(state.term(), state.leading().clock.time_at(time));
     const TimePoint next =
         std::min(deadline_after(time, Duration(*deadline - steady)), next_record(state, elected));
     if (time < next) {
@@ -93,7 +94,7 @@ Task<> keep_date(NodeCore& node, Epoch leadership) {
     if (!state.still(leadership)) co_return;
     const TimePoint time = now();
     const std::int64_t date = node.wall_clocks.date(time);
-    const Duration behind(date - state.log_clock().time_at(time));
+    const Duration behind(date - state.leading().clock.time_at(time));
     if (-behind > kFarAhead && time >= next_warning) {
       warn_of_time_ahead(state, -behind);
       next_warning = deadline_after(time, std::chrono::hours(1));
@@ -106,7 +107,7 @@ Task<> keep_date(NodeCore& node, Epoch leadership) {
     }
     if (!node.wall_clocks.majority_has(date, time) || ++seconds_agreed < kSecondsBeforeStep)
       continue;
-    const bool may_append = !state.hands_over() && state.full_disks().empty();
+    const bool may_append = !state.is_transferring() && state.leading().full_disks.empty();
     if (!may_append || !announces_corrections(state.release())) continue;
     log_warn("node={} event=log_time_steps_forward by={:.1f}s", state.identity().self,
              std::chrono::duration<double>(behind).count());

@@ -7,8 +7,6 @@
 #include <utility>
 
 #include <coracle/raft/node/transfer.h>
-#include <coracle/raft/peers/liveness.h>
-#include <coracle/raft/policy/succession.h>
 #include <coracle/raft/proposal_errors.h>
 #include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/error.h>
@@ -107,7 +105,8 @@ Task<> HandOver::give_way(BetterLeader better) {
       state_.progress(better.id).matched() >= state_.configurations().latest_index();
   if (!knows_voters) co_return;
   const std::uint64_t members = state_.members_changed();
-  const bool has_passed = co_await passes_trial(better);
+  const TransferTrial trial = state_.succession().trial_for(better);
+  const bool has_passed = co_await passes_trial(better.id, trial);
   if (!is_due() || state_.members_changed() != members) co_return;
   if (!has_passed) {
     if (state_.succession().count_failed_trial()) node_.watchdog.failed_trial(better);
@@ -120,16 +119,15 @@ Task<> HandOver::give_way(BetterLeader better) {
 }
 
 // A pause of this process does not extend the deadline: the reply would be old evidence.
-Task<bool> HandOver::passes_trial(BetterLeader better) {
-  const TransferTrial trial = state_.succession().trial_for(better);
-  const Outgoing<TimeoutNow> request = state_.compose_trial(better.id, trial);
+Task<bool> HandOver::passes_trial(ServerId successor, TransferTrial trial) {
+  const Outgoing<TimeoutNow> request = state_.compose_trial(successor, trial);
   const TimePoint deadline = deadline_after(now(), trial.timeout);
   const std::optional<TimeoutNowReply> reply =
       co_await node_.transport.call(request.message, deadline);
   if (!reply) co_return false;
   const bool has_passed = state_.handle(request, *reply, now());
   node_.state_changed();
-  co_return now() <= deadline&& has_passed;
+  co_return has_passed&& now() <= deadline;
 }
 
 // ---- As the successor ----
@@ -213,14 +211,15 @@ Task<> HandOver::hand_over_to(ServerId successor, Attempt attempt) {
     state_.end_transfer();
     node_.state_changed();
   });
-  if (node_.applier.timers().size() > 0 && state_.full_disks().empty()) {
+  if (node_.applier.timers().size() > 0 && state_.leading().full_disks.empty()) {
     state_.append_tick(now(), node_.wall_clocks.date(now()));  // so that timers lose no time (R9)
     node_.state_changed();
   }
   state_.begin_transfer(successor, attempt.cause);
   while (state_.still(epoch) && !state_.successor_is_ready()) {
     if (now() >= deadline) co_return;
-    co_await node_.changed.wait_until(state_.awaits_results() ? attempt.results_due : deadline);
+    co_await node_.changed.wait_until(
+        state_.leading().transfer->awaits_results ? attempt.results_due : deadline);
     if (state_.still(epoch) && now() >= attempt.results_due) state_.stop_awaiting_results();
   }
   if (!state_.still(epoch)) co_return;

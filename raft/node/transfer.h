@@ -35,7 +35,7 @@ class HandOver {
     TimePoint deadline{};
   };
 
-  [[nodiscard]] Task<bool> passes_trial(BetterLeader better);
+  [[nodiscard]] Task<bool> passes_trial(ServerId successor, TransferTrial trial);
   [[nodiscard]] Task<bool> reaches_majority(ServerId leader, TransferTrial trial);
   // Returns    `to`, or the line of successors, without those that are far behind.
   [[nodiscard]] Task<std::vector<ServerId>> await_successors(ServerId to);

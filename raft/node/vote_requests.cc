@@ -4,7 +4,6 @@
 #include <type_traits>
 
 #include <coracle/raft/node/server.h>
-#include <coracle/raft/policy/election_timer.h>
 
 namespace coracle::raft {
 

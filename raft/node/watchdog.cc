@@ -5,9 +5,6 @@
 #include <string>
 
 #include <coracle/raft/machine/machine_call.h>
-#include <coracle/raft/peers/liveness.h>
-#include <coracle/raft/policy/election_timer.h>
-#include <coracle/raft/policy/succession.h>
 #include <coracle/runtime/core/back_end.h>
 #include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/log.h>
@@ -165,7 +162,7 @@ void Watchdog::check_applying() {
 }
 
 void Watchdog::check_disk() {
-  const Duration stalled = since(state_.waits_for_disk_since());
+  const Duration stalled = since(state_.changes().waits_since());
   if (stalled < kLongCall || !disk_stalls_.rings()) return;
   log_warn("node={} event=disk_stalls for={}s advice=\"it stores nothing: check the disk\"",
            state_.identity().self, stalled / 1s);
@@ -207,10 +204,11 @@ void Watchdog::check_followers() {
 
 // The transport reports followers that do not answer, and SnapshotSender a snapshot that is stuck.
 void Watchdog::check_progress(ServerId follower, Watched& watched) {
-  const LogIndex matched = state_.progress(follower).matched();
+  const bool leads = state_.role() == Role::leader;
+  const LogIndex matched = leads ? state_.progress(follower).matched() : 0;
   const LogIndex last = state_.log().last().index;
-  const bool should_grow = state_.role() == Role::leader && matched < last &&
-                           state_.liveness().seems_alive(follower, kSlowestAnswer, now());
+  const bool should_grow =
+      leads && matched < last && state_.liveness().seems_alive(follower, kSlowestAnswer, now());
   const bool gets_entries = should_grow &&
                             state_.liveness().seems_alive(follower, kLookEvery, now()) &&
                             !state_.needs_snapshot(follower);

@@ -18,18 +18,18 @@ constexpr Duration kLongestQuorumTimeout = 5s;  // unless `timeout_max` is longe
 // ---- Evidence ----
 
 void Liveness::heard_follower(ServerId follower, Contact contact, TimePoint now) {
-  Peer* const peer = peers_.find(follower);
-  if (peer == nullptr) return;
-  peer->heard = std::max(peer->heard, now);
+  Follower* const known = find(follower);
+  if (known == nullptr) return;
+  known->heard = std::max(known->heard, now);
   if (contact == Contact::message)
-    peer->proven_until = std::max(peer->proven_until, end_of_proof(now));
+    known->proven_until = std::max(known->proven_until, end_of_proof(now));
 }
 
 void Liveness::answered_request_of(TimePoint sent, ServerId follower) {
-  Peer* const peer = peers_.find(follower);
-  if (peer == nullptr) return;
-  peer->proven_until =
-      std::max(peer->proven_until, deadline_after(sent, options_.timing.timeout_max));
+  Follower* const known = find(follower);
+  if (known == nullptr) return;
+  known->proven_until =
+      std::max(known->proven_until, deadline_after(sent, options_.timing.timeout_max));
 }
 
 void Liveness::heard_leader(Contact contact, TimePoint now) {
@@ -63,8 +63,9 @@ Duration Liveness::patience_with(const Peer& peer, Duration timeout) const {
 }
 
 bool Liveness::seems_alive(ServerId follower, Duration timeout, TimePoint now) const {
-  const Peer* const peer = peers_.find(follower);
-  return peer != nullptr && pauses_.running_since(peer->heard, now) < patience_with(*peer, timeout);
+  const Follower* const known = find(follower);
+  return known != nullptr &&
+         pauses_.running_since(known->heard, now) < patience_with(peers_.member(follower), timeout);
 }
 
 bool Liveness::majority_seems_alive(const Configuration& voters, Duration timeout,
@@ -76,7 +77,7 @@ bool Liveness::majority_seems_alive(const Configuration& voters, Duration timeou
 TimePoint Liveness::quorum_deadline(const Configuration& voters) const {
   return voters.reached_by_majority([this](ServerId voter) {
     if (voter == self_) return kNever;
-    return pauses_.deadline(peers_.member(voter).heard, quorum_timeout(voter));
+    return pauses_.deadline(leading_->follower(voter).heard, quorum_timeout(voter));
   });
 }
 
@@ -97,8 +98,8 @@ TimePoint Liveness::end_of_proof(TimePoint now) const {
 }
 
 bool Liveness::is_proven_alive(ServerId follower, TimePoint now) const {
-  const Peer* const peer = peers_.find(follower);
-  return peer != nullptr && is_proven_alive(*peer, now);
+  const Follower* const known = find(follower);
+  return known != nullptr && is_proven_alive(*known, now);
 }
 
 bool Liveness::majority_is_proven_alive(const Configuration& voters, TimePoint now) const {

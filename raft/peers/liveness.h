@@ -14,6 +14,7 @@
 #include <coracle/raft/delays/pauses.h>
 #include <coracle/raft/log/configuration.h>
 #include <coracle/raft/options.h>
+#include <coracle/raft/peers/leading.h>
 #include <coracle/raft/peers/peers.h>
 #include <coracle/raft/types.h>
 #include <coracle/runtime/time.h>
@@ -24,15 +25,15 @@ enum class Contact : bool { part_of_message, message };  // (N6)
 
 class Liveness {
  public:
-  //   Borrows    `options` and `peers` for its own life.
-  Liveness(ServerId self, const Options& options, Peers& peers)
-      : self_(self), options_(options), peers_(peers) {}
+  //   Borrows    `options`, `peers` and `leading` for its lifetime.
+  Liveness(ServerId self, const Options& options, Peers& peers, std::optional<Leading>& leading)
+      : self_(self), options_(options), peers_(peers), leading_(leading) {}
 
   [[nodiscard]] Pauses& pauses() { return pauses_; }
   [[nodiscard]] const Pauses& pauses() const { return pauses_; }
 
   // ---- Followers, as their leader sees them ----
-  // In a majority, this server counts as alive. A server that is no member is never alive.
+  // In a majority, this server counts as alive. A server that it does not lead is never alive.
   void heard_follower(ServerId follower, Contact contact, TimePoint now);
   // The follower's last message has answered a request that was sent then, so it is no older.
   void answered_request_of(TimePoint sent, ServerId follower);
@@ -47,10 +48,11 @@ class Liveness {
   [[nodiscard]] bool majority_seems_alive(const Configuration& voters, Duration timeout,
                                           TimePoint now) const;
   // Returns    until when a majority seems alive, by the quorum timeout.
+  //   Requires   that this server leads.
   [[nodiscard]] TimePoint quorum_deadline(const Configuration& voters) const;
 
-  [[nodiscard]] static bool is_proven_alive(const Peer& peer, TimePoint now) {
-    return now < peer.proven_until;
+  [[nodiscard]] static bool is_proven_alive(const Follower& follower, TimePoint now) {
+    return now < follower.proven_until;
   }
   [[nodiscard]] bool is_proven_alive(ServerId follower, TimePoint now) const;
   [[nodiscard]] bool majority_is_proven_alive(const Configuration& voters, TimePoint now) const;
@@ -70,12 +72,16 @@ class Liveness {
   [[nodiscard]] bool leader_is_proven_alive(TimePoint now) const;
 
  private:
+  [[nodiscard]] Follower* find(ServerId follower) const {
+    return leading_ ? leading_->find(follower) : nullptr;
+  }
   [[nodiscard]] Duration patience_with(const Peer& peer, Duration timeout) const;
   [[nodiscard]] TimePoint end_of_proof(TimePoint now) const;
 
   const ServerId self_;
   const Options& options_;
   Peers& peers_;
+  std::optional<Leading>& leading_;
   Pauses pauses_{options_.timing.heartbeat};
   std::optional<TimePoint> leader_heard_;
   TimePoint leader_proven_until_ = TimePoint::min();

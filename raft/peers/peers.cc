@@ -1,12 +1,19 @@
 #include <coracle/raft/peers/peers.h>
 
-#include <algorithm>
-#include <limits>
 #include <utility>
 
 #include <coracle/runtime/check.h>
 
 namespace coracle::raft {
+
+void Peer::begin_incarnation(std::uint64_t start) {
+  incarnation = start;
+  proposals = {};
+  binary.reset();
+  reads_entries = true;
+  timing_reported = false;
+  faults_reported.clear();
+}
 
 Peers::Peers(const Membership& membership, ServerId self, const std::vector<KnownStart>& known) {
   for (const Member& member : membership.members) {
@@ -16,7 +23,7 @@ Peers::Peers(const Membership& membership, ServerId self, const std::vector<Know
     Peer* const peer = find(start.server);
     if (peer == nullptr || peer->directory != start.directory) continue;  // that of a predecessor
     peer->known = start;
-    peer->life = start.start;
+    peer->incarnation = start.start;
   }
 }
 
@@ -47,8 +54,7 @@ Peer& Peers::member_or_stranger(ServerId server) {
   return found == nullptr ? stranger_ : *found;
 }
 
-std::vector<ServerId> Peers::change(const Membership& membership, ServerId self, TimePoint now,
-                                    LogIndex next, RequestId last_request) {
+std::vector<ServerId> Peers::change(const Membership& membership, ServerId self) {
   std::map<ServerId, Peer> before = std::exchange(members_, {});
   for (const Member& member : membership.members) {
     if (member.id == self) continue;
@@ -57,10 +63,7 @@ std::vector<ServerId> Peers::change(const Membership& membership, ServerId self,
       members_.insert(before.extract(known));
       continue;
     }
-    Peer& peer = members_[member.id];
-    peer.directory = member.directory;
-    peer.heard = now;
-    peer.progress.begin(next, last_request);
+    members_[member.id].directory = member.directory;
   }
   std::erase_if(expected_,
                 [&](const auto& each) { return each.second.version <= membership.version; });
@@ -73,35 +76,6 @@ std::vector<ServerId> Peers::change(const Membership& membership, ServerId self,
 bool Peers::is_expected(ServerId server, std::uint64_t directory) const {
   const auto found = expected_.find(server);
   return found != expected_.end() && found->second.directory == directory;
-}
-
-void Peers::begin_leadership(TimePoint now, LogIndex next) {
-  for (auto& [id, peer] : members_) {
-    peer.heard = now;
-    peer.proven_until = TimePoint::min();
-    peer.durable = peer.missed = {};
-    peer.is_full = peer.refuses_entries = false;
-    peer.progress.begin(next);
-    peer.receives = 0;
-    peer.goal_set.reset();
-    peer.read_sent = peer.read_answered = 0;
-    peer.commit_sent = 0;
-    peer.fitness = {};
-    peer.storing = Lag::unknown();
-    peer.keeps_up = false;
-    peer.fit_since = kNever;
-  }
-}
-
-LogIndex Peers::lowest_next() const {
-  LogIndex lowest = std::numeric_limits<LogIndex>::max();
-  for (const auto& [id, peer] : members_) lowest = std::min(lowest, peer.progress.next());
-  return lowest;
-}
-
-LogIndex Peers::matched_by_all(LogIndex own) const {
-  for (const auto& [id, peer] : members_) own = std::min(own, peer.progress.matched());
-  return own;
 }
 
 }  // namespace coracle::raft

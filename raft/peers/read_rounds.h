@@ -5,9 +5,17 @@
 
 #include <cstdint>
 
+#include <coracle/raft/types.h>
+
 namespace coracle::raft {
 
 using ReadRound = std::uint64_t;  // 0 before the first
+
+// What a read waits for: first this round must be confirmed, then this entry applied. (R1)
+struct ReadTicket {
+  ReadRound round = 0;
+  LogIndex index = 0;
+};
 
 class ReadRounds {
  public:

@@ -44,7 +44,6 @@ void Succession::heard_leader(ServerId leader) {
 void Succession::elected(ServerId failed, TimePoint now) {
   count_failure(failed, now);
   given_to_ = kNobody;
-  leading_ = {};
 }
 
 void Succession::suspend_priority(TimePoint now) {
@@ -98,11 +97,11 @@ void Succession::assess(const Membership& members, TimePoint now) {
   LogIndex most_applied = 0;
   for (const Member& member : members.members) {
     if (member.id == server_.self) continue;
-    Peer& peer = peers_.member(member.id);
+    Follower& peer = leading_->follower(member.id);
     peer.storing.update(peer.progress.matched(), server_.log.last().index, running);
     if (!member.votes) continue;
     peer.keeps_up = !peer.is_full && peer.fitness.write_time < allowed / 2 &&
-                    peer.storing.at(running) < allowed + 2 * peer.round_trip &&
+                    peer.storing.at(running) < allowed + 2 * peers_.member(member.id).round_trip &&
                     answers(member.id, now);
     most_stored = std::max(most_stored, peer.progress.matched());
     if (peer.keeps_up) most_applied = std::max(most_applied, peer.fitness.applied);
@@ -111,18 +110,19 @@ void Succession::assess(const Membership& members, TimePoint now) {
   }
   const LogIndex durable = server_.log.durable().index;
   const LogIndex commit = server_.commit_index;
-  leading_.disk.update(durable, commit, running);
-  leading_.machine.update(server_.applied_index, most_applied, pauses().applying_time(now));
-  const bool commits = std::exchange(leading_.committed, commit) != commit;
-  if (commits || leading_.stuck_since == kNever) leading_.stuck_since = now;
-  if (most_stored <= std::max(commit, durable)) leading_.stuck_since = kNever;
+  Leading::Assessment& own = leading_->assessment;
+  own.disk.update(durable, commit, running);
+  own.machine.update(server_.applied_index, most_applied, pauses().applying_time(now));
+  const bool commits = std::exchange(own.committed, commit) != commit;
+  if (commits || own.stuck_since == kNever) own.stuck_since = now;
+  if (most_stored <= std::max(commit, durable)) own.stuck_since = kNever;
 }
 
 // Those that are fit come first; then by priority, by log, and by id.
 std::uint32_t Succession::rank_of(ServerId follower) const {
   if (!server_.configuration.is_voter(follower)) return 0;
   const auto merits = [this](ServerId id) {
-    const Peer& peer = peers_.member(id);
+    const Follower& peer = leading_->follower(id);
     return std::tuple(peer.is_fit(), peer.keeps_up, peer.fitness.priority, peer.durable,
                       peer.is_fit() ? 0 : peer.fitness.applied, ~id);
   };
@@ -142,10 +142,10 @@ std::vector<ServerId> Succession::successors(TimePoint now) const {
 // The follower's round trip counts only up to a limit, because entries that wait in a slow link
 // make it long, too.
 bool Succession::is_far_behind(ServerId follower, TimePoint now) const {
-  const Peer& peer = peers_.member(follower);
+  const Follower& peer = leading_->follower(follower);
   const bool needs_snapshot = peer.progress.next() <= server_.log.beginning().index;
   if (!answers(follower, now) || needs_snapshot) return true;
-  const Duration round_trip = std::min<Duration>(peer.round_trip, 1s);
+  const Duration round_trip = std::min<Duration>(peers_.member(follower).round_trip, 1s);
   const Duration lag_max = quorum_timeout() + 2 * (round_trip + peer.fitness.write_time);
   return peer.progress.matched() < server_.log.last().index &&
          peer.storing.at(pauses().running_time(now)) >= lag_max;
@@ -153,21 +153,21 @@ bool Succession::is_far_behind(ServerId follower, TimePoint now) const {
 
 // The successor stores the last entries, then its vote, and then the voters store theirs.
 Duration Succession::transfer_timeout(ServerId to) const {
-  const Peer& peer = peers_.member(to);
-  return quorum_timeout() + 4 * (peer.round_trip + peer.fitness.write_time);
+  const Duration write_time = leading_->follower(to).fitness.write_time;
+  return quorum_timeout() + 4 * (peers_.member(to).round_trip + write_time);
 }
 
 // ---- Whether another server would do better ----
 
 std::optional<TransferCause> Succession::advantage_of(ServerId follower, TimePoint now) const {
-  if (server_.role != Role::leader || !server_.configuration.is_voter(follower))
+  if (!leading_ || !server_.configuration.is_voter(follower)) return std::nullopt;
+  const Follower& peer = leading_->follower(follower);
+  if (peer.progress.matched() < leading_->first_index || !answers(follower, now))
     return std::nullopt;
-  const Peer& peer = peers_.member(follower);
-  if (peer.progress.matched() < server_.first_index_of_term || !answers(follower, now))
-    return std::nullopt;
-  if (recent_failures(peer, now) > 0) {  // each attempt holds up writes
-    const Duration pause = backed_off(2 * transfer_timeout(follower), peer, now);
-    if (now - peer.failed_at < std::min(pause, kLongestPause)) return std::nullopt;
+  const Peer& record = peers_.member(follower);
+  if (recent_failures(record, now) > 0) {  // each attempt holds up writes
+    const Duration pause = backed_off(2 * transfer_timeout(follower), record, now);
+    if (now - record.failed_at < std::min(pause, kLongestPause)) return std::nullopt;
   }
   if (const std::optional<TransferCause> cause = stores_worse_than(peer, now)) return cause;
   if (applies_worse_than(peer, now)) return TransferCause::slow_apply;
@@ -179,29 +179,30 @@ std::optional<TransferCause> Succession::advantage_of(ServerId follower, TimePoi
 
 // Returns whether this leader's disk is full, or much slower than the peer's. Among equally slow
 // disks, any one may be behind by a write. But any disk is better than a full one. (L6)
-std::optional<TransferCause> Succession::stores_worse_than(const Peer& peer, TimePoint now) const {
+std::optional<TransferCause> Succession::stores_worse_than(const Follower& peer,
+                                                           TimePoint now) const {
   if (!server_.options.check_quorum || peer.is_full || !peer.fitness.can_serve) return std::nullopt;
   const bool is_full = server_.space != Space::enough;
-  const Duration lag = leading_.disk.at(pauses().running_time(now));
+  const Duration lag = leading_->assessment.disk.at(pauses().running_time(now));
   const bool is_slow = peer.keeps_up && lag >= quorum_timeout() + 2 * peer.fitness.write_time;
   if (!is_full && !is_slow) return std::nullopt;
   const bool others_have_space = server_.configuration.holds_for_majority(
-      [this](ServerId id) { return id != server_.self && !peers_.member(id).is_full; });
+      [this](ServerId id) { return id != server_.self && !leading_->follower(id).is_full; });
   if (!others_have_space) return std::nullopt;
   return is_full ? TransferCause::full_disk : TransferCause::slow_disk;
 }
 
 // Returns whether this leader's state machine has been behind the peer's for too long. (L9)
-bool Succession::applies_worse_than(const Peer& peer, TimePoint now) const {
+bool Succession::applies_worse_than(const Follower& peer, TimePoint now) const {
   if (!peer.keeps_up || peer.fitness.applied <= server_.applied_index) return false;
   const Options& options = server_.options;
-  const Duration lag = leading_.machine.at(pauses().applying_time(now));
+  const Duration lag = leading_->assessment.machine.at(pauses().applying_time(now));
   if (options.apply_timeout > 0s && lag >= options.apply_timeout) return true;
   return options.adaptive_timeouts && !has_served() && peer.is_fit() && lag >= quorum_timeout();
 }
 
 // Returns whether the peer should lead because of its higher priority. (L10)
-bool Succession::is_preferred(const Peer& peer) const {
+bool Succession::is_preferred(const Follower& peer) const {
   return !is_chosen_ && peer.is_fit() && peer.fitness.priority > server_.options.priority;
 }
 
@@ -210,26 +211,25 @@ Duration Succession::probation_of(ServerId follower, TimePoint now) const {
 }
 
 bool Succession::is_unsteady(ServerId follower, TimePoint now) const {
-  const Peer& peer = peers_.member(follower);
-  return server_.role == Role::leader && server_.options.priority > 0 && is_preferred(peer) &&
-         recent_failures(peer, now) > (follower == given_to_ ? 2 : 1);
+  return leading_ && server_.options.priority > 0 && is_preferred(leading_->follower(follower)) &&
+         recent_failures(peers_.member(follower), now) > (follower == given_to_ ? 2 : 1);
 }
 
 // ---- Giving way ----
 
 std::vector<BetterLeader> Succession::find_better_leaders(TimePoint now) {
   std::vector<BetterLeader> found;
-  if (now < leading_.next_search) return found;
+  if (now < leading_->assessment.next_search) return found;
   for (const ServerId voter : server_.configuration.voters()) {
     if (voter == server_.self) continue;
     if (const auto cause = advantage_of(voter, now)) found.push_back({voter, *cause});
   }
   if (found.empty()) {
-    leading_.failed_trials = 0;
+    leading_->assessment.failed_trials = 0;
     return found;
   }
   std::ranges::sort(found, {}, [this](const BetterLeader& each) { return rank_of(each.id); });
-  leading_.next_search = deadline_after(now, quorum_timeout());
+  leading_->assessment.next_search = deadline_after(now, quorum_timeout());
   return found;
 }
 
@@ -247,10 +247,12 @@ Duration Succession::trial_timeout() const {
     timeout = std::max(timeout, transfer_timeout(voter));
   }
   timeout += 2 * server_.timer.patience().write_time();
-  return timeout * (1 << std::min(leading_.failed_trials, kTrialDoublingsMax));
+  return timeout * (1 << std::min(leading_->assessment.failed_trials, kTrialDoublingsMax));
 }
 
-bool Succession::count_failed_trial() { return ++leading_.failed_trials > kTrialDoublingsMax; }
+bool Succession::count_failed_trial() {
+  return ++leading_->assessment.failed_trials > kTrialDoublingsMax;
+}
 
 void Succession::gives_way(const BetterLeader& better, TimePoint now) {
   count_failure(better.id, now);
@@ -271,7 +273,7 @@ TimePoint Succession::disk_deadline() const {
   const TimePoint stalled = server_.changes.waits_since();
   const Duration timeout = std::max(kSlowestAnswer, quorum_timeout());
   if (fills_memory) return pauses().deadline(stalled, timeout);
-  const TimePoint stuck = std::max(stalled, leading_.stuck_since);
+  const TimePoint stuck = std::max(stalled, leading_->assessment.stuck_since);
   return pauses().deadline(stuck, timeout * (1 << recent_disk_step_downs(stuck)));
 }
 

@@ -13,6 +13,7 @@
 #include <coracle/raft/log/durable_changes.h>
 #include <coracle/raft/log/log.h>
 #include <coracle/raft/log/messages.h>
+#include <coracle/raft/peers/leading.h>
 #include <coracle/raft/peers/liveness.h>
 #include <coracle/raft/peers/peers.h>
 #include <coracle/raft/policy/election_timer.h>
@@ -25,10 +26,8 @@ class Succession {
   struct Server {
     ServerId self;
     const Options& options;
-    const Role& role;
     const Configuration& configuration;
     const Log& log;
-    const LogIndex& first_index_of_term;
     const LogIndex& commit_index;
     const LogIndex& applied_index;
     const DurableChanges& changes;
@@ -37,9 +36,10 @@ class Succession {
     const ElectionTimer& timer;
   };
 
-  // Keeps its assessment of each member in `peers`.
-  //   Borrows    `peers`, and what `server` refers to, for its own life.
-  Succession(const Server& server, Peers& peers) : server_(server), peers_(peers) {}
+  // Keeps its assessments in `peers` and `leading`.
+  //   Borrows    those, and what `server` refers to, for its lifetime.
+  Succession(const Server& server, Peers& peers, std::optional<Leading>& leading)
+      : server_(server), peers_(peers), leading_(leading) {}
 
   // ---- What happens ----
   void heard_leader(ServerId leader);
@@ -55,13 +55,16 @@ class Succession {
   // Whether an operator wants this server to lead, whatever its priority.
   void set_chosen(bool is_chosen) { is_chosen_ = is_chosen; }
 
-  // ---- The line of successors (L8) ----
-  // Returns    what this follower tells its leader.
+  // Returns    what this follower tells its leader. (L8)
   [[nodiscard]] Fitness fitness(LogIndex leaders_commit, TimePoint now);
+
+  // The other functions require that this server leads, unless they say what they return otherwise.
+
+  // ---- The line of successors (L8) ----
   // A leader judges its followers and itself. To be called at each reply.
   void assess(const Membership& members, TimePoint now);
   [[nodiscard]] std::uint32_t rank_of(ServerId follower) const;
-  // Returns    the voters that answer, the best first.
+  // Returns    the voters that answer, the best first; none unless this server leads.
   [[nodiscard]] std::vector<ServerId> successors(TimePoint now) const;
   // Returns    whether a follower is silent, or so far behind that writes must not wait for it.
   [[nodiscard]] bool is_far_behind(ServerId follower, TimePoint now) const;
@@ -69,7 +72,8 @@ class Succession {
   [[nodiscard]] Duration transfer_timeout(ServerId to) const;
 
   // ---- Giving way (L6, L9 to L11) ----
-  // Returns    why this server should hand over to that one now; nothing if it should not.
+  // Returns    why this server should hand over to that one now; nothing if it should not, or does
+  // not lead.
   [[nodiscard]] std::optional<TransferCause> advantage_of(ServerId follower, TimePoint now) const;
   // Returns    the followers with an advantage, the best first; and then none for a quorum timeout.
   [[nodiscard]] std::vector<BetterLeader> find_better_leaders(TimePoint now);
@@ -83,42 +87,32 @@ class Succession {
   [[nodiscard]] TimePoint disk_deadline() const;
 
   // Return     for how long a follower must have been fit before its priority makes it lead; and
-  //            whether it waits for longer than usual, because it has failed more than once.
+  //            whether this server leads, and lets it wait for longer, because it has failed twice.
   [[nodiscard]] Duration probation_of(ServerId follower, TimePoint now) const;
   [[nodiscard]] bool is_unsteady(ServerId follower, TimePoint now) const;
 
  private:
   [[nodiscard]] Duration quorum_timeout() const { return server_.liveness.quorum_timeout(); }
   [[nodiscard]] const Pauses& pauses() const { return server_.liveness.pauses(); }
-  [[nodiscard]] bool has_served() const {
-    return server_.applied_index >= server_.first_index_of_term;
-  }
+  [[nodiscard]] bool has_served() const { return server_.applied_index >= leading_->first_index; }
   [[nodiscard]] bool answers(ServerId follower, TimePoint now) const;
-  [[nodiscard]] std::optional<TransferCause> stores_worse_than(const Peer& peer,
+  [[nodiscard]] std::optional<TransferCause> stores_worse_than(const Follower& peer,
                                                                TimePoint now) const;
-  [[nodiscard]] bool applies_worse_than(const Peer& peer, TimePoint now) const;
-  [[nodiscard]] bool is_preferred(const Peer& peer) const;
+  [[nodiscard]] bool applies_worse_than(const Follower& peer, TimePoint now) const;
+  [[nodiscard]] bool is_preferred(const Follower& peer) const;
   [[nodiscard]] Duration trial_timeout() const;
   [[nodiscard]] int recent_disk_step_downs(TimePoint stalled) const;
   void count_failure(ServerId member, TimePoint now);
 
   const Server server_;
   Peers& peers_;
+  std::optional<Leading>& leading_;
   Lag applying_ = Lag::unknown();  // as follower
   TimePoint priority_suspended_until_{};
   int disk_step_downs_ = 0;  // in a row, without another leader in between
   TimePoint disk_stalled_at_{};
   bool is_chosen_ = false;
   ServerId given_to_ = kNobody;  // until the next leader is known
-
-  struct Leading {
-    Lag disk{};     // its durable log behind the commit index
-    Lag machine{};  // its applied index behind that of a follower
-    LogIndex committed = 0;
-    TimePoint stuck_since = kNever;  // a follower has stored more, but nothing more is committed
-    TimePoint next_search{};
-    int failed_trials = 0;
-  } leading_;
 };
 
 }  // namespace coracle::raft

@@ -51,9 +51,10 @@ void Clones::start(RaftCluster& cluster, const std::vector<ServerId>& servers, C
                                  : address.to_string();
     }
     host->options().log_level = LogLevel::error;
-    host->start(serve_clone, std::ref(*host), id, members, cluster.state(id).options(),
-                cluster.service(),
-                HostedService::Kind{cluster.kind_.name, cluster.state(id).knows().behaviour});
+    host->start(
+        serve_clone, std::ref(*host), id, members, cluster.state(id).options(), cluster.service(),
+        HostedService::Kind{cluster.kind_.name,
+                            cluster.state(id).handshake().version().binary().knows.behaviour});
   }
 }
 

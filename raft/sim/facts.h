@@ -39,7 +39,7 @@ struct Facts {
           .epoch = state.epoch(),
           .election_deadline = state.timer().deadline(),
           .normal_deadline = state.timer().normal_deadline(),
-          .last_change = state.last_change(),
+          .last_change = state.changes().last(),
           .last_log = state.log().last(),
           .now = now,
           .running_time = state.liveness().pauses().running_time(now),

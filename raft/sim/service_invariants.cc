@@ -16,7 +16,7 @@ namespace coracle::raft::sim {
 void ClockIsSteady::elected(const View& leader) {
   terms_[leader.state.term()] = {.leader = leader.id,
                                  .life = leader.state.identity().incarnation,
-                                 .first = leader.state.first_index_of_term(),
+                                 .first = leader.state.leading().first_index,
                                  .times = {leader.now}};
 }
 

@@ -1,11 +1,9 @@
+// The rules for all servers: terms, the log, the commit index. (Raft Figure 2, §5.1)
 #include <coracle/raft/state/state.h>
 
 #include <algorithm>
 
 #include <coracle/raft/log/version_rules.h>
-#include <coracle/raft/peers/liveness.h>
-#include <coracle/raft/policy/election_timer.h>
-#include <coracle/raft/policy/succession.h>
 #include <coracle/runtime/check.h>
 
 namespace coracle::raft {
@@ -13,34 +11,29 @@ namespace coracle::raft {
 State::State(const Identity& identity, const Options& options, const Addresses& started_with,
              Recovered recovered, Random& random, EventSink sink, TimePoint now,
              TimeoutSource timeouts, MachineTraits machine)
-    : identity_(identity),
-      options_(options),
-      configurations_(std::move(recovered.configurations)),
-      configuration_(configurations_.latest().configuration()),
+    : hard_state_(recovered.hard_state),
       log_(std::move(recovered.log)),
+      changes_(recovered.change),
+      hard_state_change_(recovered.change),
+      identity_(identity),
+      options_(options),
       random_(random),
       sink_(std::move(sink)),
-      hard_state_(recovered.hard_state),
-      hard_state_change_(recovered.change),
-      changes_(recovered.change),
+      configurations_(std::move(recovered.configurations)),
+      configuration_(configurations_.latest().configuration()),
       peers_(configurations_.latest(), identity_.self, recovered.starts.known),
-      liveness_(std::make_unique<Liveness>(identity_.self, options_, peers_)),
-      timer_(std::make_unique<ElectionTimer>(options_, configuration_, *liveness_, random,
-                                             std::move(timeouts))),
-      succession_(std::make_unique<Succession>(
-          Succession::Server{.self = identity_.self,
-                             .options = options_,
-                             .role = role_,
-                             .configuration = configuration_,
-                             .log = log_,
-                             .first_index_of_term = first_index_of_term_,
-                             .commit_index = commit_index_,
-                             .applied_index = applied_index_,
-                             .changes = changes_,
-                             .space = space_,
-                             .liveness = *liveness_,
-                             .timer = *timer_},
-          peers_)),
+      timer_(options_, configuration_, liveness_, random, std::move(timeouts)),
+      succession_({.self = identity_.self,
+                   .options = options_,
+                   .configuration = configuration_,
+                   .log = log_,
+                   .commit_index = commit_index_,
+                   .applied_index = applied_index_,
+                   .changes = changes_,
+                   .space = space_,
+                   .liveness = liveness_,
+                   .timer = timer_},
+                  peers_, leading_),
       handshake_(identity, recovered.starts, ClusterVersion(options, std::move(machine))) {
   commit_index_ = std::max(recovered.snapshot.index, recovered.committed);
   // The new cluster begins with all that was restored (M13). The last entry raises the fencing
@@ -60,12 +53,10 @@ State::State(const Identity& identity, const Options& options, const Addresses& 
   handshake_.start(started_with, recovered, for_handshake(now));
 }
 
-State::~State() = default;
-
 void State::await_leader(TimePoint now) {
-  timer().restart(ElectionTimer::Wait::for_anybody, now);
+  timer_.restart(ElectionTimer::Wait::for_anybody, now);
   const bool is_alone = is_voter() && configuration_.majority() == 1;
-  if (is_alone) timer().expire(now);  // (V14)
+  if (is_alone) timer_.expire(now);  // (V14)
 }
 
 bool State::is_voter() const {
@@ -74,19 +65,19 @@ bool State::is_voter() const {
 }
 
 std::string_view State::role_name() const {
-  return asks_for_pre_votes_ ? "pre-candidate" : to_string(role_);
+  return asks_for_pre_votes() ? "pre-candidate" : to_string(role_);
 }
 
 bool State::is_held_up_by_disk(TimePoint now) const {
-  return !is_durable(hard_state_change_) &&
-         liveness().pauses().running_since(changes_.waits_since(), now) >=
-             liveness().quorum_timeout();
+  return !changes_.is_durable(hard_state_change_) &&
+         liveness_.pauses().running_since(changes_.waits_since(), now) >=
+             liveness_.quorum_timeout();
 }
 
 void State::durable_up_to(ChangeNumber change, TimePoint now) {
   changes_.durable_up_to(change, now);
   log_.durable_up_to(change);
-  if (is_durable(hard_state_change_)) durable_term_ = term();
+  if (changes_.is_durable(hard_state_change_)) durable_term_ = term();
   if (role_ == Role::leader) {
     advance_commit_index();
     finalize_upgrade(now);
@@ -111,23 +102,19 @@ void State::update_term(Term term, ServerId from, TimePoint now) {
 // change the term. (T4, B03)
 void State::step_down(StepDown reason, TimePoint now) {
   CORACLE_CHECK(role_ != Role::follower, "a server must be a candidate or leader to step down");
-  if (leadership_transfer_) succession().suspend_priority(now);  // it has failed to take over
+  if (round_ && round_->is_transfer()) succession_.suspend_priority(now);  // it failed to take over
   if (role_ == Role::leader) {
     leader_ = kNobody;
-    transfer_to_ = kNobody;
-    timer().restart(ElectionTimer::Wait::for_anybody, now);
+    timer_.restart(ElectionTimer::Wait::for_anybody, now);
     proposals_.end_all();  // their outcome is unknown (L4, R4)
   }
   role_ = Role::follower;
-  leadership_transfer_ = false;
   enter_next_epoch();
   emit({.kind = EventKind::stepped_down, .reason = reason});
 }
 
 void State::end_pre_vote() {
-  if (!asks_for_pre_votes_) return;
-  asks_for_pre_votes_ = false;
-  enter_next_epoch();
+  if (asks_for_pre_votes()) enter_next_epoch();
 }
 
 // Queues term and vote for the disk. They are one record, so a crash cannot separate them. (V2)
@@ -155,7 +142,7 @@ void State::add_entry(Entry entry, TimePoint now) {
 
 void State::set_space(Space space) {
   space_ = space;
-  find_full_disks();
+  if (leading_) find_full_disks();
 }
 
 void State::commit_up_to(LogIndex index) {
@@ -174,33 +161,16 @@ void State::applied_up_to(LogIndex index) {
 // Entries that are applied and durable on all members are no longer needed in memory. Of the
 // others, which a lagging follower may need, up to `cache_bytes` stay.
 void State::forget_entries() {
-  if (role_ == Role::leader) log_.forget_up_to(peers_.matched_by_all(applied_index_));
+  if (leading_) log_.forget_up_to(leading_->matched_by_all(applied_index_));
   log_.forget_beyond(options_.replication.cache_bytes);
 }
 
-// Ends the running role (node/server.h), and forgets the votes: a vote counts only in its round.
+// Ends the running role (node/server.h), and what only that role knew. So a vote counts only in its
+// round, and a leader begins each term anew.
 void State::enter_next_epoch() {
   epoch_ = static_cast<Epoch>(static_cast<std::uint64_t>(epoch_) + 1);
-  grants_.clear();
-  vetoed_by_ = kNobody;
-}
-
-RequestHeader State::header_to(ServerId peer) {
-  CORACLE_CHECK(peer != identity_.self, "a server must not send messages to itself");
-  return {.cluster = identity_.cluster,
-          .from = identity_.self,
-          .to = peer,
-          .incarnation = identity_.incarnation,
-          .request = ++last_request_};
-}
-
-ReplyHeader State::answer_to(const RequestHeader& request) const {
-  return {.cluster = identity_.cluster,
-          .from = identity_.self,
-          .to = request.from,
-          .incarnation = identity_.incarnation,
-          .request = request.request,
-          .asker = request.incarnation};
+  round_.reset();
+  leading_.reset();
 }
 
 void State::emit(Event event) const {

@@ -3,49 +3,48 @@
 // When a process ends, its kernel closes its connections. But connections also end while the leader
 // lives, so that is only a hint. It is confirmed if nobody listens at the leader's address any
 // more, or if a later start of that server answers. Otherwise the timeouts apply. (H1 to H7)
-#include <coracle/raft/peers/liveness.h>
-#include <coracle/raft/policy/election_timer.h>
 #include <coracle/raft/state/state.h>
 
 namespace coracle::raft {
 
 void State::connection_ended(ServerId peer) {
   handshake_.lose(peer);
-  if (peer == leader_) timer().note_hint();
+  if (peer == leader_) timer_.note_hint();
 }
 
 void State::connection_refused(ServerId peer, TimePoint now) {
   handshake_.lose(peer);
-  if (timer().has_hint() && peer == leader_) forget_leader(now);
+  if (timer_.has_hint() && peer == leader_) forget_leader(now);
 }
 
 // The leader's process has ended. From now on this follower grants votes, as if the leader had been
 // silent for long, and its own election timer expires within milliseconds.
 void State::forget_leader(TimePoint now) {
   const bool follows = role_ == Role::follower && leader_ != kNobody;
-  if (!follows || !is_voter() || !timer().hurry(term(), now)) return;
+  if (!follows || !is_voter() || !timer_.hurry(term(), now)) return;
   emit({.kind = EventKind::lost_leader, .peer = leader_});
   leader_ = kNobody;
-  liveness().set_leader_has_ended(true);
+  liveness_.set_leader_has_ended(true);
 }
 
 // The same process has connected again: a firewall had only refused this server's connections. (H3)
 void State::recall_leader() {
-  const bool waits = role_ == Role::follower && !asks_for_pre_votes_ && last_leader_term_ == term();
-  if (!waits || !liveness().leader_has_ended()) return;
+  const bool waits =
+      role_ == Role::follower && !asks_for_pre_votes() && last_leader_term_ == term();
+  if (!waits || !liveness_.leader_has_ended()) return;
   leader_ = last_leader_;
-  liveness().set_leader_has_ended(false);
-  timer().stop_hurrying();
+  liveness_.set_leader_has_ended(false);
+  timer_.stop_hurrying();
   emit({.kind = EventKind::found_leader, .peer = leader_});
 }
 
 // Progress on either connection to a peer counts as contact, because both share the link. (N6)
-void State::transfer_progresses(ServerId server, TimePoint now) {
-  if (role_ == Role::leader) liveness().heard_follower(server, Contact::part_of_message, now);
+void State::heard_part_of_message(ServerId server, TimePoint now) {
+  if (role_ == Role::leader) liveness_.heard_follower(server, Contact::part_of_message, now);
   if (role_ != Role::follower || server != leader_ || !takes_part()) return;
-  timer().measure_silence(now);
-  liveness().heard_leader(Contact::part_of_message, now);
-  timer().restart(ElectionTimer::Wait::for_leader, now);
+  timer_.measure_silence(now);
+  liveness_.heard_leader(Contact::part_of_message, now);
+  timer_.restart(ElectionTimer::Wait::for_leader, now);
 }
 
 }  // namespace coracle::raft

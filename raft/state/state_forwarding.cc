@@ -7,8 +7,9 @@ namespace coracle::raft {
 
 // The request names the last durable term, so it need not wait for the disk: it promises nothing.
 Outgoing<Propose> State::compose_propose(std::vector<ForwardedCommand> commands) {
-  Propose request{
-      .header = header_to(leader_), .term = durable_term_, .commands = std::move(commands)};
+  Propose request{.header = envelopes_.header_to(leader_),
+                  .term = durable_term_,
+                  .commands = std::move(commands)};
   return {.message = std::move(request), .durable_first = known_change_, .epoch = epoch_};
 }
 
@@ -24,8 +25,9 @@ std::optional<bool> State::handle(const Propose& request, TimePoint now) {
 
 Outgoing<ProposeReply> State::compose_propose_reply(const Propose& request,
                                                     std::vector<CommandResult> results) const {
-  return outgoing(ProposeReply{
-      .header = answer_to(request.header), .term = term(), .results = std::move(results)});
+  return outgoing(ProposeReply{.header = envelopes_.answer_to(request.header),
+                               .term = term(),
+                               .results = std::move(results)});
 }
 
 bool State::handle(const Outgoing<Propose>& request, const ProposeReply& reply, TimePoint now) {

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include <coracle/raft/peers/liveness.h>
 #include <coracle/raft/state/state.h>
 
 namespace coracle::raft {
@@ -11,9 +10,9 @@ namespace coracle::raft {
 // A leader that was paused may not know yet that it has been deposed.
 Handshake::Server State::for_handshake(TimePoint now) {
   const bool leads = role_ == Role::leader && knows_commit_index() &&
-                     liveness().majority_is_proven_alive(configuration_, now);
+                     liveness_.majority_is_proven_alive(configuration_, now);
   const bool follows =
-      role_ == Role::follower && leader_ != kNobody && liveness().leader_is_proven_alive(now);
+      role_ == Role::follower && leader_ != kNobody && liveness_.leader_is_proven_alive(now);
   const auto join = [this, now](Membership first, std::optional<Term> voted_in) {
     if (voted_in) change_hard_state({.term = *voted_in, .vote = identity_.self}, now);
     take_configuration(std::move(first), now);
@@ -34,11 +33,11 @@ Handshake::Server State::for_handshake(TimePoint now) {
           .emit = [this](Event event) { emit(std::move(event)); },
           .report = [this](ServerId sender, MessageFault fault) { report_fault(sender, fault); },
           .join = join,
-          .meet = [this, now](ServerId id, const Incarnation& life) { meet(id, life, now); }};
+          .meet = [this, now](ServerId id, const Incarnation& met) { meet(id, met, now); }};
 }
 
 Hello State::compose_hello(ServerId peer) {
-  RequestHeader header = header_to(kNobody);
+  RequestHeader header = envelopes_.header_to(kNobody);
   header.to = peer;  // the only message that may go to this server's own id (D12)
   return handshake_.compose(header, for_handshake(kNever));
 }
@@ -46,7 +45,7 @@ Hello State::compose_hello(ServerId peer) {
 // Only a reply that accepts the caller depends on the configuration.
 Reply<HelloReply> State::handle(const Hello& request, TimePoint now) {
   std::optional<HelloReply> reply =
-      handshake_.answer(request, answer_to(request.header), for_handshake(now));
+      handshake_.answer(request, envelopes_.answer_to(request.header), for_handshake(now));
   if (!reply) return std::nullopt;
   const ChangeNumber first = reply->welcome == Welcome::member ? known_change_ : 0;
   return Outgoing<HelloReply>{
@@ -54,7 +53,7 @@ Reply<HelloReply> State::handle(const Hello& request, TimePoint now) {
 }
 
 Meeting State::handle(const Hello& request, const HelloReply& reply, TimePoint now) {
-  const MessageFault fault = fault_of_answer(request.header, reply.header);
+  const MessageFault fault = envelopes_.fault_of_answer(request.header, reply.header);
   if (fault != MessageFault::none) {
     report_fault(request.header.to, fault);
     return Meeting::refused;
@@ -74,15 +73,8 @@ std::string State::address_of(ServerId member) const {
   return recorded == nullptr ? "" : recorded->address;
 }
 
-bool State::announces_restart(const Hello& request) const {
-  const Peer* const peer = peers_.find(request.header.from);
-  const Incarnation& life = request.header.incarnation;
-  return peer != nullptr && request.header.cluster == identity_.cluster &&
-         life.directory == peer->directory && peer->life != 0 && life.start != peer->life;
-}
-
 HelloReply State::refuse_copy(const Hello& request, TimePoint now) {
-  return handshake_.refuse_copy(request, answer_to(request.header), for_handshake(now));
+  return handshake_.refuse_copy(request, envelopes_.answer_to(request.header), for_handshake(now));
 }
 
 bool State::begin_checkpoint(TimePoint now) {
@@ -90,11 +82,11 @@ bool State::begin_checkpoint(TimePoint now) {
 }
 
 void State::meet(ServerId member, const Incarnation& incarnation, TimePoint now) {
-  const std::uint64_t life = peers_.member(member).life;
-  const bool is_leader = member == last_leader_ && life != 0;
-  if (is_leader && life < incarnation.start) forget_leader(now);  // it leads nothing now (H1)
-  if (is_leader && life == incarnation.start) recall_leader();    // it still runs (H3)
-  note_life(member, incarnation);
+  const std::uint64_t known = peers_.member(member).incarnation;
+  const bool is_leader = member == last_leader_ && known != 0;
+  if (is_leader && known < incarnation.start) forget_leader(now);  // it leads nothing now (H1)
+  if (is_leader && known == incarnation.start) recall_leader();    // it still runs (H3)
+  note_incarnation(member, incarnation);
 }
 
 // No message that depends on the configuration is sent before it is durable.

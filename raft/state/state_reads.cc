@@ -13,19 +13,19 @@ bool State::knows_commit_index() const {
 ReadTicket State::ask_read() {
   CORACLE_CHECK(knows_commit_index(),
                 "reads must wait for an entry of the leader's term (R1, B60)");
-  const ReadTicket ticket{.round = reads_.ask(), .index = commit_index_};
+  const ReadTicket ticket{.round = leading_->reads.ask(), .index = commit_index_};
   confirm_read_rounds();  // at once if this server is a majority by itself
   return ticket;
 }
 
 bool State::needs_read_round(ServerId follower) const {
-  const Peer* const peer = peers_.find(follower);
-  return role_ == Role::leader && reads_.is_open() && peer != nullptr &&
-         peer->read_sent < reads_.current() && configuration_.is_voter(follower);
+  const Follower* const peer = find_follower(follower);
+  return peer != nullptr && leading_->reads.is_open() &&
+         peer->read_sent < leading_->reads.current() && configuration_.is_voter(follower);
 }
 
 Outgoing<ReadIndex> State::compose_read_index() {
-  return outgoing(ReadIndex{.header = header_to(leader_), .term = term()});
+  return outgoing(ReadIndex{.header = envelopes_.header_to(leader_), .term = term()});
 }
 
 std::optional<LogIndex> State::handle(const Outgoing<ReadIndex>& request,
@@ -45,7 +45,7 @@ std::optional<Refusal> State::handle(const ReadIndex& request, TimePoint now) {
 
 Outgoing<ReadIndexReply> State::compose_read_index_reply(const ReadIndex& request, Refusal refusal,
                                                          LogIndex index) const {
-  return outgoing(ReadIndexReply{.header = answer_to(request.header),
+  return outgoing(ReadIndexReply{.header = envelopes_.answer_to(request.header),
                                  .term = term(),
                                  .success = refusal == Refusal::none,
                                  .refusal = refusal,

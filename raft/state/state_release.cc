@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include <coracle/raft/log/version_rules.h>
-#include <coracle/raft/policy/election_timer.h>
 #include <coracle/raft/state/state.h>
 
 namespace coracle::raft {
@@ -18,16 +17,16 @@ bool State::is_outdated(ServerId server) const {
 
 std::vector<ServerId> State::release_waits_for(TimePoint now) const {
   if (role_ != Role::leader) return {};
-  return handshake_.version().waits_for(members(), peers_, now);
+  return handshake_.version().waits_for(members(), peers_, *leading_, now);
 }
 
 void State::finalize_upgrade(TimePoint now) {
   const ClusterVersion& version = handshake_.version();
   if (!version.is_ahead_of(members()) || !may_change_members() || space_ != Space::enough) return;
-  std::optional<Membership> next = version.finalized(members(), peers_, now);
+  std::optional<Membership> next = version.finalized(members(), peers_, *leading_, now);
   if (!next) return;
   // A binary that turns out to be unable to apply the log must not have locked out the earlier one.
-  const bool has_applied_log = applied_index_ >= first_index_of_term_;
+  const bool has_applied_log = applied_index_ >= leading_->first_index;
   if (has_applied_log || next->release.behaviour == release().behaviour)
     change_members(*std::move(next), now);
 }
@@ -44,7 +43,7 @@ void State::entries_unreadable(ServerId follower, TimePoint now) {
   };
   if (configuration_.holds_for_majority(reads)) return;
   step_down(StepDown::unreadable, now);
-  timer().hold_back();
+  timer_.hold_back();
 }
 
 // ---- As follower ----
@@ -63,7 +62,8 @@ void State::begin_with_release(const Release& release, TimePoint now) {
 
 // A configuration that is committed will stay, so this server cannot take part any more.
 bool State::can_read(const AppendEntries& request, TimePoint now) {
-  if (request.release && !knows().includes(*request.release)) return false;
+  if (request.release && !handshake_.version().binary().knows.includes(*request.release))
+    return false;
   LogIndex index = request.previous.index;
   for (const Entry& entry : request.entries) {
     ++index;

@@ -1,6 +1,4 @@
 // The rules of a server that is asked for its vote. (Raft §5.2, §5.4.1; dissertation §4.2.3, §9.6)
-#include <coracle/raft/peers/liveness.h>
-#include <coracle/raft/policy/election_timer.h>
 #include <coracle/raft/state/state.h>
 #include <coracle/runtime/check.h>
 
@@ -16,7 +14,7 @@ Reply<RequestVoteReply> State::handle(const RequestVote& request, TimePoint now)
   if (request.term > term() && !is_disruptive) update_term(request.term, candidate, now);
 
   const Refusal refusal = is_disruptive ? Refusal::leader_alive : refusal_of(request);
-  timer().answered_candidate(refusal);
+  timer_.answered_candidate(refusal);
   if (refusal == Refusal::none) {
     grant_vote(candidate, now);
   } else {
@@ -25,7 +23,7 @@ Reply<RequestVoteReply> State::handle(const RequestVote& request, TimePoint now)
           .term = request.term,
           .refusal = refusal});
   }
-  return outgoing(RequestVoteReply{.header = answer_to(request.header),
+  return outgoing(RequestVoteReply{.header = envelopes_.answer_to(request.header),
                                    .term = term(),
                                    .granted = refusal == Refusal::none,
                                    .refusal = refusal,
@@ -50,7 +48,7 @@ void State::grant_vote(ServerId candidate, TimePoint now) {
                 "a server must vote for at most one candidate per term (Raft §5.2)");
   end_pre_vote();
   if (vote() == kNobody) change_hard_state({.term = term(), .vote = candidate}, now);
-  timer().restart(ElectionTimer::Wait::for_election, now);
+  timer_.restart(ElectionTimer::Wait::for_election, now);
   emit({.kind = EventKind::granted_vote, .peer = candidate});
 }
 
@@ -61,13 +59,13 @@ Reply<PreVoteReply> State::handle(const PreVote& request, TimePoint now) {
   if (request.is_trial.value_or(false)) return answer_trial(request, now);
   const Refusal refusal = refusal_of(request, now);
   const bool granted = refusal == Refusal::none;
-  timer().answered_candidate(refusal, request.rank);
-  if (granted) timer().postpone_hurried_turn(now);
+  timer_.answered_candidate(refusal, request.rank);
+  if (granted) timer_.postpone_hurried_turn(now);
   emit({.kind = granted ? EventKind::granted_pre_vote : EventKind::refused_pre_vote,
         .peer = request.header.from,
         .term = request.term,
         .refusal = refusal});
-  return outgoing(PreVoteReply{.header = answer_to(request.header),
+  return outgoing(PreVoteReply{.header = envelopes_.answer_to(request.header),
                                .term = granted ? request.term : term(),
                                .granted = granted,
                                .refusal = refusal,
@@ -96,8 +94,8 @@ bool State::would_disrupt_leader(const RequestVote& request, TimePoint now) cons
 // itself alive for the same time after it heard from a majority (V7).
 bool State::leader_is_alive(ServerId asker, TimePoint now) const {
   if (!options_.sticky_leader) return false;
-  if (role_ != Role::leader) return asker != last_leader_ && liveness().leader_seems_alive(now);
-  return liveness().majority_seems_alive(configuration_, options_.timing.timeout_min, now);
+  if (role_ != Role::leader) return asker != last_leader_ && liveness_.leader_seems_alive(now);
+  return liveness_.majority_seems_alive(configuration_, options_.timing.timeout_min, now);
 }
 
 }  // namespace coracle::raft

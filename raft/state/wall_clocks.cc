@@ -93,7 +93,7 @@ void WallClocks::decide(Duration own) {
   const auto agreeing = static_cast<std::size_t>(std::ranges::count_if(clocks, agrees));
   if (is_confirmed_ || agreeing < majority) return;
   is_confirmed_ = true;
-  if (state_.role() == Role::leader) state_.allow_clock_step();
+  state_.allow_clock_step();
 }
 
 }  // namespace coracle::raft

@@ -152,7 +152,7 @@ void ServerObserver::notice_pause(TimePoint contact, TimePoint now) {
 void ServerObserver::notice_write(TimePoint now) {
   const raft::State& state = node_->state();
   std::vector<raft::LatestTimes::Timed> writes = state.timer().writes().after(looked_);
-  const TimePoint stalled = state.waits_for_disk_since();
+  const TimePoint stalled = state.changes().waits_since();
   if (stalled != noticed_stall_)
     writes.push_back({now, state.liveness().pauses().running_since(stalled, now)});
   for (auto& [ended, took] : writes) {
@@ -290,7 +290,7 @@ Observation ServerObserver::observation(std::uint64_t after) const {
   seen.log = last_terms(state.log());
   seen.durable = state.log().durable().index;
   seen.members = members_of(state.members());
-  seen.accepts = state.accepts();
+  seen.accepts = state.handshake().version().binary().accepts;
   for (const auto& [peer, link] : transport_->links()) {
     seen.links.push_back({.peer = peer,
                           .messages = {link.counts.begin(), link.counts.end()},

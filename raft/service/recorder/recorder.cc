@@ -38,7 +38,7 @@ ServerPicture picture_of(const raft::sim::RaftCluster& cluster, ServerId id) {
                         .log = last_terms(state.log()),
                         .voters = state.voting_peers()};
   picture.take(cluster.node(id).status());
-  picture.accepts = state.accepts().number;
+  picture.accepts = state.handshake().version().binary().accepts.number;
   if (state.is_voter()) picture.voters.push_back(id);
   for (const raft::Member& member : state.members().members) {
     if (member.is_read_replica()) picture.read_replicas.push_back(member.id);

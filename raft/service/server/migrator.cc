@@ -26,7 +26,8 @@ Task<> lead_migrations(const Definition& service, raft::Node& node, raft::Leader
   MigrationCommands commands(service);
   while (const std::uint64_t version = status.next) {
     // A server with an earlier binary may lack even the migration to an earlier version.
-    const std::uint64_t awaited = std::max(version, state.knows().behaviour);
+    const std::uint64_t awaited =
+        std::max(version, state.handshake().version().binary().knows.behaviour);
     while (!has_begun(status) && node.service_version() < awaited)
       co_await node.await_applied(state.applied_index() + 1);
     log_info("node={} event=leads_migration version={} calls={}", self, version, status.calls);

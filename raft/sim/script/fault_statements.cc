@@ -197,8 +197,9 @@ Action parse_clone(Words& words) {
   return [servers, setup](ScenarioRun& run) {
     const RaftCluster& cluster = run.cluster();
     for (const ServerId id : servers) {
-      const bool is_member = cluster.is_up(id) && cluster.state(id).is_voter() &&
-                             cluster.state(id).is_durable(cluster.state(id).known_change());
+      const bool is_member =
+          cluster.is_up(id) && cluster.state(id).is_voter() &&
+          cluster.state(id).changes().is_durable(cluster.state(id).known_change());
       demand(is_member, cluster.name(id) + " is not a running member");
     }
     run.clone(servers, setup);

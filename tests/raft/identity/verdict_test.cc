@@ -55,7 +55,7 @@ TEST(Objections, OfOneMemberStopTheVoteUntilItWithdrawsThem) {
   Server server(setup);
   server.state.handshake().count_checkpoints();
   EXPECT_EQ(hear_from(server, 3, Welcome::old_copy), Meeting::refused);
-  EXPECT_EQ(server.state.dismissal(), "");
+  EXPECT_EQ(server.state.handshake().verdict().dismissal(), "");
   EXPECT_FALSE(answers_a_candidate(server));
   EXPECT_TRUE(server.state.handshake().verdict().objection().starts_with(
       "server 3 objects, so this server does not vote: this is an old copy"));
@@ -78,9 +78,9 @@ TEST(Objections, OfALeaderOrOfAMajorityArePermanent) {
     Server server(second_start());
     hear_from(server, 2, Welcome::old_copy, leads);
     if (!leads) hear_from(server, 3, Welcome::old_copy);
-    EXPECT_NE(server.state.dismissal(), "");
+    EXPECT_NE(server.state.handshake().verdict().dismissal(), "");
     const Server again(after_restart(server, second_start()));
-    EXPECT_NE(again.state.dismissal(), "") << "also if no peer is up";
+    EXPECT_NE(again.state.handshake().verdict().dismissal(), "") << "also if no peer is up";
   }
 }
 
@@ -88,7 +88,7 @@ TEST(Objections, OfAProcessThatIsAnOldCopyItselfDoNotCount) {
   for (const Welcome welcome : {Welcome::old_copy, Welcome::removed, Welcome::lost_directory}) {
     Server server(second_start());
     hear_from(server, 3, welcome, /*is_final=*/true, /*reached=*/3);
-    EXPECT_EQ(server.state.dismissal(), "");
+    EXPECT_EQ(server.state.handshake().verdict().dismissal(), "");
     EXPECT_TRUE(answers_a_candidate(server));
   }
 }
@@ -97,11 +97,11 @@ TEST(Objections, WithoutProofOrALeaderChangeNothing) {
   for (const Welcome welcome : {Welcome::removed, Welcome::lost_directory, Welcome::outdated}) {
     Server server(second_start());
     hear_from(server, 3, welcome);
-    EXPECT_EQ(server.state.dismissal(), "");
+    EXPECT_EQ(server.state.handshake().verdict().dismissal(), "");
     EXPECT_NE(server.state.handshake().verdict().objection(), "");
     EXPECT_TRUE(answers_a_candidate(server));
     hear_from(server, 3, welcome, /*is_final=*/true);
-    EXPECT_NE(server.state.dismissal(), "");
+    EXPECT_NE(server.state.handshake().verdict().dismissal(), "");
   }
 }
 
@@ -142,7 +142,7 @@ TEST(RestoredServer, ThatHasMovedDialsNoAddressOfItsData) {
                        .started_with = trial,
                        .source = 7,
                        .restored_for = {{1, "production:1"}, {2, "production:2"}}});
-  EXPECT_EQ(server.state.founders(), trial);
+  EXPECT_EQ(server.state.handshake().bootstrap_members(), trial);
 }
 
 TEST(Checkpoints, AreIndelibleOnceTheUpgradeIsFinalizedIfTheStorageKeepsThem) {

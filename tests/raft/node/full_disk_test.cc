@@ -192,15 +192,16 @@ TEST(FullDisk, ALeaderTakesCommandsThatAMajorityCanStore) {
     server.state.handle(asked, reply, now);
   };
   tells(2, true);
-  EXPECT_EQ(server.state.full_disks(), Servers()) << "two of three have space";
+  EXPECT_EQ(server.state.leading().full_disks, Servers()) << "two of three have space";
   tells(3, true);
-  EXPECT_EQ(server.state.full_disks(), (Servers{2, 3}));
+  EXPECT_EQ(server.state.leading().full_disks, (Servers{2, 3}));
   tells(2, false);
-  EXPECT_EQ(server.state.full_disks(), Servers());
+  EXPECT_EQ(server.state.leading().full_disks, Servers());
   server.state.set_space(Space::low);
-  EXPECT_EQ(server.state.full_disks(), (Servers{1, 3})) << "a leader needs space on its own disk";
+  EXPECT_EQ(server.state.leading().full_disks, (Servers{1, 3}))
+      << "a leader needs space on its own disk";
   server.state.set_space(Space::enough);
-  EXPECT_EQ(server.state.full_disks(), Servers());
+  EXPECT_EQ(server.state.leading().full_disks, Servers());
 }
 
 // Otherwise all entries that a follower lacks would be sent to it again and again.

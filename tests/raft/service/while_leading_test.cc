@@ -50,7 +50,7 @@ TEST(WhileLeading, ForwardsNothingAfterAHandOver) {
     bool has_proposed = false;
     service.spawn(1, [&](Node& node) {
       return node.while_leading([&](Leadership leadership) -> Task<> {
-        while (!node.state().hands_over()) co_await sleep_for(10us);
+        while (!node.state().is_transferring()) co_await sleep_for(10us);
         has_proposed = true;
         if (uses_node) co_await node.propose(SharedBytes("late"));
         co_await leadership.propose(SharedBytes("late"));

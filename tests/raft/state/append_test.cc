@@ -145,7 +145,7 @@ TEST(Append, AnAcknowledgementWaitsForItsLastEntry) {
   EXPECT_EQ(longer->durable_first, 3U);
   server.state.durable_up_to(3, at(3ms));
   const auto known = server.state.handle(append_request(2, 1, {}, {1, 1, 1}), at(3ms));
-  EXPECT_TRUE(server.state.is_durable(known->durable_first)) << "all of it is on disk";
+  EXPECT_TRUE(server.state.changes().is_durable(known->durable_first)) << "all of it is on disk";
   EXPECT_EQ(known->message.durable, (LogPosition{1, 3}));
 }
 
@@ -160,7 +160,7 @@ TEST(Append, AnAcknowledgementIsOfThisEntryNotOfItsIndex) {
   for (const ChangeNumber written : {2U, 3U, 4U}) {
     server.state.durable_up_to(written, at(3ms));
     EXPECT_EQ(server.state.log().durable(), LogPosition{}) << written;
-    EXPECT_FALSE(server.state.is_durable(reply->durable_first));
+    EXPECT_FALSE(server.state.changes().is_durable(reply->durable_first));
     const auto beat = server.state.handle(heartbeat(3, 2, {2, 2}), at(3ms));
     EXPECT_EQ(beat->message.matched, LogPosition{}) << written;
   }
@@ -168,7 +168,7 @@ TEST(Append, AnAcknowledgementIsOfThisEntryNotOfItsIndex) {
   EXPECT_EQ(server.state.log().durable(), (LogPosition{2, 1}));
   server.state.durable_up_to(6, at(3ms));
   EXPECT_EQ(server.state.log().durable(), (LogPosition{2, 2}));
-  EXPECT_TRUE(server.state.is_durable(reply->durable_first));
+  EXPECT_TRUE(server.state.changes().is_durable(reply->durable_first));
 }
 
 // A6: the same if only the tail is replaced, by a longer one.
@@ -198,7 +198,7 @@ TEST(Append, AnAcknowledgementWaitsForTheTermOfItsLeader) {
 TEST(Append, AVoteGoesByWhatWasTakenNotByWhatIsDurable) {
   Server server({.options = Options::plain(), .hard_state = {.term = 1}, .log = {1}});
   const auto reply = server.state.handle(append_request(2, 1, {1, 1}, {1}), at(1ms));
-  EXPECT_FALSE(server.state.is_durable(reply->durable_first));
+  EXPECT_FALSE(server.state.changes().is_durable(reply->durable_first));
   const auto pre_vote = server.state.handle(pre_vote_request(3, 2, {1, 1}), at(2ms));
   EXPECT_EQ(pre_vote->message.refusal, Refusal::log_behind);
   const auto vote = server.state.handle(vote_request(3, 2, {1, 1}), at(2ms));
@@ -211,7 +211,7 @@ TEST(Append, AGapIsRefusedAndNothingIsTaken) {
   const auto gap = server.state.handle(append_request(2, 5, {3, 7}, {5}, 7), at(1ms));
   EXPECT_EQ(gap->message.refusal, Refusal::log_mismatch);
   EXPECT_EQ(gap->message.conflict, (LogPosition{0, 4}));
-  EXPECT_TRUE(server.state.is_durable(gap->durable_first))
+  EXPECT_TRUE(server.state.changes().is_durable(gap->durable_first))
       << "the reply depends on nothing that is not durable";
   const auto other = server.state.handle(append_request(2, 5, {4, 3}, {5}, 4), at(1ms));
   EXPECT_EQ(other->message.conflict, (LogPosition{3, 2}))
@@ -245,12 +245,12 @@ TEST(Append, TakesEntriesOfEachKindAsTheyAre) {
 TEST(Append, ACandidateFollowsALeaderWhoseEntriesDoNotFit) {
   Server server({.options = Options::plain(), .hard_state = {.term = 1}, .log = {1}});
   const TimePoint now = become_candidate(server);
-  const ChangeNumber changes = server.state.last_change();
+  const ChangeNumber changes = server.state.changes().last();
   const auto reply = server.state.handle(append_request(2, 2, {2, 8}, {2, 2}), now + 1ms);
   EXPECT_EQ(reply->message.refusal, Refusal::log_mismatch);
   EXPECT_EQ(server.state.role(), Role::follower);
   EXPECT_EQ(server.state.leader(), 2U);
-  EXPECT_EQ(server.state.last_change(), changes);
+  EXPECT_EQ(server.state.changes().last(), changes);
 }
 
 // ---- Any messages of a leader, in any order ----
@@ -290,7 +290,7 @@ TEST(Append, DuplicatesReorderingAndGapsDoNoHarm) {
     for (int message = 0; message < 30; ++message) {
       const auto reply = server.state.handle(any_slice(leader, 9, commit, random), at(1ms));
       if (random.chance(0.3)) {
-        const ChangeNumber last = server.state.last_change();
+        const ChangeNumber last = server.state.changes().last();
         server.state.durable_up_to(last, at(1ms));
       }
       if (!reply->message.success) continue;

@@ -99,7 +99,7 @@ TEST(Candidate, ACrashBeforeItsVoteIsDurableLeavesNoTrace) {
   Server server({.options = kPlain});
   server.time_out();
   const auto asked = server.state.compose_request_vote(2);
-  EXPECT_FALSE(server.state.is_durable(asked.durable_first)) << "so it has not left";
+  EXPECT_FALSE(server.state.changes().is_durable(asked.durable_first)) << "so it has not left";
   Server restarted({.options = kPlain, .hard_state = {}, .start = 2});
   EXPECT_TRUE(restarted.state.handle(vote_request(2, 1), at(1s))->message.granted);
 }

@@ -81,7 +81,7 @@ TEST(Heartbeat, AReplyTellsWhatIsDurableAndWaitsForTheHardStateAlone) {
   EXPECT_EQ(reply->message.matched, (LogPosition{4, 2})) << "entries 3 and 4 are not on disk yet";
   EXPECT_EQ(reply->message.durable, (LogPosition{4, 2}));
   EXPECT_EQ(reply->message.read_round, 12U);
-  EXPECT_TRUE(server.state.is_durable(reply->durable_first))
+  EXPECT_TRUE(server.state.changes().is_durable(reply->durable_first))
       << "the hard state has not changed, so the reply need not wait";
   const auto behind = server.state.handle(heartbeat(2, 6, {1, 1}), at(1ms));
   EXPECT_EQ(behind->message.matched, (LogPosition{1, 1})) << "the entry that this request names";

@@ -36,7 +36,7 @@ TEST(Identity, WhatIsNotMeantForThisServerChangesNothing) {
     (void)server.state.handle(pre_vote_request(2, 1), at(1ms));  // so server 2 is known
     server.take_events();
     const TimePoint deadline = server.state.timer().deadline();
-    EXPECT_EQ(server.state.fault_of(c.header), c.fault);
+    EXPECT_EQ(server.state.envelopes().fault_of(c.header), c.fault);
     EXPECT_FALSE(server.state.handle(RequestVote{.header = c.header, .term = 9}, at(1ms)));
     EXPECT_FALSE(server.state.handle(PreVote{.header = c.header, .term = 9}, at(1ms)));
     EXPECT_FALSE(server.state.handle(TimeoutNow{.header = c.header, .term = 9}, at(1ms)));
@@ -131,7 +131,7 @@ TEST(Identity, AServerThatLostItsDirectoryIsRefusedUnderItsOldId) {
   EXPECT_TRUE(server.state.handle(vote_request(2, 1), at(1ms))) << "server 2 has voted for itself";
   RequestVote lost = vote_request(2, 2);
   lost.header.incarnation = {.directory = 5555, .start = 9};
-  EXPECT_EQ(server.state.fault_of(lost.header), MessageFault::lost_directory);
+  EXPECT_EQ(server.state.envelopes().fault_of(lost.header), MessageFault::lost_directory);
   EXPECT_FALSE(server.state.handle(lost, at(2ms)));
   EXPECT_EQ(server.state.term(), 1U);
   EXPECT_EQ(server.take_events().back(), "event=ignored_message sender=2 reason=lost_directory");

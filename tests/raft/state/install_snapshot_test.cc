@@ -72,9 +72,9 @@ TEST(InstallSnapshot, IsConfirmedOnceItsEntriesAreDurable) {
   const InstallSnapshot piece = snapshot_of(2, 1, {1, 2});
   ASSERT_EQ(server.state.handle(piece, at(2ms)), State::Piece::is_complete);
   const auto reply = server.state.compose_snapshot_reply(piece, State::Piece::is_complete, 0);
-  EXPECT_FALSE(server.state.is_durable(reply.durable_first));
+  EXPECT_FALSE(server.state.changes().is_durable(reply.durable_first));
   server.sync();
-  EXPECT_TRUE(server.state.is_durable(reply.durable_first));
+  EXPECT_TRUE(server.state.changes().is_durable(reply.durable_first));
 }
 
 // S5, D1: until then, a restart might find the log that was there before.
@@ -83,9 +83,9 @@ TEST(InstallSnapshot, IsBuiltUponOnceItsPlaceInTheLogIsDurable) {
   install(server, {2, 5});
   const auto reply = server.state.handle(append_request(2, 2, {2, 5}, {}), at(3ms));
   EXPECT_TRUE(reply->message.success);
-  EXPECT_FALSE(server.state.is_durable(reply->durable_first));
+  EXPECT_FALSE(server.state.changes().is_durable(reply->durable_first));
   server.sync();
-  EXPECT_TRUE(server.state.is_durable(reply->durable_first));
+  EXPECT_TRUE(server.state.changes().is_durable(reply->durable_first));
 }
 
 // K4

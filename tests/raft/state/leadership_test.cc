@@ -36,7 +36,7 @@ TEST(Leadership, BeginsWithAnEntryOfItsOwnTerm) {
     const auto asked = server.state.compose_entries(follower);
     EXPECT_EQ(asked.message.previous, (LogPosition{2, 2}));
     EXPECT_EQ(asked.message.entries, std::vector<Entry>{first});
-    EXPECT_TRUE(server.state.is_durable(asked.durable_first))
+    EXPECT_TRUE(server.state.changes().is_durable(asked.durable_first))
         << "it does not wait for the leader's own disk";
   }
 }
@@ -89,7 +89,7 @@ TEST(Leadership, StampsDoNotFallOverARestart) {
   State state(Identity{.cluster = kCluster, .self = 1, .incarnation = life(1)}, Options::plain(),
               {}, std::move(found), random, {}, at({}));
   state.timeout(at({}));
-  state.durable_up_to(state.last_change(), at({}));
+  state.durable_up_to(state.changes().last(), at({}));
   state.become_leader(at({}), kWallTime);
   EXPECT_EQ(state.log().entry(2).log_time, kWallTime + 800);
 }
@@ -213,7 +213,7 @@ TEST(Leadership, GoesOnWhileTheOwnDiskDoes) {
   TimePoint now = elected;
   server.state.append(EntryKind::command, {}, now, kWallTime);
   for (int round = 0; round < 10; ++round) {
-    const ChangeNumber next = server.state.last_change() - 1;  // one change is always waiting
+    const ChangeNumber next = server.state.changes().last() - 1;  // one change is always waiting
     server.state.append(EntryKind::command, {}, now, kWallTime);
     now += 299ms;
     hear_all(server, now);

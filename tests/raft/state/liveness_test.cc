@@ -79,7 +79,7 @@ TEST(BeingAlive, IsNotProvenByAnElectionOrAPartOfAMessage) {
   Server server;
   const TimePoint now = become_leader(server);
   const Liveness& liveness = server.state.liveness();
-  server.state.transfer_progresses(2, now);
+  server.state.heard_part_of_message(2, now);
   EXPECT_TRUE(liveness.seems_alive(2, 300ms, now));
   EXPECT_FALSE(liveness.is_proven_alive(2, now));
   answer_heartbeat_of(server.state, 2, now);

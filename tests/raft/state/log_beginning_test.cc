@@ -61,7 +61,7 @@ TEST_F(LogBeginning, EachPieceIsAContact) {
   reply.success = true;
   reply.next = 50;
   server_.state.handle(sent_, reply, now_);
-  EXPECT_EQ(server_.state.last_answer(2), now_);
+  EXPECT_EQ(server_.state.leading().follower(2).heard, now_);
 }
 
 TEST_F(LogBeginning, WaitsForAFollowerThatReceivesASnapshot) {

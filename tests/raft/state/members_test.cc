@@ -199,7 +199,8 @@ TEST(Removal, IsToldToWhoeverMissedIt) {
   HelloReply told = reply->message;
   told.header = answer(asked.header);
   EXPECT_EQ(removed.state.handle(asked, told, now), Meeting::refused);
-  EXPECT_NE(removed.state.dismissal().find("was removed from its cluster"), std::string::npos);
+  EXPECT_NE(removed.state.handshake().verdict().dismissal().find("was removed from its cluster"),
+            std::string::npos);
 }
 
 // A member that lags behind must accept a server that has replaced another one under the same id.
@@ -229,11 +230,11 @@ TEST(Replacement, IgnoresALateObjectionOfALaggingMember) {
   HelloReply lost{
       .header = answer(early.header), .welcome = Welcome::lost_directory, .is_final = true};
   EXPECT_EQ(server.state.handle(early, lost, at({})), Meeting::refused);
-  EXPECT_EQ(server.state.dismissal(), "");
+  EXPECT_EQ(server.state.handshake().verdict().dismissal(), "");
   const Hello later = server.state.compose_hello(3);  // it has been replaced again
   lost.header = answer(later.header);
   EXPECT_EQ(server.state.handle(later, lost, at({})), Meeting::refused);
-  EXPECT_NE(server.state.dismissal(), "");
+  EXPECT_NE(server.state.handshake().verdict().dismissal(), "");
 }
 
 // M8, D8: under its id, another server may have voted in this term.
@@ -265,7 +266,8 @@ TEST(Joining, NeverFoundsAClusterAndWaitsToBeAdded) {
   const Hello asked = server.state.compose_hello(2);
   HelloReply lost{.header = answer(asked.header), .welcome = Welcome::lost_directory};
   EXPECT_EQ(server.state.handle(asked, lost, at({})), Meeting::refused);
-  EXPECT_EQ(server.state.dismissal(), "") << "its predecessor is still a member";
+  EXPECT_EQ(server.state.handshake().verdict().dismissal(), "")
+      << "its predecessor is still a member";
 }
 
 }  // namespace

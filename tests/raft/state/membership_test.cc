@@ -87,7 +87,7 @@ TEST(FoundingTest, BeginsOnceAllHaveMet) {
   Server two = new_server(2);
   Server three = new_server(3);
   EXPECT_EQ(one.take_events().back(), awaits("2,3"));
-  EXPECT_EQ(one.state.awaited_members(), (std::vector<ServerId>{2, 3}));
+  EXPECT_EQ(one.state.handshake().awaited_members(), (std::vector<ServerId>{2, 3}));
   EXPECT_EQ(introduce(one, two), Meeting::waits);
   EXPECT_EQ(one.take_events(), std::vector{awaits("3")});
   EXPECT_EQ(introduce(two, three), Meeting::waits);
@@ -99,7 +99,7 @@ TEST(FoundingTest, BeginsOnceAllHaveMet) {
   EXPECT_EQ(introduce(one, three), Meeting::waits);
   EXPECT_EQ(one.take_events(), (std::vector<std::string>{"event=founded_cluster"}));
   EXPECT_TRUE(one.state.has_configuration());
-  EXPECT_TRUE(one.state.awaited_members().empty());
+  EXPECT_TRUE(one.state.handshake().awaited_members().empty());
   EXPECT_NE(one.state.identity().cluster, 0U);
   EXPECT_EQ(one.state.members().members[2],
             (Member{.id = 3, .directory = life(3).directory, .address = "c:3"}));
@@ -178,10 +178,11 @@ TEST(RestoredCluster, IsFoundedByTheServerWithTheData) {
   for (Server* const server : {&one, &three}) {
     introduce(*server, two);
     introduce(*server, server == &one ? three : one);
-    EXPECT_EQ(server->state.awaited_members(), std::vector<ServerId>{2});
+    EXPECT_EQ(server->state.handshake().awaited_members(), std::vector<ServerId>{2});
   }
   introduce(two, one);
-  EXPECT_EQ(two.state.awaited_members(), std::vector<ServerId>{3}) << "all must be there";
+  EXPECT_EQ(two.state.handshake().awaited_members(), std::vector<ServerId>{3})
+      << "all must be there";
   EXPECT_EQ(two.state.timer().deadline(), kNever);
   introduce(two, three);
   EXPECT_EQ(two.take_events().back(), "event=founded_cluster");
@@ -217,8 +218,8 @@ TEST(RestoredCluster, IsNotFoundedWithDifferentData) {
   EXPECT_TRUE(events[0].starts_with(
       "event=found_other_data peer=2 advice=\"server 2 was restored from another backup"))
       << events[0];
-  EXPECT_TRUE(
-      one.state.founding_problem().starts_with("server 2 was restored from another backup"));
+  EXPECT_TRUE(one.state.handshake().bootstrap_problem().starts_with(
+      "server 2 was restored from another backup"));
   introduce(one, three);
   introduce(two, one);
   introduce(two, three);
@@ -227,7 +228,7 @@ TEST(RestoredCluster, IsNotFoundedWithDifferentData) {
   for (Server* const server : {&one, &two, &three}) {
     EXPECT_FALSE(server->state.has_configuration());
   }
-  EXPECT_EQ(one.state.awaited_members(), std::vector<ServerId>{2});
+  EXPECT_EQ(one.state.handshake().awaited_members(), std::vector<ServerId>{2});
   Server emptied = new_server(2);  // the operator has chosen
   introduce(one, emptied);
   EXPECT_TRUE(one.state.has_configuration());
@@ -243,7 +244,7 @@ TEST(RestoredCluster, DoesNotRelyOnWhatAMemberSaidBeforeItWentAway) {
     refuses ? one.state.connection_refused(2, at(2ms)) : one.state.connection_ended(2);
     introduce(one, three);
     EXPECT_FALSE(one.state.has_configuration());
-    EXPECT_EQ(one.state.awaited_members(), std::vector<ServerId>{2});
+    EXPECT_EQ(one.state.handshake().awaited_members(), std::vector<ServerId>{2});
   }
 }
 
@@ -261,9 +262,10 @@ TEST(RestoredCluster, HasTheMembersOfItsDataWhateverTheOthersWereStartedWith) {
   Server two({.id = 2, .voters = {}, .started_with = {{1, "a:1"}, {2, "b:1"}}});
   Server three({.id = 3, .voters = {}, .options = joins});
   introduce(two, one);
-  EXPECT_EQ(two.state.founding_problem(), "");
+  EXPECT_EQ(two.state.handshake().bootstrap_problem(), "");
   introduce(one, two);
-  EXPECT_EQ(one.state.awaited_members(), std::vector<ServerId>{3}) << "those of its data";
+  EXPECT_EQ(one.state.handshake().awaited_members(), std::vector<ServerId>{3})
+      << "those of its data";
   introduce(one, three);
   EXPECT_EQ(one.state.configuration(), Configuration({1}, {2, 3}));
   EXPECT_EQ(introduce(two, one), Meeting::accepted);
@@ -275,7 +277,9 @@ TEST(LoneCommand, IsOnlyForTheOnlyMember) {
   const Addresses alone = {{1, "a:1"}};
   Options joins;
   joins.joins = true;
-  const auto dismissal = [](const Server& server) { return server.state.dismissal(); };
+  const auto dismissal = [](const Server& server) {
+    return server.state.handshake().verdict().dismissal();
+  };
   EXPECT_EQ(dismissal(Server({.id = 1, .voters = {1}, .started_with = alone})), "");
   EXPECT_EQ(dismissal(Server({.id = 1, .voters = {1}, .started_with = kThree})), "");
   EXPECT_EQ(dismissal(Server({.id = 1, .options = joins, .started_with = alone})), "");
@@ -290,7 +294,7 @@ TEST(RestoredCluster, DoesNotTakeAServerThatIsMeantForAnother) {
   Server one = server_with_copy(1, 7);
   Server two({.id = 2, .voters = {}, .started_with = {{2, "b:1"}, {3, "c:1"}}});
   introduce(one, two);
-  EXPECT_EQ(one.state.founding_problem(), "server 2 was started with other members");
+  EXPECT_EQ(one.state.handshake().bootstrap_problem(), "server 2 was started with other members");
 }
 
 TEST(RestoredCluster, BeginsWithAllThatWasRestored) {
@@ -311,12 +315,13 @@ TEST(RestoredCluster, IsNeverMixedWithAnExistingOne) {
   become_leader(leader);
   Server restored = server_with_copy(2, 7, joins);
   EXPECT_EQ(restored.take_events().back(), awaits("1,3")) << "it founds a cluster of its own";
-  leader.state.look_for(2);
+  leader.state.handshake().look_for(2);
   EXPECT_EQ(introduce(leader, restored), Meeting::waits);
-  EXPECT_EQ(leader.state.directory_of(2), 0U) << "it cannot be added: it has other entries";
+  EXPECT_EQ(leader.state.handshake().directory_of(2), 0U)
+      << "it cannot be added: it has other entries";
   Server empty({.id = 2, .voters = {}, .options = joins});
   introduce(leader, empty);
-  EXPECT_NE(leader.state.directory_of(2), 0U);
+  EXPECT_NE(leader.state.handshake().directory_of(2), 0U);
 }
 
 // Its program could not read the restored data.
@@ -350,7 +355,7 @@ TEST(RestoredCluster, WaitsForAMemberThatStillHasItsOldData) {
   const std::vector<std::string> events = one.take_events();
   ASSERT_EQ(events.size(), 1U);
   EXPECT_NE(events[0].find("server 2 still has the data of another cluster"), std::string::npos);
-  EXPECT_EQ(one.state.dismissal(), "") << "it need not be started again";
+  EXPECT_EQ(one.state.handshake().verdict().dismissal(), "") << "it need not be started again";
   Server emptied = new_server(2);
   introduce(one, emptied);
   EXPECT_TRUE(one.state.has_configuration());
@@ -361,12 +366,12 @@ TEST(RestoredCluster, WaitsForAMemberThatStillHasItsOldData) {
 // M9
 TEST(Dismissal, OfAServerThatIsStartedWithOtherMembers) {
   Server server({.started_with = {{1, "a:1"}}});
-  EXPECT_TRUE(server.state.dismissal().starts_with(
+  EXPECT_TRUE(server.state.handshake().verdict().dismissal().starts_with(
       "the members of its cluster are 1,2,3, but the server was started with 1. "))
-      << server.state.dismissal();
+      << server.state.handshake().verdict().dismissal();
   EXPECT_FALSE(server.state.handle(vote_request(2, 1), at(1ms)));
   Server moved({.started_with = {{1, "x:1"}, {2, "y:2"}, {3, "z:3"}}});
-  EXPECT_EQ(moved.state.dismissal(), "") << "addresses may change";
+  EXPECT_EQ(moved.state.handshake().verdict().dismissal(), "") << "addresses may change";
 }
 
 // D8
@@ -377,9 +382,9 @@ TEST(Dismissal, OfAServerThatLostItsDirectory) {
   const HelloReply reply{
       .header = answer(hello.header), .welcome = Welcome::lost_directory, .is_final = true};
   EXPECT_EQ(lost.state.handle(hello, reply, at(1ms)), Meeting::refused);
-  EXPECT_TRUE(
-      lost.state.dismissal().starts_with("server 2 knows a different data directory of server 1"))
-      << lost.state.dismissal();
+  EXPECT_TRUE(lost.state.handshake().verdict().dismissal().starts_with(
+      "server 2 knows a different data directory of server 1"))
+      << lost.state.handshake().verdict().dismissal();
   EXPECT_EQ(lost.take_events().back(), "event=dismissed peer=2 reason=lost_directory");
 }
 
@@ -390,9 +395,9 @@ TEST(Dismissal, OfACopyWhoseOriginalRuns) {
   EXPECT_EQ(introduce(original, peer), Meeting::accepted);
   Server copy({.start = 6});
   Hello hello = original.state.compose_hello(2);
-  EXPECT_FALSE(peer.state.announces_restart(hello));
+  EXPECT_FALSE(peer.state.envelopes().announces_restart(hello));
   hello = copy.state.compose_hello(2);
-  EXPECT_TRUE(peer.state.announces_restart(hello));
+  EXPECT_TRUE(peer.state.envelopes().announces_restart(hello));
   const HelloReply refusal = peer.state.refuse_copy(hello);
   EXPECT_EQ(copy.state.handle(hello, refusal, at(1ms)), Meeting::refused);
   const std::string objection = copy.state.handshake().verdict().objection();
@@ -427,7 +432,7 @@ TEST(Dismissal, OfAnOldCopyIsNotForgotten) {
       {.start = 7,
        .starts = {.draws = {40, 51, 60, 70},
                   .known = {{.server = 1, .directory = 1001, .start = 5, .drawn = 50}}}});
-  EXPECT_NE(refused.state.dismissal(), "") << "as 0.2 has stored it";
+  EXPECT_NE(refused.state.handshake().verdict().dismissal(), "") << "as 0.2 has stored it";
 
   Server original({.start = 6, .starts = {.draws = {40, 50, 61}}});
   EXPECT_EQ(introduce(original, peer), Meeting::accepted);
@@ -454,7 +459,7 @@ TEST(Introductions, StoreThePeersStartAtOnceIfItCountsNoCheckpoints) {
   EXPECT_EQ(std::get<KnownStart>(changes[0].what),
             (KnownStart{.server = 2, .directory = 1002, .start = 3, .drawn = 9}));
   EXPECT_TRUE(server.state.handle(hello, at(2ms)));
-  EXPECT_FALSE(server.state.has_changes()) << "the start is already known";
+  EXPECT_FALSE(server.state.changes().has_news()) << "the start is already known";
 }
 
 // A server believes statements about itself only in replies to its own requests.
@@ -468,7 +473,7 @@ TEST(Introductions, OfOthersNeverEndAServer) {
   HelloReply reply{.header = answer(asked.header), .welcome = Welcome::old_copy};
   reply.known = {.server = 1, .start = 4, .drawn = 1};
   EXPECT_EQ(server.state.handle(asked, reply, at(1ms)), Meeting::refused);
-  EXPECT_EQ(server.state.dismissal(), "") << "it does remember that start";
+  EXPECT_EQ(server.state.handshake().verdict().dismissal(), "") << "it does remember that start";
 }
 
 }  // namespace

@@ -108,7 +108,8 @@ TEST(StateAtItsStart, DurabilityOnlyGrows) {
   const auto asked = server.state.compose_pre_vote(2);
   server.state.handle(asked, grant(asked), at(1s));
   server.state.begin_election(at(1s));
-  EXPECT_DEATH(server.state.durable_up_to(server.state.last_change() + 1, at(1s)), "must be made");
+  EXPECT_DEATH(server.state.durable_up_to(server.state.changes().last() + 1, at(1s)),
+               "must be made");
   server.sync();
   EXPECT_DEATH(server.state.durable_up_to(0, at(1s)), "stay durable");
 }

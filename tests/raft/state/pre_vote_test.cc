@@ -15,14 +15,14 @@ TEST(PreVote, ChangesNothingAtTheVoter) {
   Server server({.hard_state = {.term = 3, .vote = 2}, .log = {1}});
   const TimePoint deadline = server.state.timer().deadline();
   const Epoch epoch = server.state.epoch();
-  const ChangeNumber change = server.state.last_change();
+  const ChangeNumber change = server.state.changes().last();
   const auto granted = server.state.handle(pre_vote_request(3, 4, {1, 1}), at(100ms));
   EXPECT_TRUE(granted->message.granted);
   const auto refused = server.state.handle(pre_vote_request(3, 4, {0, 0}), at(101ms));
   EXPECT_FALSE(refused->message.granted);
   EXPECT_EQ(server.state.timer().deadline(), deadline);
   EXPECT_EQ(server.state.hard_state(), (HardState{.term = 3, .vote = 2}));
-  EXPECT_EQ(server.state.last_change(), change);
+  EXPECT_EQ(server.state.changes().last(), change);
   EXPECT_TRUE(server.state.still(epoch));
 }
 
@@ -33,7 +33,7 @@ TEST(PreVote, ChangesNothingDurableAtTheAsker) {
   EXPECT_TRUE(server.state.asks_for_pre_votes());
   EXPECT_EQ(server.state.hard_state(), (HardState{.term = 3, .vote = 2}));
   EXPECT_EQ(server.state.compose_pre_vote(2).message.term, 4U);
-  EXPECT_TRUE(server.state.is_durable(server.state.last_change()));
+  EXPECT_TRUE(server.state.changes().is_durable(server.state.changes().last()));
 }
 
 // P2: the term asked for.

@@ -46,15 +46,15 @@ TEST(Reads, NeedARoundThatWasSentAfterTheyCame) {
   const TimePoint now = become_settled_leader(server);
   const auto before = server.state.compose_heartbeat(2);
   const ReadTicket ticket = server.state.ask_read();
-  EXPECT_FALSE(server.state.read_confirmed(ticket.round));
+  EXPECT_FALSE(server.state.leading().reads.is_confirmed(ticket.round));
   server.state.handle(before, acknowledge(before), now);
-  EXPECT_FALSE(server.state.read_confirmed(ticket.round));
+  EXPECT_FALSE(server.state.leading().reads.is_confirmed(ticket.round));
   EXPECT_TRUE(server.state.needs_read_round(2));
   const auto after = server.state.compose_heartbeat(2);
   EXPECT_FALSE(server.state.needs_read_round(2)) << "the round's message has been sent";
   EXPECT_TRUE(server.state.needs_read_round(3));
   server.state.handle(after, acknowledge(after), now);
-  EXPECT_TRUE(server.state.read_confirmed(ticket.round));
+  EXPECT_TRUE(server.state.leading().reads.is_confirmed(ticket.round));
   EXPECT_FALSE(server.state.needs_read_round(3)) << "two of three are enough";
 
   const ReadTicket second = server.state.ask_read();
@@ -62,7 +62,7 @@ TEST(Reads, NeedARoundThatWasSentAfterTheyCame) {
   const auto entries = server.state.compose_entries(3);
   EXPECT_EQ(entries.message.read_round, second.round);
   server.state.handle(entries, acknowledge(entries), now);
-  EXPECT_TRUE(server.state.read_confirmed(second.round));
+  EXPECT_TRUE(server.state.leading().reads.is_confirmed(second.round));
 }
 
 // R1: reads that arrive during a round share the next one, not the current one.
@@ -79,16 +79,16 @@ TEST(Reads, AnAnswerToAnEarlierRoundConfirmsNoLaterOne) {
   EXPECT_EQ(with_later.round, later.round);
   const auto copy = server.state.compose_heartbeat(3);
   server.state.handle(round, acknowledge(round), now);
-  EXPECT_TRUE(server.state.read_confirmed(first.round));
-  EXPECT_FALSE(server.state.read_confirmed(later.round));
+  EXPECT_TRUE(server.state.leading().reads.is_confirmed(first.round));
+  EXPECT_FALSE(server.state.leading().reads.is_confirmed(later.round));
   server.state.handle(copy, acknowledge(copy), now);
   server.state.handle(round, acknowledge(round), now);
-  EXPECT_FALSE(server.state.read_confirmed(later.round))
+  EXPECT_FALSE(server.state.leading().reads.is_confirmed(later.round))
       << "replies to the earlier round must not count";
   EXPECT_TRUE(server.state.needs_read_round(2)) << "the next round has begun";
   const auto next = server.state.compose_heartbeat(2);
   server.state.handle(next, acknowledge(next), now);
-  EXPECT_TRUE(server.state.read_confirmed(later.round));
+  EXPECT_TRUE(server.state.leading().reads.is_confirmed(later.round));
 }
 
 // R1: a read sees everything that was committed when it arrived.
@@ -114,7 +114,7 @@ TEST(Reads, NeedAMajorityOfVoters) {
     const auto asked = server.state.compose_heartbeat(peer);
     server.state.handle(asked, acknowledge(asked), now);
     server.state.handle(asked, acknowledge(asked), now);  // two replies of one server count once
-    return server.state.read_confirmed(ticket.round);
+    return server.state.leading().reads.is_confirmed(ticket.round);
   };
   EXPECT_FALSE(hear(6));
   EXPECT_FALSE(hear(7));
@@ -129,7 +129,7 @@ TEST(Reads, ARefusalOfTheLogIsAProofOfLeadership) {
   const ReadTicket ticket = server.state.ask_read();
   const auto asked = server.state.compose_heartbeat(2);
   server.state.handle(asked, refuse(asked, {0, 1}), now);
-  EXPECT_TRUE(server.state.read_confirmed(ticket.round));
+  EXPECT_TRUE(server.state.leading().reads.is_confirmed(ticket.round));
 }
 
 // R1: a single server confirms reads at once, every time, but only when its first entry is durable.
@@ -141,7 +141,7 @@ TEST(Reads, ASingleServerNeedsNoRound) {
     server.sync();
     ASSERT_TRUE(server.state.knows_commit_index());
     for (int i = 0; i < 3; ++i) {
-      EXPECT_TRUE(server.state.read_confirmed(server.state.ask_read().round));
+      EXPECT_TRUE(server.state.leading().reads.is_confirmed(server.state.ask_read().round));
     }
   }
 }
@@ -155,18 +155,18 @@ TEST(Reads, ARoundEndsWithItsLeadership) {
     const ReadTicket ticket = server.state.ask_read();
     old = {server.state.compose_heartbeat(2), server.state.compose_heartbeat(3)};
     answer_all(server, old, first);
-    EXPECT_TRUE(server.state.read_confirmed(ticket.round));
+    EXPECT_TRUE(server.state.leading().reads.is_confirmed(ticket.round));
   }
   (void)server.state.ask_read();
   old = {server.state.compose_heartbeat(2), server.state.compose_heartbeat(3)};
   (void)server.state.handle(heartbeat(3, 2), first + 1ms);
   const TimePoint again = become_settled_leader(server);
   const ReadTicket ticket = server.state.ask_read();
-  EXPECT_FALSE(server.state.read_confirmed(ticket.round))
+  EXPECT_FALSE(server.state.leading().reads.is_confirmed(ticket.round))
       << "earlier replies belong to the earlier leadership";
   EXPECT_TRUE(server.state.needs_read_round(2));
   answer_all(server, old, again);
-  EXPECT_FALSE(server.state.read_confirmed(ticket.round)) << "and so do late replies";
+  EXPECT_FALSE(server.state.leading().reads.is_confirmed(ticket.round)) << "and so do late replies";
 }
 
 // ---- Asked by followers ----

@@ -94,7 +94,7 @@ TEST(ClusterRelease, StaysWhileAMemberKeepsIt) {
   const TimePoint now = become_leader(one);
   one.sync(now);
   EXPECT_EQ(one.state.release(), kUnnamedRelease);
-  EXPECT_EQ(one.state.knows().number, kNewestRelease);
+  EXPECT_EQ(one.state.handshake().version().binary().knows.number, kNewestRelease);
 }
 
 TEST(ClusterRelease, ChangesInAClusterOfOneOnceItsBinaryHasAppliedTheLog) {
@@ -144,7 +144,7 @@ TEST(TooOld, ItsAnswersCountForNothing) {
     reply.is_final = true;
     EXPECT_EQ(server.state.handle(hello, reply, at({})), Meeting::refused);
     EXPECT_PRED_FORMAT2(testing::IsSubstring, "reason=too_old", server.take_events().back());
-    EXPECT_EQ(server.state.dismissal(), "");
+    EXPECT_EQ(server.state.handshake().verdict().dismissal(), "");
   }
 }
 
@@ -171,10 +171,11 @@ TEST(ClusterRelease, AFollowerRefusesEntriesThatItCannotRead) {
   const auto reply = follower.state.handle(request, at({}));
   EXPECT_EQ(reply->message.refusal, Refusal::unreadable);
   EXPECT_EQ(follower.state.log().last().index, 0U);
-  EXPECT_EQ(follower.state.dismissal(), "") << "the change may be undone";
+  EXPECT_EQ(follower.state.handshake().verdict().dismissal(), "") << "the change may be undone";
   request.commit = 1;
   (void)follower.state.handle(request, at({}));
-  EXPECT_NE(follower.state.dismissal().find("behaviour 3 of its service"), std::string::npos);
+  EXPECT_NE(follower.state.handshake().verdict().dismissal().find("behaviour 3 of its service"),
+            std::string::npos);
 }
 
 // A snapshot has only committed entries, so the release in it will stay. (U3, S5)
@@ -183,12 +184,13 @@ TEST(ClusterRelease, ASnapshotOfAnUnknownReleaseIsNotInstalled) {
   const Membership members = with_release(members_of({1, 2, 3}), kNext);
   follower.state.install({1, 5}, kWallTime, encode(members), at({}));
   EXPECT_EQ(follower.state.log().last().index, 0U);
-  EXPECT_NE(follower.state.dismissal().find("behaviour 3 of its service"), std::string::npos);
+  EXPECT_NE(follower.state.handshake().verdict().dismissal().find("behaviour 3 of its service"),
+            std::string::npos);
 }
 
 TEST(ClusterRelease, AnEarlierProgramDoesNotStart) {
   const Server old({.release = kNext, .newest_behaviour = 2});
-  EXPECT_NE(old.state.dismissal(), "");
+  EXPECT_NE(old.state.handshake().verdict().dismissal(), "");
 }
 
 }  // namespace

@@ -49,7 +49,7 @@ TEST(Replication, ASingleServerCommitsWhatIsDurable) {
   server.sync();
   EXPECT_EQ(server.state.commit_index(), 1U);
   propose(server);
-  const ChangeNumber second = server.state.last_change();
+  const ChangeNumber second = server.state.changes().last();
   propose(server);
   EXPECT_EQ(server.state.commit_index(), 1U);
   server.state.durable_up_to(second, at({}));
@@ -95,7 +95,7 @@ TEST(Replication, CommitsWhatAMajorityOfVotersHas) {
     for (ServerId id = 1; id <= 1 + random.below(7); ++id) voters.push_back(id);
     Server server({.voters = voters, .learners = {20, 21}, .options = Options::plain()});
     const TimePoint now = win_election(server);
-    const ChangeNumber before_first = server.state.last_change() - 1;
+    const ChangeNumber before_first = server.state.changes().last() - 1;
     for (int i = 0; i < 9; ++i) propose(server);
     std::map<ServerId, LogIndex> stored;
     for (const ServerId id : server.state.peers()) stored[id] = 0;

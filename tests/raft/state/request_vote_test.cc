@@ -65,10 +65,10 @@ TEST(RequestVote, AGrantIsOneDurableChangeThatTheReplyWaitsFor) {
   const auto reply = server.state.handle(vote_request(2, 2), at(1ms));
   EXPECT_TRUE(reply->message.granted);
   EXPECT_EQ(server.state.hard_state(), (HardState{.term = 2, .vote = 2}));
-  EXPECT_EQ(reply->durable_first, server.state.last_change());
-  EXPECT_FALSE(server.state.is_durable(reply->durable_first));
+  EXPECT_EQ(reply->durable_first, server.state.changes().last());
+  EXPECT_FALSE(server.state.changes().is_durable(reply->durable_first));
   server.sync();
-  EXPECT_TRUE(server.state.is_durable(reply->durable_first));
+  EXPECT_TRUE(server.state.changes().is_durable(reply->durable_first));
 }
 
 // V2: a refusal reveals a term, too.
@@ -77,16 +77,16 @@ TEST(RequestVote, ARefusalWaitsForTheTermThatItNames) {
   const auto reply = server.state.handle(vote_request(2, 2), at(1ms));
   EXPECT_FALSE(reply->message.granted);
   EXPECT_EQ(reply->message.term, 2U);
-  EXPECT_FALSE(server.state.is_durable(reply->durable_first));
+  EXPECT_FALSE(server.state.changes().is_durable(reply->durable_first));
 }
 
 // V3, B11
 TEST(RequestVote, ARepeatedRequestIsGrantedAgainIfTheLogStillAllowsIt) {
   Server server({.options = kPlain, .hard_state = {.term = 1}, .log = {1}});
   EXPECT_TRUE(server.state.handle(vote_request(2, 2, {1, 1}), at(1ms))->message.granted);
-  const ChangeNumber changes = server.state.last_change();
+  const ChangeNumber changes = server.state.changes().last();
   EXPECT_TRUE(server.state.handle(vote_request(2, 2, {1, 1}), at(2ms))->message.granted);
-  EXPECT_EQ(server.state.last_change(), changes) << "nothing new to store";
+  EXPECT_EQ(server.state.changes().last(), changes) << "nothing new to store";
   const auto with_less = server.state.handle(vote_request(2, 2, {0, 0}), at(3ms));
   EXPECT_FALSE(with_less->message.granted) << "the candidate may have restarted with a shorter log";
   EXPECT_EQ(with_less->message.refusal, Refusal::log_behind);
@@ -220,7 +220,7 @@ TEST(RequestVote, TheOwnVoteCountsOnceItIsDurable) {
   Server server({.options = kPlain});
   const TimePoint now = server.time_out();
   const auto asked = server.state.compose_request_vote(2);
-  EXPECT_EQ(asked.durable_first, server.state.last_change())
+  EXPECT_EQ(asked.durable_first, server.state.changes().last())
       << "the request must wait for the own vote";
   server.state.handle(asked, grant(asked), now);
   EXPECT_FALSE(server.state.election_won());
@@ -246,18 +246,19 @@ TEST(RequestVote, ATermIsLedOnlyOnceItIsDurable) {
 TEST(RequestVote, NamesTheLastLogPositionThatIsDurableWhenItLeaves) {
   Server server({.hard_state = {.term = 2}, .log = {1}});
   (void)server.state.handle(append_request(2, 2, {1, 1}, {2, 2}), at(1ms));
-  const ChangeNumber entries = server.state.last_change();
+  const ChangeNumber entries = server.state.changes().last();
   server.time_out();
   EXPECT_EQ(server.state.compose_pre_vote(2).message.last_log, (LogPosition{2, 3}));
   const auto asked = server.state.compose_pre_vote(2);
   server.state.handle(asked, grant(asked), at(1s));
-  EXPECT_TRUE(server.state.is_durable(asked.durable_first));
+  EXPECT_TRUE(server.state.changes().is_durable(asked.durable_first));
   server.state.begin_election(at(1s));
   const auto question = server.state.compose_request_vote(2);
   EXPECT_EQ(question.message.last_log, (LogPosition{2, 3}));
   EXPECT_GT(question.durable_first, entries);
   server.state.durable_up_to(entries, at(1s));
-  EXPECT_FALSE(server.state.is_durable(question.durable_first)) << "its own vote is not durable";
+  EXPECT_FALSE(server.state.changes().is_durable(question.durable_first))
+      << "its own vote is not durable";
 }
 
 // V12

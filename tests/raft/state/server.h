@@ -105,7 +105,7 @@ class Server {
   Server& operator=(const Server&) = delete;
 
   // Makes all changes so far durable.
-  void sync(TimePoint now = at({})) { state.durable_up_to(state.last_change(), now); }
+  void sync(TimePoint now = at({})) { state.durable_up_to(state.changes().last(), now); }
 
   // Lets the election deadline pass, and returns that time.
   TimePoint time_out() {

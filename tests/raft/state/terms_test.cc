@@ -25,9 +25,9 @@ TEST(Terms, AHigherTermInAppendEntriesIsAdopted) {
   EXPECT_EQ(server.state.term(), 9U);
   EXPECT_EQ(server.state.vote(), kNobody);
   EXPECT_EQ(reply->message.term, 9U);
-  EXPECT_EQ(reply->durable_first, server.state.last_change())
+  EXPECT_EQ(reply->durable_first, server.state.changes().last())
       << "the term must be durable before others know of it";
-  EXPECT_FALSE(server.state.is_durable(reply->durable_first));
+  EXPECT_FALSE(server.state.changes().is_durable(reply->durable_first));
 }
 
 // T1

@@ -46,7 +46,7 @@ TEST(Transfer, WaitsForTheSuccessorsLogAndForAllResults) {
   server.state.proposals().add(at.index, 0, proposal);
   server.state.begin_transfer(2);
   EXPECT_EQ(server.take_events(), std::vector<std::string>{"event=began_transfer to=2"});
-  EXPECT_TRUE(server.state.hands_over());
+  EXPECT_TRUE(server.state.is_transferring());
   EXPECT_FALSE(server.state.successor_is_ready()) << "it lacks entries";
   acknowledge_all(server, 2, now);
   EXPECT_FALSE(server.state.successor_is_ready()) << "a client waits for its result";
@@ -62,14 +62,15 @@ TEST(Transfer, EndsWithItsLeadershipOrWhenItFails) {
   TimePoint now = become_leader(server);
   server.state.begin_transfer(2);
   server.state.end_transfer();
-  EXPECT_FALSE(server.state.hands_over());
+  EXPECT_FALSE(server.state.is_transferring());
   server.state.append(EntryKind::command, {}, now, kWallTime);  // it accepts commands again
 
   server.state.begin_transfer(2);
   (void)server.state.handle(heartbeat(3, 2), now);  // another leader, of a later term
-  EXPECT_FALSE(server.state.hands_over());
+  EXPECT_FALSE(server.state.is_transferring());
   now = become_leader(server);
-  EXPECT_FALSE(server.state.hands_over()) << "an earlier transfer means nothing to a new leader";
+  EXPECT_FALSE(server.state.is_transferring())
+      << "an earlier transfer means nothing to a new leader";
 }
 
 TEST(Transfer, ARefusalChangesNothing) {
@@ -115,7 +116,7 @@ TEST(TrialOfATransfer, WaitsForTheVotersDiskAndChangesNoVote) {
   request.is_trial = true;
   const Outgoing<PreVoteReply> reply = voter.state.handle(request, at({})).value();
   EXPECT_TRUE(reply.message.granted);
-  EXPECT_FALSE(voter.state.is_durable(reply.durable_first));
+  EXPECT_FALSE(voter.state.changes().is_durable(reply.durable_first));
   EXPECT_EQ(voter.state.hard_state(), (HardState{.term = 1, .vote = 2}));
   voter.state.set_space(Space::exhausted);
   EXPECT_FALSE(voter.state.handle(request, at({})).value().message.granted);

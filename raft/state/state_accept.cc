@@ -1,34 +1,15 @@
-// Checks incoming messages: who sent them, whether that server may, and whether a correct server
-// can have sent this. (N1, N2, D8, L3, A2)
+// The first line of each handler: a message is ignored if its header is wrong
+// (identity/envelopes.h), or if no correct leader can have sent it. (N1, L3, A2)
 #include <coracle/raft/state/state.h>
 #include <coracle/runtime/check.h>
 
 namespace coracle::raft {
 
-MessageFault State::fault_of(const RequestHeader& header) const {
-  if (!has_configuration()) return MessageFault::no_configuration;
-  if (header.cluster != identity_.cluster) return MessageFault::wrong_cluster;
-  if (header.from == identity_.self || header.from == kNobody) return MessageFault::own_id;
-  if (header.to != identity_.self) return MessageFault::wrong_addressee;
-  return fault_of_life(header.from, header.incarnation);
-}
-
-// Only the data directory named in the configuration knows what its server has promised.
-MessageFault State::fault_of_life(ServerId server, const Incarnation& incarnation) const {
-  const Peer* const known = peers_.find(server);
-  if (known == nullptr) return MessageFault::none;
-  if (incarnation.directory != known->directory) {
-    const bool is_newer = peers_.is_expected(server, incarnation.directory);
-    return is_newer ? MessageFault::none : MessageFault::lost_directory;
-  }
-  return incarnation.start < known->life ? MessageFault::earlier_incarnation : MessageFault::none;
-}
-
 bool State::accept(const RequestHeader& header) {
   if (!takes_part()) return false;
-  const MessageFault fault = fault_of(header);
+  const MessageFault fault = envelopes_.fault_of(header);
   if (fault == MessageFault::none) {
-    note_life(header.from, header.incarnation);
+    note_incarnation(header.from, header.incarnation);
     return true;
   }
   report_fault(header.from, fault);
@@ -73,48 +54,29 @@ bool State::accept(const AppendEntries& request) {
   return false;
 }
 
-// A reply must come from the server that was asked, and answer this request of this
-// incarnation. (T5, N1)
-MessageFault State::fault_of_answer(const RequestHeader& request, const ReplyHeader& reply) const {
-  if (reply.to != identity_.self || reply.asker != identity_.incarnation) {
-    return MessageFault::wrong_addressee;
-  }
-  const bool answers = reply.from == request.to && reply.request == request.request;
-  return answers ? MessageFault::none : MessageFault::wrong_request;
-}
-
 bool State::accept(const RequestHeader& request, const ReplyHeader& reply) {
   if (!takes_part()) return false;
-  MessageFault fault = fault_of_answer(request, reply);
-  if (reply.cluster != identity_.cluster) {
-    fault = MessageFault::wrong_cluster;
-  } else if (fault == MessageFault::none) {
-    fault = fault_of_life(reply.from, reply.incarnation);
-  }
+  const MessageFault fault = envelopes_.fault_of(request, reply);
   if (fault == MessageFault::none) {
-    note_life(reply.from, reply.incarnation);
+    note_incarnation(reply.from, reply.incarnation);
     return true;
   }
   report_fault(reply.from, fault);
   return false;
 }
 
-void State::note_life(ServerId server, const Incarnation& incarnation) {
+void State::note_incarnation(ServerId server, const Incarnation& incarnation) {
   Peer* const peer = peers_.find(server);
   if (peer == nullptr || incarnation.directory != peer->directory) return;
-  if (peer->life == incarnation.start) return;
+  if (peer->incarnation == incarnation.start) return;
   // A restarted follower may have lost entries: damage at the end of its log can look like a torn
   // write. (D4)
-  if (role_ == Role::leader && peer->life != 0) peer->progress.begin_again(log_.last().index + 1);
-  peer->life = incarnation.start;
-  peer->binary.reset();
-  peer->reads_entries = true;
-  peer->proposals = {};
-  peer->timing_reported = false;
-  peer->faults_reported.clear();
+  if (leading_ && peer->incarnation != 0)
+    leading_->follower(server).progress.begin_again(log_.last().index + 1);
+  peer->begin_incarnation(incarnation.start);
 }
 
-// Once for each kind of fault and life of a sender, so that no peer can flood the event log.
+// Once for each kind of fault and incarnation of a sender, so that no peer can flood the event log.
 void State::report_fault(ServerId sender, MessageFault fault) {
   if (!peers_.member_or_stranger(sender).faults_reported.insert(fault).second) return;
   emit({.kind = EventKind::ignored_message, .peer = sender, .fault = fault});
