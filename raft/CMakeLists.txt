@@ -50,7 +50,8 @@ coracle_library(raft
     map/replicated_map.cc
     node/apply_loop.cc
     node/candidate.cc
-    node/clients.cc
+    node/proposer.cc
+    node/reads.cc
     node/command_queue.cc
     node/core.cc
     node/follower.cc
@@ -193,7 +194,7 @@ coracle_library(raft
     must_not_run.h
     node.h
     node/apply_loop.h
-    node/clients.h
+    node/proposer.h
     node/core.h
     node/forwarding.h
     node/leader_tasks.h

@@ -16,7 +16,7 @@
 
 namespace coracle::raft {
 
-class Clients;
+class Proposer;
 
 // What Node::while_leading() passes to its task. Copies may outlive the term, but not the node.
 class Leadership {
@@ -41,10 +41,10 @@ class Leadership {
  private:
   friend class LeaderTasks;
 
-  Leadership(Clients& clients, Term term, std::uint64_t fencing_token)
-      : clients_(&clients), term_(term), fencing_token_(fencing_token) {}
+  Leadership(Proposer& proposer, Term term, std::uint64_t fencing_token)
+      : proposer_(&proposer), term_(term), fencing_token_(fencing_token) {}
 
-  Clients* clients_;
+  Proposer* proposer_;
   Term term_;
   std::uint64_t fencing_token_;
 };

@@ -32,7 +32,7 @@ class NodeCore {
   NodeCore& operator=(const NodeCore&) = delete;
 
   // Wakes all tasks that wait for a change of `state`. A caller that knows which tasks its change
-  // concerns, such as Clients::append_command() or the apply loop, notifies their conditions
+  // concerns, such as Proposer::append_command() or the apply loop, notifies their conditions
   // instead.
   const std::function<void()> state_changed;
 
@@ -62,9 +62,10 @@ class NodeCore {
   Watchdog watchdog{state, applier.call()};
   WallClocks wall_clocks{state};
   Admission admission{state.options().command_wait_max};
-  Duration apply_time{};  // of the last batch of entries
-  bool ended = false;     // Node::run() is over
-  bool stops = false;     // it only answers the requests in progress
+  Duration apply_time{};   // of the last batch of entries
+  LogIndex own_index = 0;  // the last entry whose result a proposal on this server has got
+  bool ended = false;      // Node::run() is over
+  bool stops = false;      // it only answers the requests in progress
 
   Condition changed;         // `state` changed: with each message, so only for rare waits
   Condition unsaved;         // there are changes that are not durable yet

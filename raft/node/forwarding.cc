@@ -148,6 +148,16 @@ Task<> Forwarding::await_end_of(ServerId leader) {
   while (state_.leader() == leader) co_await node_.changed.wait();
 }
 
+Task<bool> Forwarding::await_leader_change(ServerId asked, std::optional<TimePoint>& since) {
+  const Timing& timing = state_.options().timing;
+  if (!since) since = now();
+  const TimePoint end = deadline_after(*since, 2 * state_.liveness().quorum_timeout());
+  const TimePoint next = std::min(end, deadline_after(now(), timing.heartbeat));
+  while (!node_.ended && state_.leader() == asked && now() < next)
+    co_await node_.changed.wait_until(next);
+  co_return !node_.ended && now() < end;
+}
+
 void Forwarding::end() {
   for (const auto& command : std::exchange(commands_, {})) {
     command->is_queued = false;

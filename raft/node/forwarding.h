@@ -31,6 +31,10 @@ class Forwarding {
   //   Returns    nothing if there is no leader, or it does not answer.
   [[nodiscard]] Task<std::optional<LogIndex>> read_index();
 
+  // Waits until the leader is no longer `asked`, but at most for one heartbeat interval.
+  //   Returns    false when no leader has helped for too long. `since` is the first attempt.
+  [[nodiscard]] Task<bool> await_leader_change(ServerId asked, std::optional<TimePoint>& since);
+
   // Tasks of the node, which run until they are canceled.
   [[nodiscard]] Task<> forward_commands();
   [[nodiscard]] Task<> forward_reads();

@@ -7,19 +7,19 @@
 #include <coracle/raft/log/little_endian.h>
 #include <coracle/raft/log/skipped_entry.h>
 #include <coracle/raft/log/version_rules.h>
-#include <coracle/raft/node/clients.h>
+#include <coracle/raft/node/proposer.h>
 #include <coracle/raft/proposal_errors.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/run/limit_reports.h>
 
 namespace coracle::raft {
 
-Task<SharedBytes> Clients::propose_once(SharedBytes command, IdempotencyKey key, Busy if_busy) {
+Task<SharedBytes> Proposer::propose_once(SharedBytes command, IdempotencyKey key, Busy if_busy) {
   check_size(command);
   if (key.text.size() > IdempotencyKey::kBytesMax)
     throw Error(E2BIG, "propose", "(the idempotency key is too long)");
   if (!has_idempotency_keys(committed_release()))
-    co_await confirm_read();  // this server may be behind
+    co_await reads_.confirm_read();  // this server may be behind
   if (!has_idempotency_keys(committed_release()))
     throw Error(EAGAIN, "propose", "(idempotency keys need cluster version 3: finish the upgrade)");
   // This server may repeat it, too.
@@ -52,7 +52,7 @@ Task<SharedBytes> Clients::propose_once(SharedBytes command, IdempotencyKey key,
 }
 
 // Only a version that is committed cannot be undone, so that every later leader knows it.
-Release Clients::committed_release() const {
+Release Proposer::committed_release() const {
   if (!state_.has_configuration()) return kUnnamedRelease;
   return state_.configurations()
       .at(std::max(state_.commit_index(), state_.log().beginning().index))
@@ -65,7 +65,7 @@ Release Clients::committed_release() const {
 //
 // An owner gets no new key once its keys take 16 times what is still free. So those that hold most
 // are refused first, and leave room for the others.
-SharedBytes Clients::apply_key_limit(SharedBytes keyed_command) {
+SharedBytes Proposer::apply_key_limit(SharedBytes keyed_command) {
   constexpr std::size_t kShareFactor = 16;
   const IdempotencyKeys& keys = node_.applier.keys();
   const std::size_t bytes_max = state_.options().idempotency_bytes_max;

@@ -8,7 +8,7 @@
 namespace coracle::raft {
 
 Task<SharedBytes> Leadership::propose(SharedBytes command) const {
-  return clients_->propose_in_term(std::move(command), term_);
+  return proposer_->propose_in_term(std::move(command), term_);
 }
 
 Task<> LeaderTasks::run(Function task) {
@@ -34,7 +34,7 @@ Task<> LeaderTasks::run_once(const Function& task, Term term) {
     const auto place = running_.insert(running_.end(), &scope);
     const ScopeGuard at_end([&] { running_.erase(place); });
     const std::uint64_t token = node_.applier.fencing_token_at(first_index_);
-    co_await task(Leadership(clients_, term, token));
+    co_await task(Leadership(proposer_, term, token));
   });
 }
 

@@ -5,8 +5,8 @@
 #include <list>
 
 #include <coracle/raft/leadership.h>
-#include <coracle/raft/node/clients.h>
 #include <coracle/raft/node/core.h>
+#include <coracle/raft/node/proposer.h>
 #include <coracle/runtime/condition.h>
 #include <coracle/runtime/task.h>
 #include <coracle/runtime/task_group.h>
@@ -17,7 +17,7 @@ class LeaderTasks {
  public:
   using Function = std::function<Task<>(Leadership)>;
 
-  LeaderTasks(NodeCore& node, Clients& clients) : node_(node), clients_(clients) {}
+  LeaderTasks(NodeCore& node, Proposer& proposer) : node_(node), proposer_(proposer) {}
 
   // See Node::while_leading().
   [[nodiscard]] Task<> run(Function task);
@@ -29,7 +29,7 @@ class LeaderTasks {
   [[nodiscard]] Task<> run_once(const Function& task, Term term);
 
   NodeCore& node_;
-  Clients& clients_;
+  Proposer& proposer_;
   Term term_ = 0;             // in which tasks may run; 0 for none
   LogIndex first_index_ = 0;  // of that term
   Condition changed_;

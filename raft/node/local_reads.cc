@@ -61,7 +61,7 @@ Task<> LocalReads::catch_up(ReadBounds bounds, TimePoint arrived) {
   if (state_.leader() == kNobody) co_return;
   if (needs_leader(bounds, freshness_at(arrived))) {
     try {
-      co_await clients_.confirm_read();
+      co_await reads_.confirm_read();
       age_.confirm(state_.applied_index(), arrived);
     } catch (const NotLeader&) {
       co_return;  // check_state() says what the state lacks

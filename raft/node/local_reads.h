@@ -6,16 +6,16 @@
 
 #include <coracle/raft/local_read.h>
 #include <coracle/raft/node/apply_loop.h>
-#include <coracle/raft/node/clients.h>
 #include <coracle/raft/node/core.h>
+#include <coracle/raft/node/reads.h>
 #include <coracle/raft/state/age.h>
 
 namespace coracle::raft {
 
 class LocalReads {
  public:
-  LocalReads(NodeCore& node, Clients& clients, ApplyLoop& apply_loop, StateAge& age)
-      : node_(node), state_(node.state), clients_(clients), apply_loop_(apply_loop), age_(age) {}
+  LocalReads(NodeCore& node, Reads& reads, ApplyLoop& apply_loop, StateAge& age)
+      : node_(node), state_(node.state), reads_(reads), apply_loop_(apply_loop), age_(age) {}
 
   // See Node::read_local_state().
   [[nodiscard]] Task<Freshness> read(std::function<Task<>()> read, ReadBounds bounds);
@@ -31,7 +31,7 @@ class LocalReads {
 
   NodeCore& node_;
   const State& state_;
-  Clients& clients_;
+  Reads& reads_;
   ApplyLoop& apply_loop_;
   StateAge& age_;
   const LogIndex committed_at_start_ = state_.commit_index();

@@ -133,7 +133,7 @@ Task<> MemberChanges::await_caught_up(ServerId id, std::string address, LogIndex
 // would answer from old members. (M5, R1)
 Task<> MemberChanges::confirm_members(std::string_view operation) {
   node_.demand_leadership(operation);
-  co_await clients_.read_barrier();
+  co_await reads_.read_barrier();
 }
 
 bool MemberChanges::is_abandoned(const Member& member) const {

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include <coracle/raft/membership.h>
-#include <coracle/raft/node/clients.h>
 #include <coracle/raft/node/core.h>
+#include <coracle/raft/node/reads.h>
 #include <coracle/raft/node/transfer.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/mutex.h>
@@ -22,13 +22,12 @@ namespace coracle::raft {
 class MemberChanges {
  public:
   // `started_with`: the members that this server was started with.
-  MemberChanges(NodeCore& node, const Addresses& started_with, HandOver& hand_over,
-                Clients& clients)
+  MemberChanges(NodeCore& node, const Addresses& started_with, HandOver& hand_over, Reads& reads)
       : node_(node),
         state_(node.state),
         started_with_(started_with),
         hand_over_(hand_over),
-        clients_(clients) {}
+        reads_(reads) {}
 
   // See Node::add_server() and Node::remove_server().
   [[nodiscard]] Task<> add(ServerId id, std::string address);
@@ -78,7 +77,7 @@ class MemberChanges {
   State& state_;
   const Addresses started_with_;
   HandOver& hand_over_;
-  Clients& clients_;
+  Reads& reads_;
   Mutex adding_;              // one at a time
   Addresses newcomer_;        // the address of a server that is being added
   int meetings_in_vain_ = 0;  // in a row, that ran out of time

@@ -23,52 +23,51 @@ Task<> Node::await_leader_after(Term term, TimePoint deadline) {
   return server_->await_leader_after(term, deadline);
 }
 
-Task<> Node::await_no_leader(TimeSpan span) { return server_->clients_.await_no_leader(span); }
+Task<> Node::await_no_leader(TimeSpan span) { return server_->await_no_leader(span); }
 
 Status Node::status() const { return server_->status(); }
 
 Task<SharedBytes> Node::propose(SharedBytes command) {
-  return server_->clients_.propose(std::move(command));
+  return server_->proposer_.propose(std::move(command));
 }
 
 Task<SharedBytes> Node::propose_once(SharedBytes command, IdempotencyKey key) {
-  return server_->clients_.propose_once(std::move(command), std::move(key));
+  return server_->proposer_.propose_once(std::move(command), std::move(key));
 }
 
 Task<SharedBytes> Node::propose(SharedBytes command, SessionCommand in_session) {
-  return server_->clients_.propose(std::move(command), in_session);
+  return server_->proposer_.propose(std::move(command), in_session);
 }
 
 Task<SharedBytes> Node::try_propose(SharedBytes command, std::optional<SessionCommand> in_session) {
-  if (!in_session) return server_->clients_.propose(std::move(command), Clients::Busy::refuse);
-  return server_->clients_.propose(std::move(command), *in_session, Clients::Busy::refuse);
+  if (!in_session) return server_->proposer_.propose(std::move(command), Proposer::Busy::refuse);
+  return server_->proposer_.propose(std::move(command), *in_session, Proposer::Busy::refuse);
 }
 
 Task<SharedBytes> Node::try_propose_once(SharedBytes command, IdempotencyKey key) {
-  return server_->clients_.propose_once(std::move(command), std::move(key), Clients::Busy::refuse);
+  return server_->proposer_.propose_once(std::move(command), std::move(key),
+                                         Proposer::Busy::refuse);
 }
 
 void Node::set_quota(std::function<std::string(std::span<const std::byte>)> objection) {
-  server_->clients_.set_quota(std::move(objection));
+  server_->proposer_.set_quota(std::move(objection));
 }
 
 Task<SessionId> Node::open_session(Duration idle_max) {
-  return server_->clients_.open_session(idle_max);
+  return server_->proposer_.open_session(idle_max);
 }
 
-Task<> Node::keep_session(SessionId session) { return server_->clients_.keep_session(session); }
+Task<> Node::keep_session(SessionId session) { return server_->proposer_.keep_session(session); }
 
-Task<> Node::close_session(SessionId session) { return server_->clients_.close_session(session); }
+Task<> Node::close_session(SessionId session) { return server_->proposer_.close_session(session); }
 
-Task<> Node::read_barrier() { return server_->clients_.read_barrier(); }
+Task<> Node::read_barrier() { return server_->reads_.read_barrier(); }
 
-Task<> Node::local_read_barrier() { return server_->clients_.local_read_barrier(); }
+Task<> Node::local_read_barrier() { return server_->reads_.local_read_barrier(); }
 
-Task<> Node::await_own_commands() { return server_->clients_.await_own_commands(); }
+Task<> Node::await_own_commands() { return server_->reads_.await_own_commands(); }
 
-Task<LogIndex> Node::await_applied(LogIndex index) {
-  return server_->clients_.await_applied(index);
-}
+Task<LogIndex> Node::await_applied(LogIndex index) { return server_->reads_.await_applied(index); }
 
 Task<> Node::lead_with(std::function<Task<>(Leadership)> task) {
   return server_->leader_tasks_.run(std::move(task));
@@ -88,7 +87,7 @@ Task<Freshness> Node::read_locally_with(std::function<Task<>()> read, const Read
 }
 
 WatchPosition Node::position_of_own_commands() const {
-  return {.cluster = state().identity().cluster, .index = server_->clients_.own_index_};
+  return {.cluster = state().identity().cluster, .index = server_->core_.own_index};
 }
 
 Task<ServerId> Node::transfer_leadership(ServerId to) { return server_->hand_over_.transfer(to); }
@@ -139,6 +138,6 @@ const Sessions& Node::sessions() const { return server_->core_.applier.sessions(
 
 const Statistics& Node::statistics() const { return server_->core_.statistics; }
 
-std::size_t Node::pending_bytes() const { return server_->clients_.pending_bytes(); }
+std::size_t Node::pending_bytes() const { return server_->proposer_.pending_bytes(); }
 
 }  // namespace coracle::raft

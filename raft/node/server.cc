@@ -31,7 +31,7 @@ Node::Server::Server(Storage& storage, const Addresses& members, Transport& tran
                      TimeoutSource timeouts)
     : core_(storage, members, transport, machine, options, std::move(observer), std::move(timeouts),
             [this] { state_changed(); }),
-      members_(core_, members, hand_over_, clients_),
+      members_(core_, members, hand_over_, reads_),
       apply_loop_(core_, machine, snapshots_, watches_, leader_tasks_, digests_),
       has_database_(machine.as_durable() != nullptr) {
   for (const Member& member : state_.members().members) {
@@ -88,8 +88,8 @@ Task<> Node::Server::run_tasks() {
     node.spawn("free_space", &Snapshots::free_space, &snapshots_);
     node.spawn("send_snapshots", &SnapshotSender::run, &snapshot_sender_);
     node.spawn("read_for_followers", &EntryReader::run, &reader_);
-    node.spawn("forward_reads", &Forwarding::forward_reads, &clients_.leader());
-    node.spawn("forward_commands", &Forwarding::forward_commands, &clients_.leader());
+    node.spawn("forward_reads", &Forwarding::forward_reads, &forwarding_);
+    node.spawn("forward_commands", &Forwarding::forward_commands, &forwarding_);
     node.spawn("transport", &Transport::run, &core_.transport, std::ref<MessageHandler>(*this));
     node.spawn("digests", &StateDigests::run, &digests_);
     node.spawn("watchdog", &Watchdog::run, &core_.watchdog);
@@ -101,9 +101,15 @@ Task<> Node::Server::run_tasks() {
   co_await core_.storage.record_clean_stop();
 }
 
+// Fails everything that still waits.
 void Node::Server::end() {
   core_.ended = true;
-  clients_.end();
+  state_.proposals().end_all();
+  forwarding_.end();
+  core_.room.notify_all();
+  core_.applied.notify_all();
+  core_.read_confirmed.notify_all();
+  core_.leader_unknown.notify_all();
   snapshots_.end();
   watches_.wake_all();
   leader_tasks_.update();
@@ -300,11 +306,11 @@ Task<std::optional<AnyReply>> Node::Server::handle(const TimeoutNow& request) {
 }
 
 Task<std::optional<AnyReply>> Node::Server::handle(const Propose& request) {
-  return clients_.answer(request);
+  return proposer_.answer(request);
 }
 
 Task<std::optional<AnyReply>> Node::Server::handle(const ReadIndex& request) {
-  return clients_.answer(request);
+  return reads_.answer(request);
 }
 
 // Answers PreVote, RequestVote and AppendEntries. State decides and composes the reply, which is
@@ -386,6 +392,17 @@ Task<> Node::Server::await_leader_after(Term term, TimePoint deadline) {
   while (!core_.ended && !core_.stops && (state_.term() <= term || state_.leader() == kNobody)) {
     if (now() >= deadline) co_return;
     co_await core_.leader_changed.wait_until(deadline);
+  }
+}
+
+Task<> Node::Server::await_no_leader(TimeSpan span) {
+  while (!core_.ended) {
+    if (state_.leader() != kNobody) {
+      co_await core_.leader_unknown.wait();
+      continue;
+    }
+    const bool has_leader = co_await core_.leader_changed.wait_until(deadline_after(now(), span));
+    if (!has_leader) co_return;
   }
 }
 

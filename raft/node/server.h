@@ -2,9 +2,9 @@
 //
 // State (state/state.h) has all the rules and never waits; the coroutines in node/ wait, and then
 // call State. The roles are in follower.cc, pre_candidate.cc, candidate.cc and leader.cc, and the
-// rest of this class is in server.cc. Applying, clients, watches, snapshots, changes of members and
-// leadership transfers (HandOver) are classes of their own in this folder.
-// Ids such as (C3) name the rules in docs/internals/raft-rules.md.
+// rest of this class is in server.cc. Applying, proposals, reads, watches, snapshots, changes of
+// members and leadership transfers (HandOver) are classes of their own in this folder. Ids such as
+// (C3) name the rules in docs/internals/raft-rules.md.
 #pragma once
 
 #include <memory>
@@ -17,12 +17,13 @@
 #include <coracle/raft/disk/entry_reader.h>
 #include <coracle/raft/node.h>
 #include <coracle/raft/node/apply_loop.h>
-#include <coracle/raft/node/clients.h>
 #include <coracle/raft/node/comparisons.h>
 #include <coracle/raft/node/core.h>
 #include <coracle/raft/node/leader_tasks.h>
 #include <coracle/raft/node/local_reads.h>
 #include <coracle/raft/node/members.h>
+#include <coracle/raft/node/proposer.h>
+#include <coracle/raft/node/reads.h>
 #include <coracle/raft/node/snapshot_sender.h>
 #include <coracle/raft/node/snapshots.h>
 #include <coracle/raft/node/state_digests.h>
@@ -45,6 +46,7 @@ class Node::Server final : private MessageHandler {
          const Options& options, EventSink observer, TimeoutSource timeouts);
   [[nodiscard]] Task<> run();
   [[nodiscard]] Task<> await_leader_after(Term term, TimePoint deadline);
+  [[nodiscard]] Task<> await_no_leader(TimeSpan span);
   [[nodiscard]] Status status() const;
 
  private:
@@ -138,18 +140,20 @@ class Node::Server final : private MessageHandler {
   NodeCore core_;
   State& state_ = core_.state;
   EntryReader reader_{core_.storage};
-  Clients clients_{core_};
+  Forwarding forwarding_{core_};
+  Reads reads_{core_, forwarding_};
+  Proposer proposer_{core_, forwarding_, reads_};
   Snapshots snapshots_{core_};
   SnapshotSender snapshot_sender_{core_, snapshots_};
   StateDigests digests_{core_, snapshots_};
   Comparisons comparisons_{core_, digests_};
   HandOver hand_over_{core_};
   MemberChanges members_;
-  Watches watches_{core_, clients_};
-  LeaderTasks leader_tasks_{core_, clients_};
+  Watches watches_{core_, reads_};
+  LeaderTasks leader_tasks_{core_, proposer_};
   ApplyLoop apply_loop_;
   StateAge state_age_{state_};
-  LocalReads local_reads_{core_, clients_, apply_loop_, state_age_};
+  LocalReads local_reads_{core_, reads_, apply_loop_, state_age_};
   const bool has_database_;
 
   std::set<ServerId> served_;   // as leader: the followers that get heartbeats and entries

@@ -66,7 +66,7 @@ class Watches::Reader {
 Task<WatchBatch> Watches::watch(WatchPosition after, std::string prefix, Duration wait_max) {
   const State& state = node_.state;
   if (after == WatchPosition() || after.cluster != state.identity().cluster) {
-    co_await clients_.confirm_read();  // this server may be new, or left over from an old cluster
+    co_await reads_.confirm_read();  // this server may be new, or left over from an old cluster
     if (after == WatchPosition()) co_return WatchBatch{.position = position()};
   }
   if (after.cluster == 0 || after.cluster != state.identity().cluster) {
@@ -85,7 +85,7 @@ Task<WatchBatch> Watches::watch(WatchPosition after, std::string prefix, Duratio
     Reader reader(*this, prefix, seen);
     const bool is_woken = co_await reader.woken.wait_until(reports == reports_ ? deadline : now());
     if (is_woken) continue;
-    const auto first = co_await when_any(clients_.confirm_read(), reader.woken.wait());
+    const auto first = co_await when_any(reads_.confirm_read(), reader.woken.wait());
     is_confirmed = std::get<0>(first.results).has_value();
   }
 }

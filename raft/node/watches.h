@@ -9,8 +9,8 @@
 
 #include <coracle/raft/machine/applier.h>
 #include <coracle/raft/machine/event_history.h>
-#include <coracle/raft/node/clients.h>
 #include <coracle/raft/node/core.h>
+#include <coracle/raft/node/reads.h>
 #include <coracle/raft/watch.h>
 #include <coracle/runtime/task.h>
 
@@ -18,7 +18,7 @@ namespace coracle::raft {
 
 class Watches {
  public:
-  Watches(NodeCore& node, Clients& clients) : node_(node), clients_(clients) {}
+  Watches(NodeCore& node, Reads& reads) : node_(node), reads_(reads) {}
 
   // See Node::watch().
   [[nodiscard]] Task<WatchBatch> watch(WatchPosition after, std::string prefix, Duration wait_max);
@@ -45,7 +45,7 @@ class Watches {
   [[nodiscard]] WatchBatch with_cluster(WatchBatch batch) const;
 
   NodeCore& node_;
-  Clients& clients_;
+  Reads& reads_;
   EventHistory history_;
   std::map<std::size_t, Readers> readers_;  // by the length of their prefixes
   // How many readers were woken at each position, and have not run yet: their events are kept.

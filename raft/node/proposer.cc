@@ -1,4 +1,5 @@
-// What a service asks of its node: commands, sessions and reads. (Raft §8; dissertation §6)
+#include <coracle/raft/node/proposer.h>
+
 #include <algorithm>
 #include <cerrno>
 #include <utility>
@@ -6,7 +7,6 @@
 #include <coracle/raft/log/keyed_command.h>
 #include <coracle/raft/log/skipped_entry.h>
 #include <coracle/raft/log/version_rules.h>
-#include <coracle/raft/node/clients.h>
 #include <coracle/raft/proposal_errors.h>
 #include <coracle/raft/transport/nesting.h>
 #include <coracle/runtime/check.h>
@@ -56,21 +56,25 @@ SharedBytes repetition_of(EntryKind kind, const SharedBytes& data) {
 
 }  // namespace
 
-Clients::Clients(NodeCore& node)
-    : node_(node), state_(node.state), forwarding_(node), queue_(node, forwarding_) {
+Proposer::Proposer(NodeCore& node, Forwarding& forwarding, Reads& reads)
+    : node_(node),
+      state_(node.state),
+      forwarding_(forwarding),
+      reads_(reads),
+      queue_(node, forwarding_) {
   declare_limits({"command_bytes_max", "command_wait_max", "idempotency_bytes_max",
                   "proposal_bytes_max", "queries", "quota"});
 }
 
 // ---- Commands ----
 
-Task<SharedBytes> Clients::propose(SharedBytes command, Busy if_busy) {
+Task<SharedBytes> Proposer::propose(SharedBytes command, Busy if_busy) {
   check_size(command);
   const Done done = co_await propose_entry(EntryKind::command, std::move(command), if_busy);
   co_return done.result;
 }
 
-Task<SharedBytes> Clients::propose(SharedBytes command, SessionCommand in_session, Busy if_busy) {
+Task<SharedBytes> Proposer::propose(SharedBytes command, SessionCommand in_session, Busy if_busy) {
   check_size(command);
   SharedBytes data = encode(in_session, command);
   const Done done = co_await propose_entry(EntryKind::session_command, std::move(data), if_busy);
@@ -78,14 +82,14 @@ Task<SharedBytes> Clients::propose(SharedBytes command, SessionCommand in_sessio
   co_return done.result;
 }
 
-Task<SharedBytes> Clients::propose_in_term(SharedBytes command, Term term) {
+Task<SharedBytes> Proposer::propose_in_term(SharedBytes command, Term term) {
   check_size(command);
   const Done done =
       co_await propose_entry(EntryKind::command, std::move(command), Busy::wait, term);
   co_return done.result;
 }
 
-Task<SessionId> Clients::open_session(Duration idle_max) {
+Task<SessionId> Proposer::open_session(Duration idle_max) {
   CORACLE_CHECK(idle_max > Duration::zero(), "idle_max must be longer than 0");
   SharedBytes data = encode(OpenSession{.idle_max = idle_max});
   const Done done = co_await propose_entry(EntryKind::session, std::move(data));
@@ -96,7 +100,7 @@ Task<SessionId> Clients::open_session(Duration idle_max) {
 
 // Puts a random id into an entry that opens a session. Before cluster version 2, the entry's index
 // is the id instead; only the leader knows which version its next entry will have.
-SharedBytes Clients::assign_session_id(SharedBytes session_change) {
+SharedBytes Proposer::assign_session_id(SharedBytes session_change) {
   std::optional<SessionChange> change = decode_change(session_change);
   auto* const open = change ? std::get_if<OpenSession>(&*change) : nullptr;
   if (open == nullptr || !draws_session_ids(state_.release())) return session_change;
@@ -106,23 +110,23 @@ SharedBytes Clients::assign_session_id(SharedBytes session_change) {
   return encode(*open);
 }
 
-Task<> Clients::keep_session(SessionId session) {
+Task<> Proposer::keep_session(SessionId session) {
   SharedBytes data = encode(KeepSession{.session = session});
   co_await propose_entry(EntryKind::session, std::move(data));
 }
 
-Task<> Clients::close_session(SessionId session) {
+Task<> Proposer::close_session(SessionId session) {
   SharedBytes data = encode(CloseSession{.session = session});
   co_await propose_entry(EntryKind::session, std::move(data));
 }
 
-Task<Clients::Done> Clients::propose_entry(EntryKind kind, SharedBytes data, Busy if_busy,
-                                           std::optional<Term> term) {
+Task<Proposer::Done> Proposer::propose_entry(EntryKind kind, SharedBytes data, Busy if_busy,
+                                             std::optional<Term> term) {
   const TimePoint began = now();
   try {
     Done done = co_await repeat_proposal(kind, std::move(data), if_busy, term);
     node_.statistics.proposals.seconds.observe(now() - began);
-    own_index_ = std::max(own_index_, done.index);
+    node_.own_index = std::max(node_.own_index, done.index);
     co_return done;
   } catch (...) {
     node_.statistics.proposals.count_failure();
@@ -134,8 +138,8 @@ Task<Clients::Done> Clients::propose_entry(EntryKind kind, SharedBytes data, Bus
 // Any other server forwards the command to the leader. An attempt is repeated if nothing was
 // appended. After an unknown outcome it is repeated only if a session or an idempotency key keeps
 // the command from being applied twice. (R4)
-Task<Clients::Done> Clients::repeat_proposal(EntryKind kind, SharedBytes data, Busy if_busy,
-                                             std::optional<Term> term) {
+Task<Proposer::Done> Proposer::repeat_proposal(EntryKind kind, SharedBytes data, Busy if_busy,
+                                               std::optional<Term> term) {
   const std::size_t bytes = bytes_of(Entry{.data = data});
   const bool forwards = state_.options().passes_on && !term;
   bool may_be_applied = false;  // by an earlier attempt
@@ -179,14 +183,14 @@ Task<Clients::Done> Clients::repeat_proposal(EntryKind kind, SharedBytes data, B
       leaderless.reset();
     }
     bool tries_again = false;
-    if (forwards) tries_again = co_await await_leader_change(asked, leaderless);
+    if (forwards) tries_again = co_await forwarding_.await_leader_change(asked, leaderless);
     if (tries_again) continue;
     if (may_be_applied) throw OutcomeUnknown("propose");
     throw NotLeader("propose", state_.leader());
   }
 }
 
-void Clients::append_command(EntryKind kind, SharedBytes data, Proposal& proposal) {
+void Proposer::append_command(EntryKind kind, SharedBytes data, Proposal& proposal) {
   if (node_.ended || state_.role() != Role::leader) {
     return proposal.result.complete(CommandResult{.outcome = Outcome::not_appended});
   }
@@ -205,12 +209,12 @@ void Clients::append_command(EntryKind kind, SharedBytes data, Proposal& proposa
   node_.to_send.notify_all();  // and send_entries() sends it to each follower
 }
 
-void Clients::set_quota(std::function<std::string(std::span<const std::byte>)> objection) {
+void Proposer::set_quota(std::function<std::string(std::span<const std::byte>)> objection) {
   quota_ = std::move(objection);
 }
 
 // The retry of a command that was applied needs no quota.
-std::string Clients::lack_of_space(EntryKind kind, const SharedBytes& data) const {
+std::string Proposer::lack_of_space(EntryKind kind, const SharedBytes& data) const {
   if (!state_.leading().full_disks.empty())
     return "servers with a full disk: " + print_ids(state_.leading().full_disks);
   if (!quota_ || kind == EntryKind::session) return {};
@@ -229,17 +233,7 @@ std::string Clients::lack_of_space(EntryKind kind, const SharedBytes& data) cons
   return why;
 }
 
-Task<bool> Clients::await_leader_change(ServerId asked, std::optional<TimePoint>& since) {
-  const Timing& timing = state_.options().timing;
-  if (!since) since = now();
-  const TimePoint end = deadline_after(*since, 2 * state_.liveness().quorum_timeout());
-  const TimePoint next = std::min(end, deadline_after(now(), timing.heartbeat));
-  while (!node_.ended && state_.leader() == asked && now() < next)
-    co_await node_.changed.wait_until(next);
-  co_return !node_.ended && now() < end;
-}
-
-void Clients::check_size(const SharedBytes& command) {
+void Proposer::check_size(const SharedBytes& command) {
   const Replication& limits = state_.options().replication;
   std::string excess;
   if (command.size() > limits.command_bytes_max) {
@@ -256,105 +250,9 @@ void Clients::check_size(const SharedBytes& command) {
   throw Error(E2BIG, "propose", excess);
 }
 
-void Clients::end() {
-  state_.proposals().end_all();
-  forwarding_.end();
-  node_.room.notify_all();
-  node_.applied.notify_all();
-  node_.read_confirmed.notify_all();
-  node_.leader_unknown.notify_all();
-}
+// ---- Commands that other servers forward ----
 
-// ---- Reads ----
-
-Task<> Clients::read_barrier() {
-  const TimePoint began = now();
-  try {
-    co_await confirm_read();
-    node_.statistics.reads.seconds.observe(now() - began);
-  } catch (...) {
-    node_.statistics.reads.count_failure();
-    throw;
-  }
-}
-
-Task<> Clients::confirm_read() {
-  std::optional<LogIndex> index;
-  std::optional<TimePoint> leaderless;
-  for (;;) {
-    const ServerId asked = state_.leader();
-    if (state_.is_held_up_by_disk(now()) && asked != kNobody) throw NotLeader("read", asked);
-    if (state_.role() == Role::leader) {
-      index = co_await own_read_index();
-    } else {
-      index = co_await forwarding_.read_index();
-    }
-    if (index) leaderless.reset();
-    // This server may be cut off before it has got these entries.
-    while (index > state_.commit_index() && state_.leader() != kNobody && !node_.ended) {
-      co_await node_.read_confirmed.wait();
-    }
-    if (index && *index <= state_.commit_index()) break;
-    const bool goes_on = co_await await_leader_change(asked, leaderless);
-    if (!goes_on) throw NotLeader("read", state_.leader());
-  }
-  co_await applied_up_to(*index);
-  if (node_.ended) throw NotLeader("read", kNobody);
-}
-
-Task<> Clients::local_read_barrier() { return applied_up_to(state_.commit_index()); }
-
-Task<> Clients::await_own_commands() {
-  const LogIndex index = own_index_;
-  while (index > state_.commit_index() && state_.leader() != kNobody && !node_.ended)
-    co_await node_.read_confirmed.wait();
-  if (index > state_.commit_index()) co_await confirm_read();
-  co_await await_applied(index);
-}
-
-Task<LogIndex> Clients::await_applied(LogIndex index) {
-  co_await applied_up_to(index);
-  if (node_.ended) throw NotLeader("read", kNobody);
-  co_return state_.applied_index();
-}
-
-Task<> Clients::await_no_leader(TimeSpan span) {
-  while (!node_.ended) {
-    if (state_.leader() != kNobody) {
-      co_await node_.leader_unknown.wait();
-      continue;
-    }
-    const bool has_leader = co_await node_.leader_changed.wait_until(deadline_after(now(), span));
-    if (!has_leader) co_return;
-  }
-}
-
-Task<> Clients::applied_up_to(LogIndex index) {
-  // While a snapshot replaces the state, the applied index is below the log's beginning.
-  const auto is_applied = [&] {
-    return state_.applied_index() >= std::max(index, state_.log().beginning().index);
-  };
-  while (!node_.ended && !is_applied()) co_await node_.applied.wait();
-}
-
-Task<std::optional<LogIndex>> Clients::own_read_index() {
-  const Epoch epoch = state_.epoch();
-  const auto leads = [&] {
-    return !node_.ended && state_.still(epoch) && state_.role() == Role::leader;
-  };
-  while (leads() && !state_.knows_commit_index()) co_await node_.read_confirmed.wait();
-  if (!leads()) co_return std::nullopt;
-  const ReadTicket ticket = state_.ask_read();
-  node_.read_round.notify_all();
-  while (leads() && !state_.leading().reads.is_confirmed(ticket.round))
-    co_await node_.read_confirmed.wait();
-  if (!leads()) co_return std::nullopt;
-  co_return ticket.index;
-}
-
-// ---- Requests of other servers, for their clients ----
-
-Task<std::optional<AnyReply>> Clients::answer(const Propose& request) {
+Task<std::optional<AnyReply>> Proposer::answer(const Propose& request) {
   const std::optional<bool> leads = state_.handle(request, now());
   node_.state_changed();
   if (!leads.has_value()) co_return std::nullopt;  // State has ignored the request
@@ -368,7 +266,7 @@ Task<std::optional<AnyReply>> Clients::answer(const Propose& request) {
 
 // Appends the commands that a follower has forwarded, and waits for their results. They are never
 // forwarded again: two servers could each consider the other one the leader.
-Task<std::vector<CommandResult>> Clients::propose_forwarded(
+Task<std::vector<CommandResult>> Proposer::propose_forwarded(
     const std::vector<ForwardedCommand>& commands) {
   std::deque<Proposal> proposals(commands.size());
   CommandQueue::Ticket ticket{.arrived = node_.admission.busy_time(now())};
@@ -394,22 +292,6 @@ Task<std::vector<CommandResult>> Clients::propose_forwarded(
     results.push_back(std::move(done));
   }
   co_return results;
-}
-
-Task<std::optional<AnyReply>> Clients::answer(const ReadIndex& request) {
-  const std::optional<Refusal> refused = state_.handle(request, now());
-  node_.state_changed();
-  if (!refused) co_return std::nullopt;
-  Refusal refusal = *refused;
-  std::optional<LogIndex> index;
-  if (refusal == Refusal::none) {
-    index = co_await own_read_index();
-    if (!index) refusal = Refusal::not_leader;
-  }
-  const Outgoing<ReadIndexReply> reply =
-      state_.compose_read_index_reply(request, refusal, index.value_or(0));
-  co_await node_.durable(reply.durable_first);
-  co_return reply.message;
 }
 
 }  // namespace coracle::raft
