@@ -50,12 +50,11 @@ coracle_library(raft
     map/replicated_map.cc
     node/apply_loop.cc
     node/candidate.cc
-    node/proposer.cc
-    node/reads.cc
     node/command_queue.cc
     node/core.cc
     node/follower.cc
     node/forwarding.cc
+    node/internals.cc
     node/keyed_proposals.cc
     node/leader.cc
     node/leader_tasks.cc
@@ -63,6 +62,8 @@ coracle_library(raft
     node/node.cc
     node/pre_candidate.cc
     node/progress_journal.cc
+    node/proposer.cc
+    node/reads.cc
     node/server.cc
     node/snapshot_sender.cc
     node/snapshots.cc
@@ -172,6 +173,7 @@ coracle_library(raft
     identity/verdict.h
     leadership.h
     local_read.h
+    log/binary.h
     log/bytes_codec.h
     log/configuration.h
     log/configurations.h
@@ -194,19 +196,18 @@ coracle_library(raft
     must_not_run.h
     node.h
     node/apply_loop.h
-    node/proposer.h
     node/core.h
     node/forwarding.h
     node/leader_tasks.h
     node/members.h
     node/progress_journal.h
+    node/proposer.h
     node/snapshot_sender.h
     node/snapshots.h
     node/transfer.h
     node/watchdog.h
     node/watches.h
     options.h
-    peers/binary.h
     peers/peers.h
     peers/progress.h
     peers/read_rounds.h

@@ -27,7 +27,6 @@
 #include <coracle/net/rpc_server.h>
 #include <coracle/raft/client.h>
 #include <coracle/raft/client_backup.h>
-#include <coracle/raft/machine/sessions.h>
 #include <coracle/raft/membership.h>
 #include <coracle/raft/node.h>
 #include <coracle/raft/shared_bytes.h>

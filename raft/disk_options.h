@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 
 namespace coracle::raft {
 
@@ -13,5 +14,8 @@ struct DiskLogOptions {
   // DurableStateMachine with much data. Damage elsewhere is then found when that data is needed.
   bool quick_start = false;
 };
+
+// What to do with a log whose last records are lost, or damaged.
+enum class LostEnd : std::uint8_t { refuse, accept };
 
 }  // namespace coracle::raft

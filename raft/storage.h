@@ -11,8 +11,8 @@
 #include <vector>
 
 #include <coracle/raft/log/configurations.h>
+#include <coracle/raft/log/entry.h>
 #include <coracle/raft/log/log.h>
-#include <coracle/raft/log/messages.h>
 #include <coracle/raft/membership.h>
 #include <coracle/raft/types.h>
 #include <coracle/runtime/task.h>

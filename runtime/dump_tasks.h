@@ -3,7 +3,6 @@
 
 #include <iosfwd>
 
-#include <coracle/runtime/core/describe_fiber.h>
 #include <coracle/runtime/time.h>
 
 namespace coracle {

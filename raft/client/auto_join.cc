@@ -8,6 +8,7 @@
 #include <coracle/raft/client.h>
 #include <coracle/raft/client/one_cluster.h>
 #include <coracle/raft/node.h>
+#include <coracle/raft/node/internals.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/log.h>
@@ -22,7 +23,7 @@ namespace {
 using namespace std::chrono_literals;
 
 struct Applicant {
-  const State& state;
+  const NodeInternals& internals;
   ServerId id;
   std::string address;
   JoinAs role;
@@ -53,7 +54,7 @@ Task<ClusterId> find_cluster(const std::vector<net::HostPort>& servers,
 }
 
 Task<> ask_to_join(Client& cluster, const Applicant& applicant) {
-  const auto& [state, self, address, role] = applicant;
+  const auto& [internals, self, address, role] = applicant;
   const std::vector<MemberInfo> members = co_await cluster.members();
   const auto former = std::ranges::find(members, self, &MemberInfo::id);
   if (former == members.end()) {
@@ -74,7 +75,7 @@ Task<> ask_to_join(Client& cluster, const Applicant& applicant) {
                             self, former->address, address));
   }
   co_await cluster.replace_server(self);
-  if (state.has_configuration()) co_return;
+  if (internals.has_configuration()) co_return;
   throw Error(EADDRINUSE, "join",
               fmt::format("(the member {} still answers at {})", self, address));
 }
@@ -96,26 +97,28 @@ Task<> keep_asking_to_join(const std::vector<net::HostPort>& servers,
   }
 }
 
-Task<> await_configuration(const State& state) {
-  while (!state.has_configuration()) co_await sleep_for(20ms);
+Task<> await_configuration(const NodeInternals& internals) {
+  while (!internals.has_configuration()) co_await sleep_for(20ms);
 }
 
 }  // namespace
 
 Task<> auto_join(Node& node, Addresses members, JoinAs role, const net::Encryption* encryption) {
-  const State& state = node.state();
-  const ServerId self = state.identity().self;
-  CORACLE_CHECK(state.options().joins, "a server that joins by itself must have Options::joins");
+  const NodeInternals& internals = NodeInternals::of(node);
+  const ServerId self = internals.identity().self;
+  CORACLE_CHECK(internals.options().joins,
+                "a server that joins by itself must have Options::joins");
   CORACLE_CHECK(members.contains(self), "the members must include the server that joins");
-  if (state.has_configuration() || state.configurations().is_restored()) co_return;
+  if (internals.has_configuration() || internals.configurations().is_restored()) co_return;
   std::vector<net::HostPort> others;
   for (const auto& [id, address] : members) {
     const std::optional<net::HostPort> parsed = net::HostPort::parse(address);
     if (id != self && parsed) others.push_back(*parsed);
   }
   log_info("node={} event=asks_to_join as={}", self, role == JoinAs::voter ? "voter" : "learner");
-  const Applicant applicant{state, self, members.at(self), role};
-  co_await when_any(keep_asking_to_join(others, encryption, applicant), await_configuration(state));
+  const Applicant applicant{internals, self, members.at(self), role};
+  co_await when_any(keep_asking_to_join(others, encryption, applicant),
+                    await_configuration(internals));
 }
 
 }  // namespace coracle::raft

@@ -8,7 +8,9 @@
 #include <coracle/raft/client/backup_stream.h>
 #include <coracle/raft/client/operator_methods.h>
 #include <coracle/raft/client/refusals.h>
+#include <coracle/raft/disk/snapshot_folder.h>
 #include <coracle/raft/log/version_rules.h>
+#include <coracle/raft/node/internals.h>
 #include <coracle/raft/server_status.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/core/scope_guard.h>
@@ -30,12 +32,12 @@ void ClientService::add_to(net::RpcServer& server) {
   add("close_session",
       [this](std::uint64_t session) { return with_codes(node_, node_.close_session(session)); });
   add("read_barrier", [this] { return read_barrier(); });
-  client_detail::add_operator_methods(server, node_, node_.transport().member_encryption());
+  client_detail::add_operator_methods(server, node_, NodeInternals::of(node_).member_encryption());
   add("members", [this] { return members(); });
   add("take_backup", [this](net::RpcPeer& caller, std::optional<bool> streams) {
     constexpr std::uint64_t kNearlyFull = 80;  // percent
-    if (streams == false &&
-        (node_.state().space() != Space::enough || node_.status().disk_use >= kNearlyFull))
+    if (streams == false && (NodeInternals::of(node_).space() != Space::enough ||
+                             node_.status().disk_use >= kNearlyFull))
       throw net::RpcError(net::kFailed, "the disk is nearly full: stream the backup");
     return streams.value_or(false) ? stream_backup(caller) : take_backup();
   });
@@ -45,10 +47,10 @@ void ClientService::add_to(net::RpcServer& server) {
   server.handle_reserved({.name = "status"}, [this] { return status_of(node_); });
   const auto cluster = [this](net::RpcPeer& caller, std::optional<bool> reports_progress) {
     if (reports_progress.value_or(false)) caller.report_progress();
-    const Membership& members = node_.state().members();
+    const Membership& members = NodeInternals::of(node_).members();
     return ClusterInfo{.id = members.cluster,
                        .release = members.empty() ? 0 : members.release.number,
-                       .server = node_.state().identity().self};
+                       .server = NodeInternals::of(node_).identity().self};
   };
   server.handle_reserved({.name = "cluster"}, cluster);
   server.handle_reserved({.name = "await_leader"},
@@ -97,12 +99,12 @@ Task<LeaderInfo> ClientService::await_leader(net::RpcPeer& caller, std::optional
     co_await when_any(node_.await_leader_after(*after, deadline_after(now(), kLongestPoll)),
                       replaced.wait());
   }
-  const State& state = node_.state();
-  co_return LeaderInfo{.server = state.identity().self,
-                       .term = state.term(),
-                       .leader = state.leader(),
-                       .address = state.address_of(state.leader()),
-                       .timeout = state.options().timing.timeout_min};
+  const NodeInternals& internals = NodeInternals::of(node_);
+  co_return LeaderInfo{.server = internals.identity().self,
+                       .term = internals.term(),
+                       .leader = internals.leader(),
+                       .address = internals.address_of(internals.leader()),
+                       .timeout = internals.options().timing.timeout_min};
 }
 
 std::vector<MemberInfo> members_of(const Membership& membership) {
@@ -119,7 +121,7 @@ std::vector<MemberInfo> members_of(const Membership& membership) {
 // Read after a barrier, so that it includes every change that was made before.
 Task<std::vector<MemberInfo>> ClientService::members() {
   co_await read_barrier();
-  co_return members_of(node_.state().members());
+  co_return members_of(NodeInternals::of(node_).members());
 }
 
 // The read barrier makes sure that it includes every write that was acknowledged before.
@@ -141,11 +143,12 @@ Task<BackupInfo> ClientService::stream_backup(const net::RpcPeer& caller) {
   });
   co_await read_barrier();
   BackupInfo backup;
-  const Snapshots::Borrower write = [&](const SnapshotHeader& header, StateImage& image) -> Task<> {
+  const NodeInternals::ImageUser write = [&](const SnapshotHeader& header,
+                                             StateImage& image) -> Task<> {
     backup = {.snapshot = header.id, .last_index = header.position.index};
     backup.bytes = co_await stream->write(header, image);
   };
-  co_await node_.lend_image(write);
+  co_await NodeInternals::of(node_).lend_image(write);
   co_return backup;
 }
 
@@ -158,9 +161,9 @@ Task<std::vector<std::byte>> ClientService::read_backup(const net::RpcPeer& call
     const std::shared_ptr<BackupStream> stream = backups_[&caller];
     co_return co_await stream->fetch();
   }
-  if (node_.snapshots() == nullptr)
-    throw net::RpcError(kBadCommand, "this server has no snapshots");
-  co_return co_await node_.snapshots()->read_piece(snapshot, offset, kPieceBytes);
+  const SnapshotFolder* const folder = NodeInternals::of(node_).snapshots();
+  if (folder == nullptr) throw net::RpcError(kBadCommand, "this server has no snapshots");
+  co_return co_await folder->read_piece(snapshot, offset, kPieceBytes);
 }
 
 Task<std::uint64_t> ClientService::open_session(std::int64_t idle_max) {

@@ -7,7 +7,7 @@
 
 #include <coracle/raft/client/refusals.h>
 #include <coracle/raft/client_service.h>
-#include <coracle/raft/peers/liveness.h>
+#include <coracle/raft/node/internals.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/timeout.h>
@@ -35,8 +35,8 @@ Task<net::RpcClient> dial_member(const std::string& address, const net::Encrypti
 
 // A leader that has handed over answers after the election, so it gets a little longer.
 Task<> give_up_on_leader(Node& node) {
-  const Duration patience = 2 * node.state().liveness().quorum_timeout();
-  co_await when_any(node.await_leader_after(node.state().term(), kNever),
+  const Duration patience = 2 * NodeInternals::of(node).quorum_timeout();
+  co_await when_any(node.await_leader_after(NodeInternals::of(node).term(), kNever),
                     node.await_no_leader(patience));
   co_await sleep_for(patience);
 }
@@ -45,14 +45,14 @@ Task<> give_up_on_leader(Node& node) {
 Task<> ask_leader(AskedServer self, const std::function<Task<>(net::RpcClient&)>& call) {
   constexpr std::array<std::string_view, 5> kPassedOn = {kNotLeader, kBadCommand, kDiskFull,
                                                          net::kFailed, net::kUnknownMethod};
-  const State& state = self.node.state();
-  const std::string address = state.address_of(state.leader());
+  const NodeInternals& internals = NodeInternals::of(self.node);
+  const std::string address = internals.address_of(internals.leader());
   bool is_sent = false;
   bool is_done = false;
   const auto ask = [&]() -> Task<> {
     net::RpcClient leader = co_await dial_member(address, self.encryption);
     const ClusterInfo cluster = co_await leader.call_reserved<ClusterInfo>("cluster");
-    if (cluster.id != state.identity().cluster) co_return;  // the address is outdated
+    if (cluster.id != internals.identity().cluster) co_return;  // the address is outdated
     is_sent = true;
     co_await call(leader);
     is_done = true;
@@ -66,7 +66,7 @@ Task<> ask_leader(AskedServer self, const std::function<Task<>(net::RpcClient&)>
   }
   if (is_done) co_return;
   if (is_sent) throw net::RpcError(kOutcomeUnknown, "the leader has stopped answering");
-  throw net::RpcError(kNotLeader, state.address_of(state.leader()));
+  throw net::RpcError(kNotLeader, internals.address_of(internals.leader()));
 }
 
 template <class Result, class... Args>
@@ -90,8 +90,8 @@ void add_for_leader(net::RpcServer& server, AskedServer self, const net::Reserve
                     std::type_identity_t<std::function<Task<Result>(Node&, Args...)>> carry_out) {
   server.handle_reserved(method, [self, carry_out, name = net::reserved_name(method.name)](
                                      Args... args, std::optional<bool> forwards) {
-    const State& state = self.node.state();
-    if (forwards == true && state.role() != Role::leader && state.options().passes_on)
+    const NodeInternals& internals = NodeInternals::of(self.node);
+    if (forwards == true && internals.role() != Role::leader && internals.options().passes_on)
       return forward_to_leader<Result>(self, name, args...);
     return with_codes(self.node, carry_out(self.node, args...));
   });
@@ -115,17 +115,17 @@ Task<ServerStatus> status_at(std::string address, const net::Encryption* encrypt
 // A caller's rights are for this cluster only.
 Task<ServerStatus> find_server(AskedServer self, std::string address) {
   ServerStatus status = co_await status_at(address, self.encryption);
-  if (status.cluster != 0 && status.cluster != self.node.state().identity().cluster)
+  if (status.cluster != 0 && status.cluster != NodeInternals::of(self.node).identity().cluster)
     throw Error(EINVAL, "ask", address + " (a server of another cluster answers there)");
   co_return status;
 }
 
 Task<> complete_report(MemberReport& report, const AskedServer& self) {
-  const State& state = self.node.state();
+  const NodeInternals& internals = NodeInternals::of(self.node);
   const ServerId id = report.member.id;
   try {
     ServerStatus status = status_of(self.node);
-    if (id != status.id) status = co_await find_server(self, state.address_of(id));
+    if (id != status.id) status = co_await find_server(self, internals.address_of(id));
     if (status.id != id) {
       report.trouble = "another server answers at its address";
     } else {
@@ -138,7 +138,7 @@ Task<> complete_report(MemberReport& report, const AskedServer& self) {
 
 Task<std::vector<MemberReport>> report_members(AskedServer self) {
   std::vector<MemberReport> reports;
-  for (MemberInfo& member : members_of(self.node.state().members()))
+  for (MemberInfo& member : members_of(NodeInternals::of(self.node).members()))
     reports.push_back({.member = std::move(member)});
   if (reports.empty()) throw net::RpcError(net::kFailed, "it does not belong to a cluster yet");
   co_await task_group([&](TaskGroup& group) -> Task<> {

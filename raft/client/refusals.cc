@@ -4,6 +4,7 @@
 #include <array>
 
 #include <coracle/raft/client_service.h>
+#include <coracle/raft/node/internals.h>
 #include <coracle/raft/report/proposal_failure.h>
 
 namespace coracle::raft::client_detail {
@@ -32,12 +33,12 @@ std::string reason_in(const Error& error) {
   return error.subject().substr(1, error.subject().size() - 2);
 }
 
-std::optional<net::RpcError> refusal_for(const Error& error, const State& state) {
+std::optional<net::RpcError> refusal_for(const Error& error, const NodeInternals& internals) {
   using enum ProposalFailure;
   switch (classify(error)) {
     case not_leader:
       return net::RpcError(kNotLeader,
-                           state.address_of(dynamic_cast<const NotLeader&>(error).leader()));
+                           internals.address_of(dynamic_cast<const NotLeader&>(error).leader()));
     case overloaded:
       return net::RpcError(
           net::RpcFault::overload("this attempt was not appended (command_wait_max)"), "");

@@ -11,6 +11,7 @@
 
 #include <coracle/net/rpc_fault.h>
 #include <coracle/raft/node.h>
+#include <coracle/raft/node/internals.h>
 
 namespace coracle::raft::client_detail {
 
@@ -25,7 +26,8 @@ inline constexpr std::string_view kNotAppendedMark = " (this attempt was not app
 [[nodiscard]] std::string reason_in(const Error& error);
 
 // Returns    nothing if the error has no code of its own, and the client gets `failed`.
-[[nodiscard]] std::optional<net::RpcError> refusal_for(const Error& error, const State& state);
+[[nodiscard]] std::optional<net::RpcError> refusal_for(const Error& error,
+                                                       const NodeInternals& internals);
 
 // Awaits a function of `node`, and throws its errors as the client is to get them.
 template <class Result>
@@ -33,7 +35,7 @@ Task<Result> with_codes(const Node& node, Task<Result> task) {
   try {
     co_return co_await std::move(task);
   } catch (const Error& error) {
-    if (auto refusal = refusal_for(error, node.state())) throw *std::move(refusal);
+    if (auto refusal = refusal_for(error, NodeInternals::of(node))) throw *std::move(refusal);
     throw;
   }
 }

@@ -1,6 +1,7 @@
 #include <coracle/raft/server_status.h>
 
 #include <coracle/raft/machine/machine_call.h>
+#include <coracle/raft/node/internals.h>
 
 namespace coracle::raft {
 
@@ -30,11 +31,11 @@ ServerStatus status_of(const Node& node) {
           .objection = status.objection,
           .state_machine = status.state_machine,
           .comparisons = status.comparisons,
-          .state_machine_kind = node.state().handshake().version().binary().state_machine_kind,
+          .state_machine_kind = NodeInternals::of(node).binary().state_machine_kind,
           .cluster = status.cluster,
           .bootstraps_alone = status.bootstraps_alone,
           .read_replicas = read_replicas,
-          .migration = MachineCall::of(node).migration};
+          .migration = NodeInternals::of(node).machine_call().migration};
 }
 
 }  // namespace coracle::raft

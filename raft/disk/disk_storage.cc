@@ -7,7 +7,10 @@
 #include <variant>
 
 #include <coracle/raft/disk/database_reserve.h>
+#include <coracle/raft/disk/disk_log.h>
+#include <coracle/raft/disk/hard_state_file.h>
 #include <coracle/raft/disk/release_0_0.h>
+#include <coracle/raft/disk/snapshot_folder.h>
 #include <coracle/raft/log/version_rules.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/error.h>
@@ -41,34 +44,40 @@ std::span<const Change> first_run(std::span<const Change> changes) {
 
 }  // namespace
 
-DiskStorage::DiskStorage(HardStateFile hard_state, DiskLog log, SnapshotFolder snapshots)
-    : hard_state_(std::move(hard_state)),
-      log_(std::move(log)),
-      snapshots_(std::move(snapshots)),
-      recovered_{.hard_state = hard_state_.hard_state(),
-                 .change = std::max(hard_state_.change(), log_.change()),
-                 .log = Log(log_.terms(), log_.found_log_time()),
-                 .configurations = log_.configurations(),
-                 .starts = hard_state_.record().starts,
-                 .snapshot = snapshots_.kept().empty() ? LogPosition()
-                                                       : snapshots_.kept().back().header.position,
-                 .committed = log_.found_committed(),
-                 .first_release_cluster =
-                     release_0_0::cluster_to_convert(hard_state_.record(), log_.configurations())},
-      repairs_(hard_state_.repairs()),
+struct DiskStorage::Files {
+  HardStateFile hard_state;
+  DiskLog log;
+  SnapshotFolder snapshots;
+};
+
+DiskStorage::DiskStorage(Files files)
+    : files_(std::make_unique<Files>(std::move(files))),
+      recovered_{.hard_state = files_->hard_state.hard_state(),
+                 .change = std::max(files_->hard_state.change(), files_->log.change()),
+                 .log = Log(files_->log.terms(), files_->log.found_log_time()),
+                 .configurations = files_->log.configurations(),
+                 .starts = files_->hard_state.record().starts,
+                 .snapshot = files_->snapshots.kept().empty()
+                                 ? LogPosition()
+                                 : files_->snapshots.kept().back().header.position,
+                 .committed = files_->log.found_committed(),
+                 .first_release_cluster = release_0_0::cluster_to_convert(
+                     files_->hard_state.record(), files_->log.configurations())},
+      repairs_(files_->hard_state.repairs()),
       looked_(now()) {
-  repairs_.insert(repairs_.end(), log_.repairs().begin(), log_.repairs().end());
-  repairs_.insert(repairs_.end(), snapshots_.repairs().begin(), snapshots_.repairs().end());
+  repairs_.insert(repairs_.end(), files_->log.repairs().begin(), files_->log.repairs().end());
+  repairs_.insert(repairs_.end(), files_->snapshots.repairs().begin(),
+                  files_->snapshots.repairs().end());
 }
 
 DiskStorage::DiskStorage(DiskStorage&& other) noexcept
-    : hard_state_(std::move(other.hard_state_)),
-      log_(std::move(other.log_)),
-      snapshots_(std::move(other.snapshots_)),
+    : files_(std::move(other.files_)),
       recovered_(std::move(other.recovered_)),
       repairs_(std::move(other.repairs_)),
       failure_(std::move(other.failure_)),
       looked_(other.looked_) {}
+
+DiskStorage::~DiskStorage() = default;
 
 Task<DiskStorage> DiskStorage::open(std::string_view directory, ServerId self,
                                     DiskLogOptions options) {
@@ -85,11 +94,15 @@ Task<DiskStorage> DiskStorage::open_to_copy(std::string path, ServerId self, Los
   DiskLog log = co_await DiskLog::open_to_copy(path, hard_state.record(), lost_end);
   SnapshotFolder snapshots =
       co_await SnapshotFolder::open_to_copy(path, log.members().cluster, log.terms());
-  co_return DiskStorage(std::move(hard_state), std::move(log), std::move(snapshots));
+  co_return DiskStorage(Files{std::move(hard_state), std::move(log), std::move(snapshots)});
 }
 
+std::string DiskStorage::name() const { return files_->hard_state.directory(); }
+
+SnapshotFolder* DiskStorage::snapshots() { return &files_->snapshots; }
+
 Identity DiskStorage::identity() const {
-  const HardStateRecord& server = hard_state_.record();
+  const HardStateRecord& server = files_->hard_state.record();
   return {.cluster = recovered_.configurations.latest().cluster,
           .self = server.server,
           .incarnation = server.incarnation};
@@ -124,13 +137,13 @@ Task<DiskStorage> DiskStorage::open_path(std::string directory, ServerId self, M
   }
   SnapshotFolder snapshots = co_await SnapshotFolder::open(directory, log.members().cluster,
                                                            log.terms(), !options.quick_start);
-  co_return DiskStorage(std::move(hard_state), std::move(log), std::move(snapshots));
+  co_return DiskStorage(Files{std::move(hard_state), std::move(log), std::move(snapshots)});
 }
 
 // Catches only to remember the first failure, which later calls report.
 Task<> DiskStorage::write(std::span<const Change> changes) {
   CORACLE_CHECK(!changes.empty(), "a write must contain a change");
-  if (!failure_.empty()) throw Error(EIO, "write", hard_state_.directory() + failure_);
+  if (!failure_.empty()) throw Error(EIO, "write", files_->hard_state.directory() + failure_);
   failure_ = " (an earlier write was canceled, so the state of the disk is unknown)";
   try {
     co_await write_runs(changes);
@@ -150,51 +163,59 @@ Task<> DiskStorage::write_runs(std::span<const Change> changes) {
   while (!changes.empty()) {
     const std::span<const Change> run = first_run(changes);
     const Change& last = run.back();
-    if (protects_checkpoints(release_of_log_format(log_.format()))) hard_state_.need_release_3();
+    if (protects_checkpoints(release_of_log_format(files_->log.format())))
+      files_->hard_state.need_release_3();
     switch (kind_of(last)) {
       case Kind::hard_state:
-        co_await hard_state_.save(std::get<HardState>(last.what), last.number, log_.change());
+        co_await files_->hard_state.save(std::get<HardState>(last.what), last.number,
+                                         files_->log.change());
         break;
       case Kind::known_starts: {
         std::vector<KnownStart> starts;
         for (const Change& change : run) starts.push_back(std::get<KnownStart>(change.what));
-        co_await hard_state_.save(starts, last.number, log_.change());
+        co_await files_->hard_state.save(starts, last.number, files_->log.change());
         break;
       }
-      case Kind::log: co_await log_.append(run, hard_state_.record()); break;
+      case Kind::log: co_await files_->log.append(run, files_->hard_state.record()); break;
     }
     changes = changes.subspan(run.size());
   }
 }
 
+Task<> DiskStorage::record_clean_stop() { return files_->hard_state.stop(files_->log.change()); }
+
 Task<std::vector<Entry>> DiskStorage::read(LogIndex first, LogIndex last, std::size_t bytes_max) {
-  return log_.read(first, last, bytes_max);
+  return files_->log.read(first, last, bytes_max);
 }
 
 // ---- Space ----
 
+Space DiskStorage::space() const { return std::max(files_->log.space(), beside_database_); }
+
 Task<> DiskStorage::reserve() {
-  co_await log_.reserve();
+  co_await files_->log.reserve();
   const bool is_due = now() - looked_ >= kDiskUseInterval || has_appended_much();
   if (is_due || database_reserve_ > 0) co_await watch_disk_use();
 }
 
 void DiskStorage::set_database_reserve(std::uint64_t bytes) {
   database_reserve_ = bytes;
-  log_.set_database_reserve(bytes);
-  snapshots_.set_database_reserve(bytes);
+  files_->log.set_database_reserve(bytes);
+  files_->snapshots.set_database_reserve(bytes);
 }
 
-bool DiskStorage::needs_reserve() const { return log_.needs_reserve() || has_appended_much(); }
+bool DiskStorage::needs_reserve() const {
+  return files_->log.needs_reserve() || has_appended_much();
+}
 
 bool DiskStorage::has_appended_much() const {
-  return appended_bytes_ >= std::min<std::uint64_t>(kDiskUseBytes, log_.segment_bytes());
+  return appended_bytes_ >= std::min<std::uint64_t>(kDiskUseBytes, files_->log.segment_bytes());
 }
 
 // The log may need two segments before it has deleted one.
 std::uint64_t DiskStorage::spare_bytes() const {
   if (space() != Space::enough) return 0;
-  return free_bytes_ - std::min(free_bytes_, 2 * log_.segment_bytes() + database_reserve_);
+  return free_bytes_ - std::min(free_bytes_, 2 * files_->log.segment_bytes() + database_reserve_);
 }
 
 Task<> DiskStorage::watch_disk_use() {
@@ -202,7 +223,7 @@ Task<> DiskStorage::watch_disk_use() {
   appended_bytes_ = 0;
   DiskSpace disk;
   try {
-    disk = co_await disk_space(hard_state_.directory());
+    disk = co_await disk_space(files_->hard_state.directory());
   } catch (const Error&) {
     co_return;  // it is not permitted, and the server can do without
   }
@@ -217,7 +238,7 @@ Task<> DiskStorage::watch_disk_use() {
   log_warn(
       "node={} event=disk_fills_up used={}% directory=\"{}\" "
       "advice=\"free space or enlarge the file system: a leader with a full disk refuses writes\"",
-      identity().self, percent, hard_state_.directory());
+      identity().self, percent, files_->hard_state.directory());
 }
 
 }  // namespace coracle::raft

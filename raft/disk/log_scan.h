@@ -14,15 +14,13 @@
 #include <coracle/raft/disk/entry_index.h>
 #include <coracle/raft/disk/hard_state.h>
 #include <coracle/raft/disk/log_segment.h>
+#include <coracle/raft/disk_options.h>
 #include <coracle/raft/log/configurations.h>
 #include <coracle/raft/log/term_runs.h>
 #include <coracle/raft/membership.h>
 #include <coracle/raft/types.h>
 
 namespace coracle::raft {
-
-// What to do with a log whose last records are lost, or damaged.
-enum class LostEnd : std::uint8_t { refuse, accept };
 
 // The result is either a log without a gap, or a refusal that says what is missing or damaged, in
 // which file and at which byte.

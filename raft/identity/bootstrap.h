@@ -10,8 +10,8 @@
 #include <vector>
 
 #include <coracle/raft/events.h>
+#include <coracle/raft/log/binary.h>
 #include <coracle/raft/membership.h>
-#include <coracle/raft/peers/binary.h>
 #include <coracle/raft/release.h>
 #include <coracle/raft/types.h>
 

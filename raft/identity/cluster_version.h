@@ -10,14 +10,15 @@
 #include <vector>
 
 #include <coracle/raft/identity/verdict.h>
+#include <coracle/raft/log/binary.h>
 #include <coracle/raft/membership.h>
 #include <coracle/raft/options.h>
-#include <coracle/raft/peers/binary.h>
-#include <coracle/raft/peers/leading.h>
-#include <coracle/raft/peers/peers.h>
 #include <coracle/runtime/time.h>
 
 namespace coracle::raft {
+
+struct Leading;  // peers/leading.h
+class Peers;     // peers/peers.h
 
 // Returns    why a server cannot join a cluster of this version, whose state machine has this name
 //            and kind, as "is too old: ..."; empty if it can.

@@ -8,7 +8,7 @@
 #include <span>
 #include <vector>
 
-#include <coracle/raft/log/messages.h>
+#include <coracle/raft/log/entry.h>
 #include <coracle/raft/log/term_runs.h>
 #include <coracle/raft/types.h>
 

@@ -1,5 +1,5 @@
-// The messages between servers. fields() lists what is sent, in this order; wire.h describes the
-// encoding.
+// The messages between servers, those of Figure 2 first. fields() lists what is sent, in this
+// order; wire.h describes the encoding.
 //
 // New fields come last, as std::optional: servers of earlier releases neither send nor read them.
 // So never change the order.
@@ -16,6 +16,7 @@
 #include <variant>
 #include <vector>
 
+#include <coracle/raft/log/entry.h>
 #include <coracle/raft/options.h>
 #include <coracle/raft/release.h>
 #include <coracle/raft/shared_bytes.h>
@@ -116,117 +117,6 @@ enum class Refusal : std::uint8_t {
   unreadable = 10,        // the receiver does not know the release that the entries need (U4)
 };
 
-// The first exchange on each connection, repeated at each checkpoint: the server, its data
-// directory and its timeouts. (N3, N4, C6, D8) A server that has no configuration yet names cluster
-// 0.
-struct Hello {
-  static constexpr MessageKind kKind = MessageKind::hello;
-  using Reply = struct HelloReply;
-
-  RequestHeader header{};
-  Timing timing{};
-  std::vector<std::uint64_t> draws{};          // of its last starts, the latest last
-  std::uint64_t version = 0;                   // of the newest configuration that it knows
-  Release knows{};                             // the newest cluster version (U1)
-  Release accepts{};                           // the newest one that the cluster may go on to
-  std::optional<std::string> state_machine{};  // its name (U6)
-  std::optional<std::vector<std::uint32_t>> checkpoints{};  // the last one of each start in `draws`
-  std::optional<bool> has_copy{};  // the addressee's directory was started a second time (D12)
-  std::optional<StateMachineKind> state_machine_kind{};
-  std::optional<std::uint64_t> layout{};  // DataLayout::hash (U8)
-
-  static auto fields(auto& self) {
-    return std::tie(self.header, self.timing, self.draws, self.version, self.knows, self.accepts,
-                    self.state_machine, self.checkpoints, self.has_copy, self.state_machine_kind,
-                    self.layout);
-  }
-  friend bool operator==(const Hello&, const Hello&) = default;
-};
-
-// How a server answers another one that introduces itself. The numbers are part of the wire format.
-enum class Welcome : std::uint8_t {
-  member = 0,          // it is a member of the cluster: both may continue
-  new_server = 1,      // the answering server has no configuration yet
-  lost_directory = 2,  // the configuration names a different data directory for it (D8)
-  old_copy = 3,        // its data directory lacks a start that the answering server knows (D8)
-  removed = 4,         // it is no longer a member (M11)
-  outdated = 5,        // it does not know the cluster's release
-  copy = 6,            // the process that it claims to have followed still runs (D12)
-};
-inline constexpr Welcome kLastWelcome = Welcome::copy;
-
-struct HelloReply {
-  static constexpr MessageKind kKind = MessageKind::hello_reply;
-
-  ReplyHeader header{};
-  Timing timing{};
-  std::vector<std::uint64_t> draws{};
-  Welcome welcome = Welcome::member;
-  KnownStart known{};                    // if old_copy: the missing start
-  std::vector<ServerId> started_with{};  // if new_server: the members it was started with
-  SharedBytes configuration{};           // if the other server has none: see membership.h
-  Term term = 0;                         // the same: it must not vote in this term
-  std::uint64_t version = 0;             // of the newest configuration that the server knows
-  std::optional<Release> knows{};        // as in Hello; a refusal may tell nothing
-  std::optional<Release> accepts{};
-  std::optional<Release> needs{};              // if outdated: the cluster's release
-  std::optional<Origin> restored{};            // if new_server: of its data
-  std::optional<std::string> state_machine{};  // as in Hello
-  std::optional<std::vector<std::uint32_t>> checkpoints{};
-  std::optional<bool> is_final{};  // of a refusal: it has the authority of a leader
-  std::string address{};           // not sent: the transport says where the server has answered
-  std::optional<StateMachineKind> state_machine_kind{};
-  std::optional<std::uint64_t> layout{};  // DataLayout::hash (U8)
-
-  static auto fields(auto& self) {
-    return std::tie(self.header, self.timing, self.draws, self.welcome, self.known,
-                    self.started_with, self.configuration, self.term, self.version, self.knows,
-                    self.accepts, self.needs, self.restored, self.state_machine, self.checkpoints,
-                    self.is_final, self.state_machine_kind, self.layout);
-  }
-  friend bool operator==(const HelloReply&, const HelloReply&) = default;
-};
-
-// The result of an introduction.
-enum class Meeting : std::uint8_t {
-  accepted,  // both are members of one cluster, and may exchange requests
-  waits,     // one of them has no configuration yet: introduce yourself again soon
-  refused,   // the other server is not the expected one, or it refused this server
-};
-
-// Would you vote for me in `term`? Changes no term and no vote. (Dissertation §9.6)
-struct PreVote {
-  static constexpr MessageKind kKind = MessageKind::pre_vote;
-  using Reply = struct PreVoteReply;
-
-  RequestHeader header{};
-  Term term = 0;  // the requested term: one more than the sender's
-  LogPosition last_log{};
-  // The sender's place in the line of successors, in its first round after a leader. (P12)
-  std::optional<std::uint32_t> rank{};
-  std::optional<bool> is_trial{};  // asks only whether the voter could store a vote (L11)
-
-  static auto fields(auto& self) {
-    return std::tie(self.header, self.term, self.last_log, self.rank, self.is_trial);
-  }
-  friend bool operator==(const PreVote&, const PreVote&) = default;
-};
-
-struct PreVoteReply {
-  static constexpr MessageKind kKind = MessageKind::pre_vote_reply;
-
-  ReplyHeader header{};
-  Term term = 0;  // if granted, the requested term (P3); if refused, the voter's own
-  bool granted = false;
-  Refusal refusal = Refusal::none;
-  std::optional<LogPosition> committed{};  // the last entry that the voter knows to be (V16)
-
-  static auto fields(auto& self) {
-    return std::tie(self.header, self.term, self.granted, self.refusal, self.committed);
-  }
-  friend bool operator==(const PreVoteReply&, const PreVoteReply&) = default;
-};
-
 // (§5.2, §5.4.1)
 struct RequestVote {
   static constexpr MessageKind kKind = MessageKind::request_vote;
@@ -250,7 +140,7 @@ struct RequestVoteReply {
   Term term = 0;
   bool granted = false;
   Refusal refusal = Refusal::none;
-  std::optional<LogPosition> committed{};   // as in PreVoteReply
+  std::optional<LogPosition> committed{};   // the last entry that the voter knows to be (V16)
   std::optional<std::int64_t> wall_time{};  // the voter's, in nanoseconds since 1970 (R8)
 
   static auto fields(auto& self) {
@@ -258,50 +148,6 @@ struct RequestVoteReply {
                     self.wall_time);
   }
   friend bool operator==(const RequestVoteReply&, const RequestVoteReply&) = default;
-};
-
-// The numbers are part of the wire format and of the log's.
-enum class EntryKind : std::uint8_t {
-  no_op = 0,
-  command = 1,
-  configuration = 2,
-  session = 3,          // opens, keeps or closes a session (machine/sessions.h)
-  session_command = 4,  // a command that is applied once, however often it is proposed
-  tick = 5,             // records the time (log/log_clock.h), and fires a timer if one is due
-  restore = 6,          // raises the fencing tokens (log/token_margin.h)
-  keyed_command = 7,    // a command with an idempotency key (log/keyed_command.h)
-  verify = 8,           // each server hashes its state here (node/state_digests.h)
-  skipped = 9,          // a restore has left out its command (log/skipped_entry.h)
-};
-inline constexpr EntryKind kLastEntryKind = EntryKind::skipped;
-
-// Returns the kind's name, such as "no-op" or "session command".
-[[nodiscard]] constexpr std::string_view to_string(EntryKind kind) {
-  switch (kind) {
-    case EntryKind::no_op: return "no-op";
-    case EntryKind::command: return "command";
-    case EntryKind::configuration: return "configuration";
-    case EntryKind::session: return "session";
-    case EntryKind::session_command: return "session command";
-    case EntryKind::tick: return "tick";
-    case EntryKind::restore: return "restore";
-    case EntryKind::keyed_command: return "keyed command";
-    case EntryKind::verify: return "verify";
-    case EntryKind::skipped: return "skipped";
-  }
-  return "unknown";
-}
-
-struct Entry {
-  Term term = 0;
-  EntryKind kind = EntryKind::no_op;
-  std::int64_t log_time = 0;  // nanoseconds of the leader's wall clock; never decreases (R3)
-  SharedBytes data{};
-
-  static auto fields(auto& self) {
-    return std::tie(self.term, self.kind, self.log_time, self.data);
-  }
-  friend bool operator==(const Entry&, const Entry&) = default;
 };
 
 namespace message_detail {
@@ -390,6 +236,39 @@ struct AppendEntriesReply {
                     self.comparison, self.clock);
   }
   friend bool operator==(const AppendEntriesReply&, const AppendEntriesReply&) = default;
+};
+
+// Would you vote for me in `term`? Changes no term and no vote. (Dissertation §9.6)
+struct PreVote {
+  static constexpr MessageKind kKind = MessageKind::pre_vote;
+  using Reply = struct PreVoteReply;
+
+  RequestHeader header{};
+  Term term = 0;  // the requested term: one more than the sender's
+  LogPosition last_log{};
+  // The sender's place in the line of successors, in its first round after a leader. (P12)
+  std::optional<std::uint32_t> rank{};
+  std::optional<bool> is_trial{};  // asks only whether the voter could store a vote (L11)
+
+  static auto fields(auto& self) {
+    return std::tie(self.header, self.term, self.last_log, self.rank, self.is_trial);
+  }
+  friend bool operator==(const PreVote&, const PreVote&) = default;
+};
+
+struct PreVoteReply {
+  static constexpr MessageKind kKind = MessageKind::pre_vote_reply;
+
+  ReplyHeader header{};
+  Term term = 0;  // if granted, the requested term (P3); if refused, the voter's own
+  bool granted = false;
+  Refusal refusal = Refusal::none;
+  std::optional<LogPosition> committed{};  // as in RequestVoteReply
+
+  static auto fields(auto& self) {
+    return std::tie(self.header, self.term, self.granted, self.refusal, self.committed);
+  }
+  friend bool operator==(const PreVoteReply&, const PreVoteReply&) = default;
 };
 
 // A follower asks the leader for the index up to which entries must be applied before a read that
@@ -564,6 +443,84 @@ struct ProposeReply {
 
   static auto fields(auto& self) { return std::tie(self.header, self.term, self.results); }
   friend bool operator==(const ProposeReply&, const ProposeReply&) = default;
+};
+
+// The first exchange on each connection, repeated at each checkpoint: the server, its data
+// directory and its timeouts. (N3, N4, C6, D8) A server that has no configuration yet names cluster
+// 0.
+struct Hello {
+  static constexpr MessageKind kKind = MessageKind::hello;
+  using Reply = struct HelloReply;
+
+  RequestHeader header{};
+  Timing timing{};
+  std::vector<std::uint64_t> draws{};          // of its last starts, the latest last
+  std::uint64_t version = 0;                   // of the newest configuration that it knows
+  Release knows{};                             // the newest cluster version (U1)
+  Release accepts{};                           // the newest one that the cluster may go on to
+  std::optional<std::string> state_machine{};  // its name (U6)
+  std::optional<std::vector<std::uint32_t>> checkpoints{};  // the last one of each start in `draws`
+  std::optional<bool> has_copy{};  // the addressee's directory was started a second time (D12)
+  std::optional<StateMachineKind> state_machine_kind{};
+  std::optional<std::uint64_t> layout{};  // DataLayout::hash (U8)
+
+  static auto fields(auto& self) {
+    return std::tie(self.header, self.timing, self.draws, self.version, self.knows, self.accepts,
+                    self.state_machine, self.checkpoints, self.has_copy, self.state_machine_kind,
+                    self.layout);
+  }
+  friend bool operator==(const Hello&, const Hello&) = default;
+};
+
+// How a server answers another one that introduces itself. The numbers are part of the wire format.
+enum class Welcome : std::uint8_t {
+  member = 0,          // it is a member of the cluster: both may continue
+  new_server = 1,      // the answering server has no configuration yet
+  lost_directory = 2,  // the configuration names a different data directory for it (D8)
+  old_copy = 3,        // its data directory lacks a start that the answering server knows (D8)
+  removed = 4,         // it is no longer a member (M11)
+  outdated = 5,        // it does not know the cluster's release
+  copy = 6,            // the process that it claims to have followed still runs (D12)
+};
+inline constexpr Welcome kLastWelcome = Welcome::copy;
+
+struct HelloReply {
+  static constexpr MessageKind kKind = MessageKind::hello_reply;
+
+  ReplyHeader header{};
+  Timing timing{};
+  std::vector<std::uint64_t> draws{};
+  Welcome welcome = Welcome::member;
+  KnownStart known{};                    // if old_copy: the missing start
+  std::vector<ServerId> started_with{};  // if new_server: the members it was started with
+  SharedBytes configuration{};           // if the other server has none: see membership.h
+  Term term = 0;                         // the same: it must not vote in this term
+  std::uint64_t version = 0;             // of the newest configuration that the server knows
+  std::optional<Release> knows{};        // as in Hello; a refusal may tell nothing
+  std::optional<Release> accepts{};
+  std::optional<Release> needs{};              // if outdated: the cluster's release
+  std::optional<Origin> restored{};            // if new_server: of its data
+  std::optional<std::string> state_machine{};  // as in Hello
+  std::optional<std::vector<std::uint32_t>> checkpoints{};
+  std::optional<bool> is_final{};  // of a refusal: it has the authority of a leader
+  std::string address{};           // not sent: the transport says where the server has answered
+  std::optional<StateMachineKind> state_machine_kind{};
+  std::optional<std::uint64_t> layout{};  // DataLayout::hash (U8)
+
+  static auto fields(auto& self) {
+    return std::tie(self.header, self.timing, self.draws, self.welcome, self.known,
+                    self.started_with, self.configuration, self.term, self.version, self.knows,
+                    self.accepts, self.needs, self.restored, self.state_machine, self.checkpoints,
+                    self.is_final, self.state_machine_kind, self.layout);
+  }
+  friend bool operator==(const HelloReply&, const HelloReply&) = default;
+};
+
+// The result of an introduction.
+enum class Meeting : std::uint8_t {
+  accepted,  // both are members of one cluster, and may exchange requests
+  waits,     // one of them has no configuration yet: introduce yourself again soon
+  refused,   // the other server is not the expected one, or it refused this server
 };
 
 // ---- All requests between servers that have introduced themselves ----

@@ -15,15 +15,10 @@
 
 namespace coracle::raft {
 
-class Node;
-
 // One thread at a time changes it. Any thread may read it, also in a signal handler.
 // Borrows all texts for its lifetime.
 class MachineCall {
  public:
-  [[nodiscard]] static MachineCall& of(Node& node);
-  [[nodiscard]] static const MachineCall& of(const Node& node);
-
   // A function such as "apply" or "query" begins, and ends.
   void begin(const char* function) {
     function_.store(function, kRelaxed);

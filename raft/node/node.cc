@@ -4,8 +4,6 @@
 #include <string>
 #include <utility>
 
-#include <coracle/raft/machine/machine_call.h>
-#include <coracle/raft/node/first_command.h>
 #include <coracle/raft/node/server.h>
 
 namespace coracle::raft {
@@ -87,7 +85,7 @@ Task<Freshness> Node::read_locally_with(std::function<Task<>()> read, const Read
 }
 
 WatchPosition Node::position_of_own_commands() const {
-  return {.cluster = state().identity().cluster, .index = server_->core_.own_index};
+  return {.cluster = server_->state_.identity().cluster, .index = server_->core_.own_index};
 }
 
 Task<ServerId> Node::transfer_leadership(ServerId to) { return server_->hand_over_.transfer(to); }
@@ -116,25 +114,7 @@ Task<StateVerification> Node::verify(Duration patience) {
   return server_->comparisons_.verify(patience);
 }
 
-MachineCall& MachineCall::of(Node& node) { return *node.server_->core_.applier.call(); }
-
-const MachineCall& MachineCall::of(const Node& node) { return *node.server_->core_.applier.call(); }
-
-void FirstCommand::set(Node& node, SharedBytes command) {
-  node.server_->core_.state.set_first_command(std::move(command));
-}
-
-Task<> Node::lend_image(const Snapshots::Borrower& use) { return server_->snapshots_.lend(use); }
-
-const SnapshotFolder* Node::snapshots() const { return server_->core_.storage.snapshots(); }
-
-std::uint64_t Node::service_version() const { return state().release().behaviour; }
-
-const State& Node::state() const { return server_->state_; }
-
-const Transport& Node::transport() const { return server_->core_.transport; }
-
-const Sessions& Node::sessions() const { return server_->core_.applier.sessions(); }
+std::uint64_t Node::service_version() const { return server_->state_.release().behaviour; }
 
 const Statistics& Node::statistics() const { return server_->core_.statistics; }
 

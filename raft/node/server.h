@@ -19,6 +19,7 @@
 #include <coracle/raft/node/apply_loop.h>
 #include <coracle/raft/node/comparisons.h>
 #include <coracle/raft/node/core.h>
+#include <coracle/raft/node/internals.h>
 #include <coracle/raft/node/leader_tasks.h>
 #include <coracle/raft/node/local_reads.h>
 #include <coracle/raft/node/members.h>
@@ -48,10 +49,9 @@ class Node::Server final : private MessageHandler {
   [[nodiscard]] Task<> await_leader_after(Term term, TimePoint deadline);
   [[nodiscard]] Task<> await_no_leader(TimeSpan span);
   [[nodiscard]] Status status() const;
+  [[nodiscard]] NodeInternals& internals() { return internals_; }
 
  private:
-  friend class FirstCommand;
-  friend class MachineCall;
   friend class Node;
 
   // ---- Roles ----
@@ -154,6 +154,7 @@ class Node::Server final : private MessageHandler {
   ApplyLoop apply_loop_;
   StateAge state_age_{state_};
   LocalReads local_reads_{core_, reads_, apply_loop_, state_age_};
+  NodeInternals internals_{core_, snapshots_};
   const bool has_database_;
 
   std::set<ServerId> served_;   // as leader: the followers that get heartbeats and entries

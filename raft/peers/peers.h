@@ -9,8 +9,8 @@
 #include <vector>
 
 #include <coracle/raft/events.h>
+#include <coracle/raft/log/binary.h>
 #include <coracle/raft/membership.h>
-#include <coracle/raft/peers/binary.h>
 #include <coracle/raft/peers/replay_window.h>
 #include <coracle/raft/types.h>
 #include <coracle/runtime/time.h>

@@ -6,21 +6,16 @@
 #include <array>
 #include <chrono>
 #include <cstddef>
-#include <functional>
 #include <map>
 
 #include <coracle/raft/options.h>
 #include <coracle/raft/types.h>
-#include <coracle/runtime/random.h>
 #include <coracle/runtime/time.h>
 
 namespace coracle::raft {
 
 // An answer that takes longer counts as lost.
 inline constexpr Duration kSlowestAnswer = std::chrono::seconds(10);
-
-// Draws the next election timeout from the range in `timing`, which may be a single value. (C7, C9)
-using TimeoutSource = std::function<Duration(Random& random, const Timing& timing)>;
 
 class Patience {
  public:

@@ -6,6 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include <coracle/raft/machine/sessions.h>
+#include <coracle/raft/node/internals.h>
 #include <coracle/raft/policy/election_timer.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/core/loop.h>
@@ -47,7 +49,7 @@ void write_elections(MetricWriter& out, const Node& node, const Status& status) 
                 "The times without a known leader, once they are over", numbers.leaderless_seconds);
   out.gauge("coracle_raft_election_timeout_seconds",
             "The silence after which this server suspects a leader; grows if heartbeats are late",
-            net::in_seconds(node.state().timer().patience().silence_max()));
+            net::in_seconds(NodeInternals::of(node).state().timer().patience().silence_max()));
   write_each<StepDown>(out, "coracle_raft_step_downs_total",
                        "How often this server stopped being candidate or leader", "reason",
                        numbers.step_downs);
@@ -59,7 +61,7 @@ void write_elections(MetricWriter& out, const Node& node, const Status& status) 
 }
 
 void write_log(MetricWriter& out, const Node& node, const Status& status) {
-  const auto& members = node.state().members().members;
+  const auto& members = NodeInternals::of(node).members().members;
   if (status.cluster != 0) {
     const std::string id = std::to_string(status.cluster);
     out.gauge("coracle_raft_cluster_info", "1, with the id of this server's cluster", 1,
@@ -71,7 +73,7 @@ void write_log(MetricWriter& out, const Node& node, const Status& status) {
             std::ranges::count_if(members, &Member::votes));
   out.gauge("coracle_raft_read_replicas", "Members that are learners, and stay so",
             std::ranges::count_if(members, &Member::is_read_replica));
-  const Member* const own = node.state().members().find(status.id);
+  const Member* const own = NodeInternals::of(node).members().find(status.id);
   out.gauge("coracle_raft_is_read_replica", "1 if this server is such a learner, else 0",
             own != nullptr && own->is_read_replica());
   out.gauge("coracle_raft_commit_index", "The last entry that is known to be committed",
@@ -86,7 +88,7 @@ void write_log(MetricWriter& out, const Node& node, const Status& status) {
             status.snapshot_index);
   out.gauge("coracle_raft_snapshot_bytes", "The size of the newest snapshot",
             status.snapshot_bytes);
-  const Duration ahead(node.state().log().last_log_time() - WallClocks::own_date());
+  const Duration ahead(NodeInternals::of(node).log().last_log_time() - WallClocks::own_date());
   out.gauge("coracle_raft_log_time_ahead_seconds",
             "How far the date of the last entry is ahead of this server's clock; 0 if it is not",
             net::in_seconds(std::max(ahead, Duration::zero())));
@@ -96,7 +98,7 @@ void write_log(MetricWriter& out, const Node& node, const Status& status) {
   out.gauge("coracle_raft_watches", "Watches that wait for an event on this server",
             status.watches);
   out.gauge("coracle_raft_disk_full", "1 if the disk has no space for new commands, else 0",
-            node.state().space() != Space::enough);
+            NodeInternals::of(node).space() != Space::enough);
   out.gauge("coracle_raft_disk_used_ratio", "How full the file system of the data directory is",
             static_cast<double>(status.disk_use) / 100);
   out.gauge("coracle_raft_release", "The cluster version", status.release.number);
@@ -131,7 +133,8 @@ void write_log(MetricWriter& out, const Node& node, const Status& status) {
 
 void write_requests(MetricWriter& out, const Node& node) {
   const Statistics& numbers = node.statistics();
-  out.gauge("coracle_raft_sessions", "Open client sessions", node.sessions().size());
+  out.gauge("coracle_raft_sessions", "Open client sessions",
+            NodeInternals::of(node).sessions().size());
   out.gauge("coracle_raft_pending_bytes", "Commands that have no result yet", node.pending_bytes());
   out.histogram("coracle_raft_propose_seconds", "How long propose() took, if it succeeded",
                 numbers.proposals.seconds);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <coracle/raft/log/version_rules.h>
+#include <coracle/raft/node/internals.h>
 #include <coracle/raft/policy/election_timer.h>
 #include <coracle/raft/sim/invariants.h>
 #include <coracle/raft/sim/simulated_server.h>
@@ -416,7 +417,9 @@ const Node& RaftCluster::node(ServerId server) const {
   return *simulated(server).node;
 }
 
-const State& RaftCluster::state(ServerId server) const { return node(server).state(); }
+const State& RaftCluster::state(ServerId server) const {
+  return NodeInternals::of(node(server)).state();
+}
 
 const ReplicatedMap& RaftCluster::map(ServerId server) const {
   CORACLE_CHECK(simulated(server).map != nullptr, "the server must be up, and run the store");

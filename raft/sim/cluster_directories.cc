@@ -67,7 +67,7 @@ void RaftCluster::restore(const std::vector<ServerId>& servers, ServerId from, b
   is_restored_ = true;
   if (service_ != nullptr) service_->end_history();
   for (const auto& server : servers_) {
-    CORACLE_CHECK(server->node == nullptr || !server->node->state().has_configuration(),
+    CORACLE_CHECK(server->node == nullptr || !server->state().has_configuration(),
                   "all members must be down when a cluster is restored");
     server->options.joins = false;
     set_members(server->id, ids_);

@@ -18,7 +18,7 @@ std::int64_t fact(std::uint64_t number) { return static_cast<std::int64_t>(numbe
 
 void RaftCluster::node_started(SimulatedServer& server) {
   server.disk.read_again();
-  server.committed = server.node->state().commit_index();
+  server.committed = server.state().commit_index();
   server.applied = 0;
   if (invariants_ != nullptr) invariants_->started(server.view());
 }
@@ -44,9 +44,9 @@ void RaftCluster::after_pass(const coracle::sim::Host& host) {
         invariants_->local_reads().committed_at(each->id, each->view().now);
     }
   }
-  const LogIndex applied = server.node->state().applied_index();
+  const LogIndex applied = server.state().applied_index();
   const bool is_news = std::exchange(server.applied, applied) != applied;
-  if (is_news && server.machine_index <= applied && server.node->state().has_configuration()) {
+  if (is_news && server.machine_index <= applied && server.state().has_configuration()) {
     invariants_->has_applied(applied, server.content());
   }
 }
@@ -89,7 +89,7 @@ void RaftCluster::node_tells(SimulatedServer& server, const Event& event) {
 // Clients are sent there. A cluster of one is bootstrapped before its node can be looked at.
 void RaftCluster::check_addresses(const SimulatedServer& server) const {
   if (server.node == nullptr) return;
-  for (const Member& member : server.node->state().members().members) {
+  for (const Member& member : server.state().members().members) {
     CORACLE_CHECK(member.address == addresses({member.id}).at(member.id).to_string(),
                   "a new cluster must record the addresses of its own members (M13)");
   }
@@ -126,7 +126,7 @@ bool RaftCluster::is_rejected(ServerId one, ServerId other) const {
 }
 
 void RaftCluster::tell_commit(SimulatedServer& server) const {
-  const LogIndex before = std::exchange(server.committed, server.node->state().commit_index());
+  const LogIndex before = std::exchange(server.committed, server.state().commit_index());
   if (observer_ == nullptr || server.committed == before) return;
   observer_->commits(server.id, before + 1, server.committed);
 }

@@ -4,6 +4,7 @@
 #include <system_error>
 #include <utility>
 
+#include <coracle/raft/node/internals.h>
 #include <coracle/raft/proposal_errors.h>
 #include <coracle/raft/sim/hosted_service.h>
 #include <coracle/runtime/check.h>
@@ -40,7 +41,7 @@ Task<> LocalClientPort::run(TaskGroup& group) {
 
 Task<> LocalClientPort::note_leaderships() {
   return node_.while_leading([this](Leadership leadership) -> Task<> {
-    const State& state = node_.state();
+    const State& state = NodeInternals::of(node_).state();
     const LogIndex applied = state.applied_index();
     CORACLE_CHECK(applied >= state.log().beginning().index &&
                       state.log().at(applied).term >= leadership.term(),
@@ -97,7 +98,7 @@ Task<ClientAnswer> LocalClientPort::answer(ClientRequest request) {
 Task<MapResult> LocalClientPort::write(AskedCommand asked) {
   constexpr std::size_t kBurstBytesMax = std::size_t{256} << 10;  // scripts count on small commands
   const std::optional<Leadership> leadership = asked.decides ? leadership_ : std::nullopt;
-  if (asked.decides && !leadership) throw NotLeader("decide", node_.state().leader());
+  if (asked.decides && !leadership) throw NotLeader("decide", NodeInternals::of(node_).leader());
   if (leadership) asked.command.value = std::to_string(leadership->term());
   if (asked.after > Duration::zero()) co_await sleep_for(asked.after);
   if (asked.is_random) {

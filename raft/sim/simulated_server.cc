@@ -10,6 +10,7 @@
 #include <coracle/net/tcp.h>
 #include <coracle/raft/client_service.h>
 #include <coracle/raft/disk_storage.h>
+#include <coracle/raft/node/internals.h>
 #include <coracle/raft/replicated_map.h>
 #include <coracle/raft/rpc_transport.h>
 #include <coracle/raft/sim/workload.h>
@@ -35,7 +36,7 @@ class SimulatedServer::Life {
     server_.tap = &tap;
     server_.port = &port;
     server_.map = map;
-    server_.identity = node.state().identity();
+    server_.identity = NodeInternals::of(node).state().identity();
     server_.cluster.node_started(server_);
   }
   Life(const Life&) = delete;
@@ -167,7 +168,7 @@ Duration SimulatedServer::draw_timeout(Random& random, const Timing& timing) {
 std::uint64_t SimulatedServer::content() const {
   std::vector<std::byte> bytes;
   net::Packer out(bytes);
-  net::pack_value(out, node->sessions().save());
+  net::pack_value(out, NodeInternals::of(*node).sessions().save());
   for (const auto* pair = map == nullptr ? nullptr : map->all().first(); pair != nullptr;
        pair = map->all().next_after(pair->key)) {
     out.string(pair->key);
@@ -178,7 +179,7 @@ std::uint64_t SimulatedServer::content() const {
 
 View SimulatedServer::view() const {
   return {.id = id,
-          .state = node->state(),
+          .state = state(),
           .now = host.clock().shown_at(host.world().now()),
           .shortest_drawn = shortest_drawn_,
           .longest_drawn = longest_drawn_,

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include <coracle/net/host_port.h>
-#include <coracle/raft/node.h>
+#include <coracle/raft/node/internals.h>
 #include <coracle/raft/restore.h>
 #include <coracle/raft/sim/cluster.h>
 #include <coracle/raft/sim/disk_inspector.h>
@@ -46,6 +46,7 @@ class SimulatedServer {
   // Returns    the server as the invariants see it.
   //   Requires   node != nullptr.
   [[nodiscard]] View view() const;
+  [[nodiscard]] const State& state() const { return NodeInternals::of(*node).state(); }
 
   // Returns    a hash of its store and its sessions.
   //   Requires   node != nullptr.

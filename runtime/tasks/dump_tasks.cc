@@ -6,6 +6,7 @@
 #include <ostream>
 #include <vector>
 
+#include <coracle/runtime/core/describe_fiber.h>
 #include <coracle/runtime/core/fiber_group.h>
 #include <coracle/runtime/core/leaf.h>
 #include <coracle/runtime/core/loop.h>

@@ -8,8 +8,6 @@
 #include <utility>
 #include <variant>
 
-#include <coracle/raft/peers/liveness.h>
-#include <coracle/raft/policy/election_timer.h>
 #include <coracle/raft/service/observer/data_window.h>
 #include <coracle/raft/service/page/records.h>
 #include <coracle/runtime/combinators.h>
@@ -35,9 +33,7 @@ std::int64_t microseconds_of(TimePoint time) {
 }
 
 // The minimum election timeout should be five times as long as anything that an election waits for.
-bool is_long(Duration took, const raft::State& state) {
-  return 5 * took > state.options().timing.timeout_min;
-}
+bool is_long(Duration took, const raft::Timing& timing) { return 5 * took > timing.timeout_min; }
 
 ObservedTimes times_after(TimePoint then, const raft::LatestTimes& latest) {
   ObservedTimes times;
@@ -71,8 +67,8 @@ void ServerObserver::take(const raft::Event& event) {
   const TimePoint time = now();
   raft::EventSetting setting{.timeout = timeout_, .timeout_before = timeout_before_};
   if (node_ != nullptr) {
-    setting.voting_peers = node_->state().voting_peers();
-    setting.heartbeat = node_->state().options().timing.heartbeat;
+    setting.voting_peers = internals().voting_peers();
+    setting.heartbeat = internals().options().timing.heartbeat;
   }
   ObservedEvent seen{.at = microseconds_of(time),
                      .kind = std::string(to_string(event.kind)),
@@ -91,13 +87,12 @@ void ServerObserver::take(const raft::Event& event) {
     elected_ = time;
   }
   if (node_ != nullptr && (seen.gives_up_leader() || seen.finds_leader())) {
-    const raft::Liveness& liveness = node_->state().liveness();
     TimePoint contact = time;
     if (std::exchange(knows_leader_, seen.finds_leader())) {
       contact = last_contact(time);
       if (seen.gives_up_leader()) seen.since = microseconds_of(contact);
-      seen.ran = liveness.pauses().running_since(contact, time);
-      looked_ = std::max(looked_, contact - liveness.quorum_timeout());
+      seen.ran = internals().pauses().running_since(contact, time);
+      looked_ = std::max(looked_, contact - internals().quorum_timeout());
     }
     notice_delays(contact, time);
   }
@@ -115,10 +110,9 @@ void ServerObserver::remember(ObservedEvent event) {
 // A leader goes by when a reply was due, since those that a cut link has held up arrive all at
 // once.
 TimePoint ServerObserver::last_contact(TimePoint now) const {
-  const raft::State& state = node_->state();
-  if (role_ != "leader") return now - state.liveness().silence_of_leader(now).value_or(Duration());
-  return state.configuration().reached_by_majority([&](raft::ServerId voter) {
-    if (voter == state.identity().self) return now;
+  if (role_ != "leader") return now - internals().silence_of_leader(now).value_or(Duration());
+  return internals().configuration().reached_by_majority([&](raft::ServerId voter) {
+    if (voter == internals().identity().self) return now;
     const auto follower = followers_.find(voter);
     if (follower == followers_.end()) return elected_;
     const TimePoint due = follower->second.asked + follower->second.quickest.value_or(Duration());
@@ -135,33 +129,32 @@ void ServerObserver::notice_delays(TimePoint contact, TimePoint now) {
 
 // The first pause that was long enough to lose the contact says more than a longer one after it.
 void ServerObserver::notice_pause(TimePoint contact, TimePoint now) {
-  const raft::Pauses& pauses = node_->state().liveness().pauses();
+  const raft::Pauses& pauses = internals().pauses();
   std::vector<raft::Pauses::Pause> found = pauses.after(looked_, now);
   std::erase_if(found, [this](const auto& pause) { return pause.begin <= noticed_pause_; });
   if (found.empty()) return;
   noticed_pause_ = found.front().begin;
-  const Duration fatal = node_->state().options().timing.timeout_min - pauses.unnoticed_max();
+  const Duration fatal = internals().options().timing.timeout_min - pauses.unnoticed_max();
   const auto length = [](const auto& pause) { return pause.end - pause.begin; };
   const auto first = std::find_if(found.rbegin(), found.rend(), [&](const auto& pause) {
     return pause.end > contact && length(pause) >= fatal;
   });
   const auto [begin, end] = first != found.rend() ? *first : std::ranges::max(found, {}, length);
-  if (is_long(end - begin, node_->state())) notice(kWasPaused, begin, end, now);
+  if (is_long(end - begin, internals().options().timing)) notice(kWasPaused, begin, end, now);
 }
 
 void ServerObserver::notice_write(TimePoint now) {
-  const raft::State& state = node_->state();
-  std::vector<raft::LatestTimes::Timed> writes = state.timer().writes().after(looked_);
-  const TimePoint stalled = state.changes().waits_since();
+  std::vector<raft::LatestTimes::Timed> writes = internals().writes().after(looked_);
+  const TimePoint stalled = internals().waits_for_disk_since();
   if (stalled != noticed_stall_)
-    writes.push_back({now, state.liveness().pauses().running_since(stalled, now)});
+    writes.push_back({now, internals().pauses().running_since(stalled, now)});
   for (auto& [ended, took] : writes) {
-    const raft::Pauses& pauses = state.liveness().pauses();
+    const raft::Pauses& pauses = internals().pauses();
     if (!pauses.after(ended - took, now).empty()) took -= pauses.unnoticed_max();
   }
   if (writes.empty()) return;
   const auto [ended, took] = std::ranges::max(writes, {}, &raft::LatestTimes::Timed::took);
-  if (!is_long(took, state)) return;
+  if (!is_long(took, internals().options().timing)) return;
   if (ended == now) noticed_stall_ = stalled;
   notice(kSlowWrite, ended - took, ended, now);
 }
@@ -173,7 +166,7 @@ void ServerObserver::notice(std::string_view kind, TimePoint since, TimePoint un
   remember({.at = microseconds_of(now),
             .kind = std::string(kind),
             .about = std::string(to_string(raft::Subject::other)),
-            .text = fmt::format("Server {}{} {:.0f} ms.", node_->state().identity().self, what,
+            .text = fmt::format("Server {}{} {:.0f} ms.", internals().identity().self, what,
                                 in_milliseconds(until - since)),
             .role = role_,
             .term = term_,
@@ -238,7 +231,7 @@ void ServerObserver::serve(net::RpcServer& server, const raft::Node& node,
       "observe_data",
       [this, window](std::uint64_t life, std::uint64_t after, Duration wait) -> Task<Observation> {
         Observation seen = co_await observe(life, after, wait);
-        window->add_to(seen, node_->state().log());
+        window->add_to(seen, internals().log());
         co_return seen;
       });
   server.handle("break_link", [this](raft::ServerId peer, bool cut, Duration delay) {
@@ -260,7 +253,7 @@ Task<> ServerObserver::run(raft::Node& node) {
     remember({.at = microseconds_now(),
               .kind = std::string(kFirstCommit),
               .role = "leader",
-              .term = node_->state().term()});
+              .term = internals().term()});
     co_return;
   };
   co_await when_any(node.while_leading(report), end_silences());
@@ -278,19 +271,19 @@ Task<Observation> ServerObserver::observe(std::uint64_t life, std::uint64_t afte
 }
 
 Observation ServerObserver::observation(std::uint64_t after) const {
-  const raft::State& state = node_->state();
-  Observation seen{.life = life_, .status = status_of(*node_), .timing = state.options().timing};
-  seen.timeout = timeout_ + state.timer().extension();
-  seen.adaptive_timeouts = state.options().adaptive_timeouts;
+  Observation seen{
+      .life = life_, .status = status_of(*node_), .timing = internals().options().timing};
+  seen.timeout = timeout_ + internals().timeout_extension();
+  seen.adaptive_timeouts = internals().options().adaptive_timeouts;
   if (stalls_.disk.is_set()) seen.stalls.emplace_back("disk");
   if (stalls_.apply.is_set()) seen.stalls.emplace_back("apply");
-  if (state.timer().deadline() != kNever) {
-    seen.until_election = std::max(state.timer().deadline() - now(), Duration::zero());
+  if (internals().election_deadline() != kNever) {
+    seen.until_election = std::max(internals().election_deadline() - now(), Duration::zero());
   }
-  seen.log = last_terms(state.log());
-  seen.durable = state.log().durable().index;
-  seen.members = members_of(state.members());
-  seen.accepts = state.handshake().version().binary().accepts;
+  seen.log = last_terms(internals().log());
+  seen.durable = internals().log().durable().index;
+  seen.members = members_of(internals().members());
+  seen.accepts = internals().binary().accepts;
   for (const auto& [peer, link] : transport_->links()) {
     seen.links.push_back({.peer = peer,
                           .messages = {link.counts.begin(), link.counts.end()},
@@ -298,8 +291,8 @@ Observation ServerObserver::observation(std::uint64_t after) const {
     if (const auto follower = followers_.find(peer); follower != followers_.end())
       seen.links.back().round_trips = times_after(now() - kTimesTold, follower->second.round_trips);
   }
-  seen.writes = times_after(now() - kTimesTold, state.timer().writes());
-  seen.priority = state.options().priority;
+  seen.writes = times_after(now() - kTimesTold, internals().writes());
+  seen.priority = internals().options().priority;
   seen.ends_silence = is_breakable_;
   seen.events = history_.after(after);
   std::ranges::copy_if(votes_, std::back_inserter(seen.votes),
@@ -319,7 +312,7 @@ Task<std::int64_t> ServerObserver::silence(std::optional<Duration> span) {
   const std::uint64_t spoken = spoken_;
   const TimePoint end = span ? deadline_after(now(), *span) : kNever;
   co_await try_for(end - now(), transport_->heartbeat_sent());
-  const Duration pause = rng().between(Duration::zero(), node_->state().options().timing.heartbeat);
+  const Duration pause = rng().between(Duration::zero(), internals().options().timing.heartbeat);
   co_await sleep_for(pause);
   if (spoken == spoken_ && now() < end) {
     transport_->silence();

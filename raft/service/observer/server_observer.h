@@ -18,6 +18,7 @@
 #include <coracle/raft/delays/latest_times.h>
 #include <coracle/raft/explain.h>
 #include <coracle/raft/node.h>
+#include <coracle/raft/node/internals.h>
 #include <coracle/raft/service/ask/server_status.h>
 #include <coracle/raft/service/observer/server_history.h>
 #include <coracle/raft/service/observer/stalls.h>
@@ -129,6 +130,10 @@ class ServerObserver {
   [[nodiscard]] Observation observation(std::uint64_t after) const;
 
  private:
+  //   Requires   serve() before.
+  [[nodiscard]] const raft::NodeInternals& internals() const {
+    return raft::NodeInternals::of(*node_);
+  }
   struct Follower {
     raft::LatestTimes round_trips;
     std::optional<Duration> quickest;

@@ -8,7 +8,7 @@
 #include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/sim/sim_process.h>
 
-#include <coracle/raft/policy/election_timer.h>
+#include <coracle/raft/node/internals.h>
 #include <coracle/raft/service/recorder/fault_sentences.h>
 #include <coracle/raft/service/recorder/tree_changes.h>
 
@@ -31,21 +31,21 @@ std::string state_of(const raft::sim::RaftCluster& cluster, ServerId id) {
 ServerPicture picture_of(const raft::sim::RaftCluster& cluster, ServerId id) {
   const coracle::sim::Host& host = cluster.host(id);
   const CurrentLoop current(host.process()->loop());
-  const raft::State& state = cluster.state(id);
+  const raft::NodeInternals& internals = raft::NodeInternals::of(cluster.node(id));
   ServerPicture picture{.id = id,
                         .name = host.name(),
                         .state = state_of(cluster, id),
-                        .log = last_terms(state.log()),
-                        .voters = state.voting_peers()};
+                        .log = last_terms(internals.log()),
+                        .voters = internals.voting_peers()};
   picture.take(cluster.node(id).status());
-  picture.accepts = state.handshake().version().binary().accepts.number;
-  if (state.is_voter()) picture.voters.push_back(id);
-  for (const raft::Member& member : state.members().members) {
+  picture.accepts = internals.binary().accepts.number;
+  if (internals.is_voter()) picture.voters.push_back(id);
+  for (const raft::Member& member : internals.members().members) {
     if (member.is_read_replica()) picture.read_replicas.push_back(member.id);
   }
   std::ranges::sort(picture.voters);
-  const TimePoint deadline = host.clock().world_time_of(state.timer().deadline());
-  if (state.role() != raft::Role::leader && deadline != kNever) {
+  const TimePoint deadline = host.clock().world_time_of(internals.election_deadline());
+  if (internals.role() != raft::Role::leader && deadline != kNever) {
     picture.timeout = in_milliseconds(cluster.drawn_timeouts(id).last);
     picture.deadline = page_time(deadline);
   }
@@ -186,7 +186,7 @@ void Recorder::look_at(ServerId server) {
   }
   if (last == before) return;
   if (cluster().is_up(server)) {
-    const raft::Options& options = cluster().state(server).options();
+    const raft::Options& options = raft::NodeInternals::of(cluster().node(server)).options();
     is_adaptive_ = options.adaptive_timeouts;
     add_timing(options.timing);
   }
@@ -202,7 +202,7 @@ void Recorder::look_at(ServerId server) {
 }
 
 void Recorder::add_data(ServerPicture& picture, const ServerPicture& before) {
-  const raft::Log& log = cluster().state(picture.id).log();
+  const raft::Log& log = raft::NodeInternals::of(cluster().node(picture.id)).log();
   picture.durable = log.durable().index;
   picture.commands = texts_.of(log);
   picture.holds = before.holds;

@@ -3,7 +3,7 @@
 #include <chrono>
 
 #include <coracle/raft/machine/machine_call.h>
-#include <coracle/raft/node/first_command.h>
+#include <coracle/raft/node/internals.h>
 #include <coracle/raft/service/server/interfaces.h>
 #include <coracle/raft/service/typed/migration_commands.h>
 #include <coracle/runtime/log.h>
@@ -20,16 +20,15 @@ bool has_begun(const raft::MigrationStatus& status) {
 }
 
 Task<> lead_migrations(const Definition& service, raft::Node& node, raft::Leadership leadership) {
-  const raft::MigrationStatus& status = raft::MachineCall::of(node).migration.value();
-  const raft::State& state = node.state();
-  const raft::ServerId self = state.identity().self;
+  const raft::NodeInternals& internals = raft::NodeInternals::of(node);
+  const raft::MigrationStatus& status = internals.machine_call().migration.value();
+  const raft::ServerId self = internals.identity().self;
   MigrationCommands commands(service);
   while (const std::uint64_t version = status.next) {
     // A server with an earlier binary may lack even the migration to an earlier version.
-    const std::uint64_t awaited =
-        std::max(version, state.handshake().version().binary().knows.behaviour);
+    const std::uint64_t awaited = std::max(version, internals.binary().knows.behaviour);
     while (!has_begun(status) && node.service_version() < awaited)
-      co_await node.await_applied(state.applied_index() + 1);
+      co_await node.await_applied(internals.applied_index() + 1);
     log_info("node={} event=leads_migration version={} calls={}", self, version, status.calls);
     while (status.next == version) {
       const Duration pause =
@@ -49,9 +48,9 @@ Task<> migrate_while_leading(const Definition& service, raft::Node& node) {
 }  // namespace
 
 void add_migrations(const Definition& service, raft::ServiceServer& server) {
-  const raft::MachineCall& call = raft::MachineCall::of(server.node());
+  const raft::MachineCall& call = raft::NodeInternals::of(server.node()).machine_call();
   if (!call.migration) return;
-  raft::FirstCommand::set(server.node(), first_command_of(service));
+  raft::NodeInternals::of(server.node()).set_first_command(first_command_of(service));
   server.tasks().spawn("migrations", migrate_while_leading, std::cref(service),
                        std::ref(server.node()));
   server.metrics().add([&status = *call.migration](net::MetricWriter& out) {

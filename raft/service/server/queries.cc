@@ -1,5 +1,6 @@
 // A query has no effects. So if its reply turns out large while memory is short, the reply is
 // dropped, and made again once there is room for that size.
+#include <coracle/raft/node/internals.h>
 #include <coracle/raft/service/server/access_control.h>
 #include <coracle/raft/service/server/interfaces.h>
 
@@ -13,13 +14,13 @@ Task<Answered> answer_within(net::HeldBytes::Share* memory, const Definition& se
                              std::optional<raft::ReadBounds> local) {
   const raft::Caller caller =
       checked != nullptr ? *checked : server.access().check_packed(method, request);
-  raft::MachineCall* const call = &raft::MachineCall::of(server.node());
+  raft::MachineCall* const call = &raft::NodeInternals::of(server.node()).machine_call();
   Answered answered;
   for (bool has_waited = false;; has_waited = true) {
     std::optional<Semaphore::Permit> turn;
     if (method.begin_query) {
       // Waiting for a leader must not take the turn of a local read.
-      if (!local && server.node().state().leader() == raft::kNobody)
+      if (!local && raft::NodeInternals::of(server.node()).leader() == raft::kNobody)
         co_await server.node().read_barrier();
       turn = co_await server.turn_for_long_read();
     }

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include <coracle/raft/client/refusals.h>
+#include <coracle/raft/node/internals.h>
 #include <coracle/raft/service/server/access_control.h>
 #include <coracle/raft/service/server/interfaces.h>
 #include <coracle/raft/service/typed/struct_machine.h>
@@ -66,7 +67,8 @@ Task<Encoded> query_by_rpc(const Definition& service, raft::ServiceServer& serve
     const std::pair both(reply, answered.position);
     co_return Encoded{raft::pack(both)};
   } catch (const raft::NotLeader& refused) {
-    throw net::RpcError(raft::kNotLeader, server.node().state().address_of(refused.leader()));
+    throw net::RpcError(raft::kNotLeader,
+                        raft::NodeInternals::of(server.node()).address_of(refused.leader()));
   } catch (const raft::LocalReadRefused& refused) {
     throw net::RpcError(raft::kLocalReadRefused, raft::client_detail::reason_in(refused));
   } catch (const raft::ForeignPosition& refused) {

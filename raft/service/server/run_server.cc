@@ -13,6 +13,7 @@
 #include <coracle/raft/disk_storage.h>
 #include <coracle/raft/must_not_run.h>
 #include <coracle/raft/node.h>
+#include <coracle/raft/node/internals.h>
 #include <coracle/raft/rpc_transport.h>
 #include <coracle/raft/service/ask/server_status.h>
 #include <coracle/raft/service/commands/commands.h>
@@ -108,7 +109,7 @@ net::TcpListener listen_for_rpc(const raft::ServerSetup& setup) {
 
 // The operator may count on going back.
 void check_keeps_release(const raft::Node& node, const raft::Options& options) {
-  const raft::Configurations& known = node.state().configurations();
+  const raft::Configurations& known = raft::NodeInternals::of(node).configurations();
   if (known.empty() && !known.is_restored()) return;  // a new server has no data to go back with
   const raft::Status status = node.status();
   if (options.keep_behaviour > 0 && status.release.behaviour > options.keep_behaviour) {
@@ -327,7 +328,7 @@ Task<> run_server(const Definition& service, raft::ServerSetup setup, ServerHook
   check_keeps_release(node, setup.options);
   std::optional<CallGuard> guard;
   if (hooks.owns_process) {
-    guard.emplace(setup.id, raft::MachineCall::of(node));
+    guard.emplace(setup.id, raft::NodeInternals::of(node).machine_call());
     hang_up_at_death(guard->last_words(), setup);
   }
   const auto server = server_around(service, setup, node, *own_machine, rpc.server());

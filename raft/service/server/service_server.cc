@@ -5,6 +5,7 @@
 #include <coracle/raft/log/keyed_command.h>
 #include <coracle/raft/log/version_rules.h>
 #include <coracle/raft/metrics.h>
+#include <coracle/raft/node/internals.h>
 #include <coracle/raft/service/server/access_control.h>
 #include <coracle/raft/service/server/interfaces.h>
 #include <coracle/raft/service/typed/definition.h>
@@ -29,14 +30,14 @@ Task<SharedBytes> propose_for_caller(Node& node, SharedBytes command,
 Task<SharedBytes> propose_if_upgraded(Node& node, std::uint64_t since, SharedBytes command,
                                       IdempotencyKey key) {
   co_await node.read_barrier();  // this server may be behind
-  if (since > node.state().release().behaviour) throw service_detail::refusal_before_upgrade();
+  if (since > node.service_version()) throw service_detail::refusal_before_upgrade();
   co_return co_await propose_for_caller(node, std::move(command), std::move(key));
 }
 
 Task<SharedBytes> propose_with_key(Node& node, std::uint64_t since, SharedBytes command,
                                    IdempotencyKey key) {
   // Else the key would keep a refusal beyond the upgrade.
-  if (since > node.state().release().behaviour)
+  if (since > node.service_version())
     return propose_if_upgraded(node, since, std::move(command), std::move(key));
   return propose_for_caller(node, std::move(command), std::move(key));
 }
@@ -47,7 +48,7 @@ Task<SharedBytes> propose_for_owner(Node& node, std::uint64_t since, SharedBytes
                                     IdempotencyKey key, std::string owner) {
   std::optional<std::uint64_t> other =
       XXH3_64bits_withSeed(owner.data(), owner.size(), key.fingerprint.value());
-  if (fingerprints_owners(node.state().release())) key.fingerprint.swap(other);
+  if (fingerprints_owners(raft::NodeInternals::of(node).release())) key.fingerprint.swap(other);
   try {
     co_return co_await propose_with_key(node, since, command, key);
   } catch (const IdempotencyKeyReused&) {
@@ -85,7 +86,7 @@ ServiceServer::ServiceServer(const service_detail::Definition& service, Node& no
   };
   clients_.add_to(rpc);
   add_metrics(metrics_, node);
-  MachineCall& call = MachineCall::of(node);
+  MachineCall& call = NodeInternals::of(node).machine_call();
   if (auto* const own = dynamic_cast<service_detail::StructMachine*>(&machine))
     own->report_to(call);
   metrics_.add([&service, &call](net::MetricWriter& out) {

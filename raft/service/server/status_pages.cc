@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <coracle/raft/client_service.h>
+#include <coracle/raft/node/internals.h>
 #include <coracle/raft/service/ask/server_status.h>
 #include <coracle/raft/service/server/read_options.h>
 #include <coracle/raft/service/view/counted.h>
@@ -126,7 +127,7 @@ Task<> StatusPages::announce_end() {
 
 void StatusPages::follow_members(LiveView& view) const {
   for (const auto& [id, address] : setup_.members) view.follow(id, address);
-  view.follow_members(members_of(node_.state().members()));
+  view.follow_members(members_of(raft::NodeInternals::of(node_).members()));
 }
 
 // Each browser has a view of its own: nobody is asked while nobody looks.

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include <coracle/raft/node/internals.h>
 #include <coracle/raft/service/elections/account_text.h>
 #include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/sim/sim_process.h>
@@ -20,7 +21,7 @@ TimePoint clock_of(const SimulatedServer& server) {
 }
 
 const raft::Timing& timing_of(const SimulatedServer& server) {
-  return server.node->state().options().timing;
+  return raft::NodeInternals::of(*server.node).options().timing;
 }
 
 bool is_serving(const SimulatedServer& server) {
@@ -46,7 +47,7 @@ void AccountCheck::advance(Life& life) {
 void AccountCheck::exchanges(ServerId server, const raft::sim::Message& message) {
   Life& life = lives_[server];
   if (life.observer == nullptr || life.server->node == nullptr) return;
-  if (message.ignored || message.term != life.server->node->state().term()) return;
+  if (message.ignored || message.term != raft::NodeInternals::of(*life.server->node).term()) return;
   advance(life);
   if (message.kind == raft::MessageKind::append_entries) {
     if (message.from == server) life.asked[message.request] = life.running;
@@ -68,7 +69,8 @@ void AccountCheck::happened(ServerId server, const raft::Event& event) {
   if (event.kind == EventKind::became_leader) {
     life.leads = event.own_term;
     life.asked.clear();
-    for (const ServerId peer : life.server->node->state().peers())
+    for (const ServerId peer :
+         raft::NodeInternals::of(*life.server->node).configuration().members_except(server))
       life.answered[peer] = life.running;
     truths_[event.own_term].leader = server;
   }
@@ -78,14 +80,14 @@ void AccountCheck::happened(ServerId server, const raft::Event& event) {
 }
 
 bool AccountCheck::is_cut_off(const Life& leader) const {
-  const raft::State& state = leader.server->node->state();
+  const raft::NodeInternals& internals = raft::NodeInternals::of(*leader.server->node);
   const auto answers = [&](ServerId voter) {
     const auto answered = leader.answered.find(voter);
     return voter == leader.server->id ||
            (answered != leader.answered.end() &&
-            leader.running - answered->second < state.options().timing.timeout_min / 2);
+            leader.running - answered->second < internals.options().timing.timeout_min / 2);
   };
-  return !state.configuration().holds_for_majority(answers);
+  return !internals.configuration().holds_for_majority(answers);
 }
 
 // Notes what the simulator is doing to the leader of a term.

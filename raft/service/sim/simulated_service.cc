@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <coracle/raft/disk_options.h>
+#include <coracle/raft/node/internals.h>
 #include <coracle/raft/rpc_transport.h>
 #include <coracle/raft/service/server/run_server.h>
 #include <coracle/raft/service/sim/crash_report.h>
@@ -174,7 +175,8 @@ void SimulatedService::watch_log(coracle::sim::Host& host, bool is_server) {
 void SimulatedService::after_pass(const raft::sim::SimulatedServer* server) {
   history_.let_model_follow();
   if (history_.has_mistake()) throw Mistake("the service has made a mistake");
-  if (server != nullptr && server->node != nullptr) history_.look_at(server->node->state().log());
+  if (server != nullptr && server->node != nullptr)
+    history_.look_at(raft::NodeInternals::of(*server->node).log());
   if (server != nullptr) accounts_.after_pass(server->id);
   CrashReport::made_progress();
 }
