@@ -130,6 +130,7 @@ coracle_library(raft
     identity/bootstrap.cc
     identity/cluster_version.cc
     identity/handshake.cc
+    map/map_description.cc
     node/comparisons.cc
     node/members.cc
     node/state_digests.cc
@@ -298,7 +299,6 @@ coracle_library(raft_sim
     sim/linearizability/history.h
     sim/linearizability/linearizability.h
     sim/rehearsal.h
-    sim/workload.h
   USES raft net_sim spdlog xxhash json)
 
 # ---- service/: the whole program around a state machine ----
@@ -395,6 +395,7 @@ coracle_library(program
     service/elections/timeout_advice.cc
     service/flags/members_flag.cc
     service/flags/program_name.cc
+    service/page/entry_texts.cc
     service/page/leader_gaps.cc
     service/page/lessons.cc
     service/page/page.cc

@@ -40,9 +40,6 @@ struct Options;         // options.h
 struct ServerSetup;     // service_server.h
 class ServiceServer;    // service_server.h
 class TimersAndEvents;  // service.h
-namespace sim {
-class Workload;  // sim/workload.h
-}
 
 // Any command or query of a service, as a value.
 class ServiceRequest {
@@ -194,15 +191,13 @@ class Program {
   // with an encoding of its own needs it.
   void describe_commands(std::function<std::string(const SharedBytes& command)> describe);
 
-  // Has the simulator run the key-value store, with these clients and their verdict.
-  void simulate_with(std::function<std::unique_ptr<sim::Workload>()> make);
-
   // ---- Mechanism ----
 
   [[nodiscard]] const service_detail::Definition& definition() const { return *definition_; }
+  [[nodiscard]] service_detail::Definition& definition() { return *definition_; }
 
  protected:
-  Program(std::string_view name, MakeMachine make, const std::type_info& machine = typeid(void));
+  Program(std::string_view name, MakeMachine make);
   Program(std::string_view name, const service_detail::Type& state);
   using OpenDatabase = std::function<std::shared_ptr<DatabaseState>(const std::string& directory)>;
   // `data_in` converts to the Data of the service.

@@ -278,7 +278,7 @@ class Service : public Program {
   Service(std::string_view name,
           std::function<std::unique_ptr<Data>(const std::string& directory)> make)
     requires kIsMachine
-      : Program(name, std::move(make), typeid(Data)) {}
+      : Program(name, std::move(make)) {}
 
   // Adds a command. `SharedBytes encode(const Request&)` makes its bytes for the log, and `Reply
   // decode(const SharedBytes&)` reads the state machine's result. Both may throw Refused. To

@@ -35,6 +35,7 @@
 #include <coracle/raft/sim/message.h>
 #include <coracle/raft/sim/message_faults.h>
 #include <coracle/raft/sim/outside.h>
+#include <coracle/raft/sim/store_workload.h>
 #include <coracle/raft/sim/wire_tap.h>
 #include <coracle/raft/types.h>
 #include <coracle/runtime/sim/simulation.h>
@@ -56,8 +57,8 @@ struct ClusterSetup {
   Release release = {};
   std::uint64_t fail_disk_operation = 0;  // the nth on the first server fails with EIO; 0 for none
   bool check_invariants = true;
-  Workload* workload = nullptr;      // the servers offer its service; must outlive the cluster
-  HostedService* service = nullptr;  // runs instead of the store; must outlive the cluster
+  StoreWorkload* workload = nullptr;  // the servers offer its service; must outlive the cluster
+  HostedService* service = nullptr;   // runs instead of the store; must outlive the cluster
 };
 
 // An event of one server.
@@ -302,7 +303,7 @@ class RaftCluster final : private WireObserver {
   net::sim::Network network_{world_};
   MessageFaults message_faults_;
   Membership founded_;  // the first configuration, if the members have met before
-  Workload* const workload_;
+  StoreWorkload* const workload_;
   HostedService* const service_;
   HostedService::Kind kind_;  // of the state machine
   const bool is_upgrade_;

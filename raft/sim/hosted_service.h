@@ -2,14 +2,16 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
+#include <coracle/raft/options.h>
 #include <coracle/raft/sim/message.h>
 #include <coracle/raft/sim/workload.h>
+#include <coracle/raft/state_machine.h>
 
 namespace coracle::raft::sim {
 
@@ -49,18 +51,9 @@ class HostedService : public Workload {
   virtual void end_history() = 0;
 
   // ---- For the web UI ----
+  // Return     what a command in the log means, or an empty text; and the state of a server.
+  [[nodiscard]] virtual std::string describe_command(std::span<const std::byte> command) const = 0;
   [[nodiscard]] virtual std::string describe_server(ServerId server) const = 0;
-  // As Workload::on_write, with the command as text.
-  std::function<void(const std::string& command, const std::optional<std::string>& answer,
-                     Duration elapsed)>
-      on_command;
-
- private:
-  // It adds nothing to a server of the store.
-  std::shared_ptr<void> serve(Node& /*node*/, const ReplicatedMap& /*map*/,
-                              net::RpcServer& /*server*/) final {
-    return nullptr;
-  }
 };
 
 }  // namespace coracle::raft::sim

@@ -4,7 +4,6 @@
 #include <chrono>
 
 #include <coracle/raft/sim/simulated_server.h>
-#include <coracle/raft/sim/workload.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/random.h>
 #include <coracle/runtime/sleep.h>
@@ -48,9 +47,7 @@ Task<std::vector<SharedBytes>> SimulatedStore::apply(std::span<const Command> co
     write->value += "?";
     command.data = bytes.emplace_back(encode(*write));
   }
-  std::vector<SharedBytes> results = co_await map_.apply(commands);
-  if (workload_ != nullptr) co_await workload_->applied(map_, commands, results);
-  co_return results;
+  co_return co_await map_.apply(commands);
 }
 
 // Takes several transactions, as a large database would.

@@ -13,7 +13,6 @@
 namespace coracle::raft::sim {
 
 class SimulatedServer;
-class Workload;
 
 // Any state machine, with the name and behaviour that a script has given its program.
 class ScriptedMachine : public StateMachine {
@@ -71,9 +70,8 @@ class SimulatedStore final : public DurableStateMachine {
  public:
   // Without a database, it is a plain StateMachine.
   //   Borrows    everything for its own life.
-  SimulatedStore(SimulatedServer& server, ReplicatedMap& map, SimulatedDatabase* database,
-                 Workload* workload)
-      : server_(server), map_(map), database_(database), workload_(workload) {}
+  SimulatedStore(SimulatedServer& server, ReplicatedMap& map, SimulatedDatabase* database)
+      : server_(server), map_(map), database_(database) {}
 
   Task<std::vector<SharedBytes>> apply(std::span<const Command> commands) override;
   Task<std::unique_ptr<StateImage>> image() override { return map_.image(); }
@@ -88,7 +86,6 @@ class SimulatedStore final : public DurableStateMachine {
   SimulatedServer& server_;
   ReplicatedMap& map_;
   SimulatedDatabase* const database_;
-  Workload* const workload_;
 };
 
 }  // namespace coracle::raft::sim

@@ -13,7 +13,7 @@
 #include <coracle/raft/node/internals.h>
 #include <coracle/raft/replicated_map.h>
 #include <coracle/raft/rpc_transport.h>
-#include <coracle/raft/sim/workload.h>
+#include <coracle/raft/sim/store_workload.h>
 #include <coracle/raft/transport/wire.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/file.h>
@@ -100,8 +100,7 @@ Task<> SimulatedServer::serve_store(Addresses started_with) {
   const std::unique_ptr<WireTap> wire = wire_tap_on(transport);
   ReplicatedMap values;
   SimulatedDatabase* const database = has_database ? &databases[directory] : nullptr;
-  SimulatedMachine machine(
-      *this, std::make_unique<SimulatedStore>(*this, values, database, cluster.workload_));
+  SimulatedMachine machine(*this, std::make_unique<SimulatedStore>(*this, values, database));
   Node server(storage, started_with, *wire, machine, options, events(), timeout_source());
   std::shared_ptr<void> methods;
   if (cluster.workload_ != nullptr) {

@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include <coracle/raft/map/map_description.h>
 #include <coracle/raft/sim/map_verdict.h>
 #include <coracle/runtime/random.h>
 #include <coracle/runtime/retry.h>
@@ -204,7 +205,7 @@ Task<> MapLoad::do_write(Life& life, MapCommand command) {
     if (refusal.fault().code != kDiskFull) throw;
     history_.fail(operation, now());
   }
-  if (on_write) on_write(encode(command), answer, now() - began);
+  if (on_write) on_write(text_of(command), answer, now() - began);
 }
 
 // ---- In a simulation ----

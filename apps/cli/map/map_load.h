@@ -11,7 +11,7 @@
 
 #include <coracle/net/host_port.h>
 #include <coracle/raft/sim/linearizability/history.h>
-#include <coracle/raft/sim/workload.h>
+#include <coracle/raft/sim/store_workload.h>
 #include <coracle/runtime/task.h>
 #include <coracle/runtime/time.h>
 #include "apps/cli/map/map_client.h"
@@ -38,7 +38,7 @@ struct LoadClient {
 // All clients together. They switch to new keys from time to time, which keeps the history of each
 // key short enough to check. One key in each period is only appended to, and never with the same
 // text twice.
-class MapLoad final : public raft::sim::Workload {
+class MapLoad final : public raft::sim::StoreWorkload {
  public:
   // ---- For simulations (raft/sim/workload.h) ----
   [[nodiscard]] std::shared_ptr<void> serve(raft::Node& node, const raft::ReplicatedMap& map,

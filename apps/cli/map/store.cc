@@ -1,9 +1,13 @@
 #include "apps/cli/map/store.h"
 
+#include <spdlog/fmt/fmt.h>
+
 #include <sstream>
 
 #include <coracle/net/binary_string.h>
+#include <coracle/raft/map/map_description.h>
 #include <coracle/raft/server_status.h>
+#include <coracle/raft/service/text/data_texts.h>
 #include <coracle/raft/service_server.h>
 #include <coracle/runtime/dump_tasks.h>
 #include <coracle/runtime/flags.h>
@@ -79,6 +83,13 @@ Written decode_written(const raft::SharedBytes& result) try {
   throw raft::Refused(refusal.fault().code, refusal.fault().text, 400);
 }
 
+std::optional<std::string> json_of_written(const raft::SharedBytes& result) {
+  const std::optional<raft::MapResult> written = raft::decode_map_result(result);
+  if (!written) return std::nullopt;
+  return fmt::format(R"({{"done":{},"previous":{}}})", written->done,
+                     written->found ? service_detail::json_string(*written->found) : "null");
+}
+
 void extend_server(raft::ServiceServer& server, std::uint64_t quota) {
   const auto& map = raft::Service<raft::ReplicatedMap>::state_in(server.machine());
   const auto dumps = add_map_methods(server.rpc(), server.node(), server.clients(), map);
@@ -136,6 +147,9 @@ raft::Service<raft::ReplicatedMap> make_store() {
   store.command<Delete>("delete", encode_write<Write::remove, Delete>, decode_written)
       .describe("Deletes a key");
   store.events<Change>();
+  store.describe_commands(raft::text_of_map_command);
+  store.describe_state([](const ReplicatedMap& map) { return text_of(map); });
+  store.definition().json_of_result = json_of_written;
   store.random_request([](const ReplicatedMap&, Random& random) {  // the load of the demo
     const char* const key = random.chance(0.5) ? "x" : "y";
     return Set{.key = key, .value = std::to_string(random.below(100))};

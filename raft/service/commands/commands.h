@@ -40,10 +40,6 @@ void add_elections(Flags& program);
 void add_measure(Flags& program);
 void add_promote(Flags& program);
 
-// Program::serve(); with a CallGuard if it `owns_process`.
-[[nodiscard]] Task<> serve_configured(const Definition& service, raft::ServerSetup setup,
-                                      bool owns_process);
-
 // Returns    what decides which data the program can serve. For that, it makes a StateMachine, but
 //            opens no DatabaseState.
 [[nodiscard]] raft::ClusterVersion binary_of(const Definition& service);

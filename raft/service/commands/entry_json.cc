@@ -9,19 +9,9 @@
 #include <coracle/raft/service/text/data_texts.h>
 #include <coracle/raft/service/text/json.h>
 #include <coracle/raft/service/typed/struct_machine.h>
-#include <coracle/runtime/quote.h>
 #include <coracle/runtime/wall_time.h>
 
 namespace coracle::service_detail {
-namespace {
-
-std::string json_string(std::string_view bytes) {
-  std::string text;
-  append_printable(text, bytes, std::string::npos);
-  return Json(text).print();
-}
-
-}  // namespace
 
 std::string json_of(std::span<const std::byte> packed, const Shape& shape) try {
   return to_text(or_nil(packed), shape);
@@ -34,7 +24,7 @@ std::string json_of(const raft::Refused& refused) {
 }
 
 EntryJson::EntryJson(const Definition& service, raft::LogIndex index, const raft::Entry& entry)
-    : service_(service), is_map_(*service.machine_type == typeid(raft::ReplicatedMap)) {
+    : service_(service) {
   add("index", std::to_string(index));
   add("term", std::to_string(entry.term));
   add("time", json_string(print_wall_time(WallTime(Duration(entry.log_time)))));
@@ -62,7 +52,6 @@ void EntryJson::add_command(std::span<const std::byte> command) {
     } catch (const std::exception&) {  // NOLINT(bugprone-empty-catch): as if there were none
     }
   }
-  if (is_map_) return add("command", json_string(text_of_map_command(bytes)));
   if (method_ == nullptr) return add("bytes", json_string(bytes.text()));
   add("command", json_string(method_->name));
   add("request", json_of(command, method_->request.shape()));
@@ -79,9 +68,9 @@ void EntryJson::add_outcome(const raft::SharedBytes& result, const raft::Command
   try {
     if (method_ != nullptr) {
       add("reply", json_of(reply_for(*method_, result), method_->reply.shape()));
-    } else if (const auto written = is_map_ ? raft::decode_map_result(result) : std::nullopt) {
-      add("reply", fmt::format(R"({{"done":{},"previous":{}}})", written->done,
-                               written->found ? json_string(*written->found) : "null"));
+    } else if (const auto json =
+                   service_.json_of_result ? service_.json_of_result(result) : std::nullopt) {
+      add("reply", *json);
     } else {
       add("reply", json_string(result.text()));
     }

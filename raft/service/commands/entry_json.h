@@ -31,7 +31,6 @@ class EntryJson {
   void add_command(std::span<const std::byte> command);
 
   const Definition& service_;
-  const bool is_map_;
   const Method* method_ = nullptr;  // if it is known
   std::string fields_;
 };

@@ -12,6 +12,7 @@
 #include <coracle/raft/service/commands/settings_file.h>
 #include <coracle/raft/service/flags/members_flag.h>
 #include <coracle/raft/service/flags/program_name.h>
+#include <coracle/raft/service/server/run_server.h>
 #include <coracle/raft/service_server.h>
 #include <coracle/raft/timing_flags.h>
 #include <coracle/raft/tls_flag.h>

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <coracle/raft/service/observer/server_observer.h>
+#include <coracle/raft/service/page/entry_texts.h>
 #include <coracle/raft/service/text/data_texts.h>
 
 namespace coracle::service_detail {
@@ -14,10 +15,7 @@ class DataWindow {
         storage_(storage),
         machine_(machine),
         texts_([this](std::span<const std::byte> command) {
-          const bool is_map =
-              !service_.describe_command &&
-              dynamic_cast<const raft::ReplicatedMap*>(&machine_.inner()) != nullptr;
-          return is_map ? text_of_map_command(command) : text_of_command(service_, command);
+          return text_of_command(service_, command);
         }) {
     machine.on_change = [this] {
       if (holds_ != kTooLargeToShow) holds_ = summary_of(service_, machine_.inner());

@@ -8,6 +8,7 @@
 #include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/sim/sim_process.h>
 
+#include <coracle/raft/map/map_description.h>
 #include <coracle/raft/node/internals.h>
 #include <coracle/raft/service/recorder/fault_sentences.h>
 #include <coracle/raft/service/recorder/tree_changes.h>
@@ -99,27 +100,21 @@ void Recorder::write(std::string_view record) {
 void Recorder::follow(const raft::sim::ScenarioRun& run, raft::sim::Workload* clients) {
   run_ = &run;
   notes_.follow(run);
-  clients_ = clients;
+  service_ = dynamic_cast<const raft::sim::HostedService*>(clients);
   if (clients == nullptr) return;
-  const auto add = [this](const std::string& command, const std::optional<std::string>& answer,
-                          Duration elapsed) {
+  clients->on_write = [this](const std::string& command, const std::optional<std::string>& answer,
+                             Duration elapsed) {
     records_.add(now(), ClientPicture{.text = for_page(command),
                                       .writes = true,
                                       .answer = for_page(answer.value_or("no answer")),
                                       .elapsed = elapsed,
                                       .has_failed = !answer});
   };
-  if (auto* const service = dynamic_cast<raft::sim::HostedService*>(clients))
-    service->on_command = add;
-  clients->on_write = [this, add](std::span<const std::byte> command,
-                                  const std::optional<std::string>& answer, Duration elapsed) {
-    add(describe_command(command), answer, elapsed);
-  };
 }
 
 std::string Recorder::describe_command(std::span<const std::byte> command) const {
-  const std::string own = clients_ == nullptr ? "" : clients_->describe_command(command);
-  return own.empty() ? text_of_map_command(command) : own;
+  const std::string own = service_ == nullptr ? "" : service_->describe_command(command);
+  return own.empty() ? raft::text_of_map_command(command) : own;
 }
 
 PageTime Recorder::now() const { return run_->begun() ? page_time(cluster().now()) : 0; }
@@ -211,9 +206,7 @@ void Recorder::add_data(ServerPicture& picture, const ServerPicture& before) {
     picture.holds = service->describe_server(picture.id);
     return;
   }
-  const raft::ReplicatedMap& map = cluster().map(picture.id);
-  const std::string own = clients_ == nullptr ? "" : clients_->describe_state(map);
-  picture.holds = own.empty() ? for_page(text_of(map)) : own;
+  picture.holds = for_page(text_of(cluster().map(picture.id)));
 }
 
 void Recorder::note_state(const ServerPicture& before, const ServerPicture& now) {

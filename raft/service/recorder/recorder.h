@@ -19,6 +19,7 @@
 #include <utility>
 #include <vector>
 
+#include <coracle/raft/service/page/entry_texts.h>
 #include <coracle/raft/service/page/leader_gaps.h>
 #include <coracle/raft/service/page/records.h>
 #include <coracle/raft/service/recorder/cables.h>
@@ -86,7 +87,7 @@ class Recorder final : public raft::sim::ClusterObserver {
   Records records_;
   std::size_t bytes_ = 0;  // written since everything was described
   const raft::sim::ScenarioRun* run_ = nullptr;
-  const raft::sim::Workload* clients_ = nullptr;
+  const raft::sim::HostedService* service_ = nullptr;
   Notes notes_;
   EntryTexts texts_{std::bind_front(&Recorder::describe_command, this)};
   std::map<raft::ServerId, std::map<std::string, std::deque<TimePoint>>> asked_;  // open requests

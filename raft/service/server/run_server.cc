@@ -16,7 +16,6 @@
 #include <coracle/raft/node/internals.h>
 #include <coracle/raft/rpc_transport.h>
 #include <coracle/raft/service/ask/server_status.h>
-#include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/flags/members_flag.h>
 #include <coracle/raft/service/flags/program_name.h>
 #include <coracle/raft/service/observer/data_window.h>

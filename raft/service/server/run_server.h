@@ -31,6 +31,10 @@ struct ServerHooks {
 // Returns    the options after Program::configure().
 [[nodiscard]] raft::Options configured(const Definition& service, raft::Options options);
 
+// Program::serve(); with a CallGuard if it `owns_process`.
+[[nodiscard]] Task<> serve_configured(const Definition& service, raft::ServerSetup setup,
+                                      bool owns_process);
+
 // As Program::serve(), for options that are configured.
 //   Borrows    `service` until it returns.
 [[nodiscard]] Task<> run_server(const Definition& service, raft::ServerSetup setup,

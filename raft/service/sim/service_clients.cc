@@ -181,8 +181,8 @@ Task<> ServiceClients::operate(ClientsByCaller& rpc, net::HttpClient* http, Oper
                       : call_by_rpc(rpc.at(operation.caller.subject().value_or("")), number);
   const std::optional<Answer> answer = co_await std::move(calling);
   if (answer) history_.answered(number, answer->reply, answer->read);
-  if (on_command_ && writes)
-    on_command_(name, answer ? std::optional(answer->reply) : std::nullopt, now() - began);
+  if (on_write_ && writes)
+    on_write_(name, answer ? std::optional(answer->reply) : std::nullopt, now() - began);
 }
 
 Task<std::optional<ServiceClients::Answer>> ServiceClients::call_by_rpc(raft::Client& client,

@@ -24,16 +24,16 @@ void add_status(LowestStatuses& statuses, const std::string& kind, int status);
 
 class ServiceClients {
  public:
-  using OnCommand = decltype(raft::sim::HostedService::on_command);
+  using OnWrite = decltype(raft::sim::Workload::on_write);
 
   //   Borrows    everything for its lifetime.
   ServiceClients(const Definition& service, const SimulationPlan& plan, ServiceHistory& history,
-                 const RunningMachines& machines, const OnCommand& on_command)
+                 const RunningMachines& machines, const OnWrite& on_write)
       : service_(service),
         plan_(plan),
         history_(history),
         machines_(machines),
-        on_command_(on_command) {}
+        on_write_(on_write) {}
 
   // As in Workload and HostedService.
   [[nodiscard]] Task<> run(raft::sim::Clients clients);
@@ -90,7 +90,7 @@ class ServiceClients {
   const SimulationPlan& plan_;
   ServiceHistory& history_;
   const RunningMachines& machines_;
-  const OnCommand& on_command_;
+  const OnWrite& on_write_;
   std::vector<Operation> keyed_;                                // that have been sent
   std::list<std::pair<EventFollower, std::string>> followers_;  // with their tokens
   std::map<std::uint16_t, std::string> subjects_;               // by port

@@ -71,7 +71,7 @@ class SimulatedService final : public raft::sim::HostedService {
   SimulationPlan plan_;
   RunningMachines machines_;
   AccountCheck accounts_{service_.simulates_on_start && !service_.on_start.empty()};
-  ServiceClients clients_{service_, plan_, history_, machines_, on_command};
+  ServiceClients clients_{service_, plan_, history_, machines_, on_write};
   raft::sim::RaftCluster* cluster_ = nullptr;
 };
 

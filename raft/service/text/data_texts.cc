@@ -7,6 +7,7 @@
 #include <coracle/net/json.h>
 #include <coracle/raft/log/keyed_command.h>
 #include <coracle/raft/machine/sessions.h>
+#include <coracle/raft/service/text/json.h>
 #include <coracle/raft/service/typed/struct_machine.h>
 #include <coracle/runtime/quote.h>
 
@@ -14,7 +15,6 @@ namespace coracle::service_detail {
 namespace {
 
 constexpr std::size_t kPageTextBytes = 120;
-constexpr std::size_t kDecodedBytesMax = std::size_t{256} << 10;  // more would hold up a server
 
 // Many a state machine takes the packed request as its command.
 bool is_request_of(const Method& method, std::span<const std::byte> command) {
@@ -27,22 +27,6 @@ bool is_request_of(const Method& method, std::span<const std::byte> command) {
   } catch (const std::exception&) {
     return false;
   }
-}
-
-std::string text_of_entry(const raft::Entry& entry,
-                          const EntryTexts::DescribeCommand& describe) try {
-  if (const auto command = command_in(entry)) {
-    return command->size() > kDecodedBytesMax ? fmt::format("({} KB)", command->size() / 1000)
-                                              : describe(*command);
-  }
-  switch (entry.kind) {
-    case raft::EntryKind::no_op: return "(empty)";
-    case raft::EntryKind::configuration: return "(members)";
-    case raft::EntryKind::tick: return "(clock)";
-    default: return fmt::format("({})", to_string(entry.kind));
-  }
-} catch (const std::exception& thrown) {
-  return thrown.what();
 }
 
 }  // namespace
@@ -90,36 +74,8 @@ std::string text_of_command(const Definition& service, std::span<const std::byte
   return method == nullptr ? text_of_bytes(command) : text_of(*method, command);
 }
 
-std::string text_of(const raft::MapCommand& command) {
-  using Kind = raft::MapCommand::Kind;
-  if (command.kind == Kind::get || command.kind == Kind::remove)
-    return (command.kind == Kind::get ? "get " : "delete ") + command.key;
-  const std::string condition =
-      command.kind == Kind::compare_and_set ? " if " + command.expected.value_or("absent") : "";
-  return command.key + (command.kind == Kind::append ? "+=" : "=") + command.value + condition;
-}
-
-std::string text_of(const raft::ReplicatedMap& map) {
-  std::string text;
-  for (const auto& [key, value] : map.all()) {
-    if (text.size() > kPageTextBytes) break;
-    text.append(text.empty() ? "" : " ")
-        .append(key, 0, kPageTextBytes)
-        .append("=")
-        .append(value, 0, kPageTextBytes);
-  }
-  return text.empty() ? "no keys" : text;
-}
-
-std::string text_of_map_command(std::span<const std::byte> command) {
-  const std::optional<raft::MapCommand> decoded = raft::decode_map_command(command);
-  return decoded ? text_of(*decoded) : text_of_bytes(command);
-}
-
 std::string summary_of(const Definition& service, const raft::StateMachine& machine) try {
   if (service.describe_state) return for_page(service.describe_state(machine));
-  if (const auto* map = dynamic_cast<const raft::ReplicatedMap*>(&machine))
-    return for_page(text_of(*map));
   if (!service.has_struct()) return {};
   std::vector<std::byte> packed;
   net::Packer out(packed);
@@ -133,50 +89,17 @@ std::string summary_of(const Definition& service, const raft::StateMachine& mach
   return for_page(thrown.what());
 }
 
+std::string json_string(std::string_view bytes) {
+  std::string text;
+  append_printable(text, bytes, std::string::npos);
+  return Json(text).print();
+}
+
 std::string for_page(std::string_view text) {
   std::string shown;
   append_printable(shown, text, kPageTextBytes);
   shorten(shown, kPageTextBytes);
   return shown;
-}
-
-void EntryTexts::keep(raft::LogPosition position, std::string text, std::int64_t log_time) {
-  constexpr std::size_t kTextsMax = 2000;
-  if (texts_.size() >= kTextsMax) texts_.erase(texts_.begin());
-  texts_[position] = {std::move(text), log_time};
-}
-
-void EntryTexts::add(raft::LogIndex index, const raft::Entry& entry) {
-  const raft::LogPosition position{.term = entry.term, .index = index};
-  const auto known = texts_.find(position);
-  if (known == texts_.end() || known->second.second != entry.log_time)
-    keep(position, for_page(text_of_entry(entry, describe_)), entry.log_time);
-}
-
-std::vector<std::string> EntryTexts::of(const raft::Log& log) {
-  std::vector<std::string> texts;
-  for (raft::LogIndex index = log.last().index;
-       index > log.beginning().index && texts.size() < kCommandsPictured; --index) {
-    if (index >= log.first_cached()) add(index, log.entry(index));
-    const auto known = texts_.find(log.at(index));
-    texts.push_back(known == texts_.end() ? "" : known->second.first);
-  }
-  return texts;
-}
-
-void EntryTexts::complete(ServerPicture& picture) {
-  raft::LogPosition position{.index = picture.last};
-  for (std::string& text : picture.commands) {
-    for (const auto& [first, term] : picture.log) {
-      if (first <= position.index) position.term = term;
-    }
-    if (texts_.contains(position)) {
-      text = texts_[position].first;
-    } else if (!text.empty()) {
-      keep(position, text, 0);
-    }
-    --position.index;
-  }
 }
 
 }  // namespace coracle::service_detail

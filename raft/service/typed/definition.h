@@ -5,6 +5,7 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -13,6 +14,10 @@
 #include <coracle/raft/machine/machine_call.h>
 #include <coracle/raft/service.h>
 #include <coracle/raft/state_machine.h>
+
+namespace coracle::raft::sim {
+class Workload;  // sim/workload.h
+}
 
 namespace coracle::service_detail {
 
@@ -99,7 +104,6 @@ struct Definition {
   std::string version_line;
   bool handles_any_data = false;  // in `backup` and `restore`
   raft::Program::MakeMachine make_machine;
-  const std::type_info* machine_type = &typeid(void);  // if the state is a StateMachine
   std::list<Method> methods;
   const Type* event = nullptr;
 
@@ -135,11 +139,14 @@ struct Definition {
   std::vector<DemoCommand> demo_commands;
   std::function<std::string(const raft::SharedBytes&)> describe_command;
   std::function<std::string(const raft::StateMachine&)> describe_state;
+  // For `replay`: the result of a command whose method cannot be told; nothing if it is malformed.
+  std::function<std::optional<std::string>(const raft::SharedBytes&)> json_of_result;
 
   std::function<raft::ServiceRequest(const raft::StateMachine&, Random&)> draw;
   std::vector<Invariant> invariants;
   bool simulates_on_start = false;
   std::vector<std::function<void(SimulationPlan&)>> on_simulation;
+  // Has the simulator run its own servers (raft/sim/) with these clients, instead of the service.
   std::function<std::unique_ptr<raft::sim::Workload>()> make_workload;
 };
 

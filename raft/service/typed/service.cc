@@ -122,14 +122,13 @@ ServiceMethod& ServiceMethod::internal() {
   return *this;
 }
 
-Program::Program(std::string_view name, MakeMachine make, const std::type_info& machine)
+Program::Program(std::string_view name, MakeMachine make)
     : definition_(std::make_unique<Definition>()) {
   CORACLE_CHECK(is_plain_name(name),
                 "the name of a service must consist of letters, digits, _ and -");
   definition_->name = name;
   definition_->about = "A replicated service: its server, its clients and its tools.";
   definition_->make_machine = std::move(make);
-  definition_->machine_type = &machine;
 }
 
 Program::Program(std::string_view name, const Type& state) : Program(name, MakeMachine()) {
@@ -308,10 +307,6 @@ void Program::add_commands(std::function<void(Flags&)> add) {
 
 void Program::add_demo_command(std::string_view usage, std::string_view about, DemoAction act) {
   definition_->demo_commands.push_back({std::string(usage), std::string(about), std::move(act)});
-}
-
-void Program::simulate_with(std::function<std::unique_ptr<sim::Workload>()> make) {
-  definition_->make_workload = std::move(make);
 }
 
 }  // namespace coracle::raft

@@ -19,6 +19,7 @@
 #include <coracle/net/http_server.h>
 #include <coracle/net/rpc_client.h>
 #include <coracle/raft/service/observer/server_observer.h>
+#include <coracle/raft/service/page/entry_texts.h>
 #include <coracle/raft/service/page/leader_gaps.h>
 #include <coracle/raft/service/page/records.h>
 #include <coracle/raft/service/text/data_texts.h>

@@ -7,9 +7,8 @@
 namespace coracle::raft::sim {
 
 void ScenarioRun::begin(ClusterSetup setup) {
-  auto* const service = dynamic_cast<HostedService*>(workload_);
-  if (service == nullptr) setup.workload = workload_;
-  if (uses_service_) setup.service = service;
+  setup.workload = dynamic_cast<StoreWorkload*>(workload_);
+  if (uses_service_) setup.service = dynamic_cast<HostedService*>(workload_);
   cluster_ = std::make_unique<RaftCluster>(setup);
   cluster_->observe(this);
   if (when_begun_) when_begun_(*cluster_);
