@@ -39,7 +39,7 @@ template <class T>
 template <class T>
 [[nodiscard]] Task<HttpResponse> json_response_aside(const T& value, int status = 200) {
   const auto make = [&] { return json_response(value, status); };
-  co_return co_await BlockingOperation(make, WorkerPool::messages);
+  co_return co_await BlockingOperation(make, runtime_detail::WorkerPool::messages);
 }
 
 // Returns    a response with the body `{"error": code, "message": message}`.

@@ -106,7 +106,7 @@ class PostgresConnection {
       if (connection.link_.is_in_transaction() && connection.link_.is_usable()) {
         throw PostgresError("there is already a transaction in progress", "25001");
       }
-      const ScopeGuard at_end([&connection] { connection.abandon_transaction(); });
+      const runtime_detail::ScopeGuard at_end([&connection] { connection.abandon_transaction(); });
       co_await with_cleanup(commit(connection, std::move(begin), work), connection.roll_back());
     }
     static Task<> commit(PostgresConnection& connection, std::string begin, Work& work) {
@@ -187,7 +187,7 @@ class PostgresConnection {
     }
     if (connecting_.locked() || !link_.is_usable()) co_await connect_for(sql);
     is_in_use_ = true;
-    const ScopeGuard at_end([&] {
+    const runtime_detail::ScopeGuard at_end([&] {
       used_at_ = now();
       if (!link_.is_idle() && !link_.is_in_transaction()) return session_.lost_during(sql);
       session_.has_transaction = !link_.is_idle();
@@ -248,7 +248,7 @@ class PostgresConnection {
   }
 
   Task<> connect_for(const std::string& sql) {
-    const WaitingFor step("a connection to PostgreSQL");
+    const runtime_detail::WaitingFor step("a connection to PostgreSQL");
     const auto turn = std::make_shared<Mutex::Guard>(co_await connecting_.lock());
     if (link_.is_usable()) co_return;  // by the attempt of an earlier caller
     if (is_working_) throw postgres_detail::lost_transaction();
@@ -300,7 +300,7 @@ class PostgresConnection {
 
   Task<> open(const postgres_detail::Options& address) {
     bool is_set_up = false;
-    const ScopeGuard at_end([&] {
+    const runtime_detail::ScopeGuard at_end([&] {
       if (!is_set_up) link_.close();
     });
     co_await link_.open(address);
@@ -391,7 +391,7 @@ class PostgresPool {
   //   Canceled   throws; no connection is lost.
   //   Borrows    this pool, until the lease is destroyed.
   [[nodiscard]] Task<Lease> acquire() {
-    const WaitingFor step("a free connection of the PostgreSQL pool");
+    const runtime_detail::WaitingFor step("a free connection of the PostgreSQL pool");
     Semaphore::Permit permit = co_await permits_.acquire();
     co_return Lease(*this, std::move(permit));
   }

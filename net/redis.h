@@ -111,8 +111,8 @@ class Redis {
   Task<RedisReply> send(redis_detail::Words words, const Fiber* maker,
                         TransactionOwner::Claim claim) {
     if (words.empty()) throw RedisError("a command must have a name", true);
-    const WaitingFor step("a connection to Redis");
-    const ScopeGuard unless_sent([&claim] { TransactionOwner::withdraw(claim); });
+    const runtime_detail::WaitingFor step("a connection to Redis");
+    const runtime_detail::ScopeGuard unless_sent([&claim] { TransactionOwner::withdraw(claim); });
     if (redis_detail::is_unsupported(words)) throw RedisError(words[0] + " is not supported", true);
     keep_out_of_transaction();  // its owner must be the one who hears of a lost connection
     const std::shared_ptr<Link> link = co_await connected(words);

@@ -43,7 +43,7 @@ class Lookup {
 };
 
 // What resolve() returns; await it.
-class [[nodiscard]] ResolveOperation final : public Leaf {
+class [[nodiscard]] ResolveOperation final : public runtime_detail::Leaf {
  public:
   ResolveOperation(std::string host, std::uint16_t port) : host_(std::move(host)), port_(port) {}
 

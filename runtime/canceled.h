@@ -3,11 +3,15 @@
 
 namespace coracle {
 
+namespace runtime_detail {
+class Scope;
+}
+
 // Thrown only by the runtime. Not a std::exception, so that `catch (const std::exception&)` does
 // not swallow it. If you catch it, rethrow it: the canceled scope catches it at its end.
 class Canceled final {
  private:
-  friend class Scope;
+  friend class runtime_detail::Scope;
   Canceled() = default;
 };
 

@@ -81,13 +81,13 @@ class Channel {
 
   std::size_t capacity_;
   bool closed_ = false;
-  RingBuffer<T> values_;
-  WaitList<Send> senders_;       // empty unless the buffer is full
-  WaitList<Receive> receivers_;  // empty unless the buffer and senders_ are
+  runtime_detail::RingBuffer<T> values_;
+  runtime_detail::WaitList<Send> senders_;       // empty unless the buffer is full
+  runtime_detail::WaitList<Receive> receivers_;  // empty unless the buffer and senders_ are
 };
 
 template <class T>
-class [[nodiscard]] Channel<T>::Send final : public Waiter {
+class [[nodiscard]] Channel<T>::Send final : public runtime_detail::Waiter {
  public:
   // The value, after the operation returned false or threw Canceled.
   [[nodiscard]] T& unsent() { return value_; }
@@ -116,7 +116,7 @@ class [[nodiscard]] Channel<T>::Send final : public Waiter {
 };
 
 template <class T>
-class [[nodiscard]] Channel<T>::Receive final : public Waiter {
+class [[nodiscard]] Channel<T>::Receive final : public runtime_detail::Waiter {
  public:
   static constexpr const char* kObject = "a Channel";
   static constexpr bool kSelectable = true;

@@ -39,7 +39,7 @@ class Completion {
   // Delivers the result. The waiting task runs later, not inside this call.
   //   Requires   that neither complete() nor fail() was called before.
   template <class... Args>
-    requires Outcome<T>::template
+    requires runtime_detail::Outcome<T>::template
   kCompletes<Args...> void complete(Args&&... value) {
     outcome_.complete(std::forward<Args>(value)...);
     wake();
@@ -63,13 +63,14 @@ class Completion {
     waiter->finish();
   }
 
-  Outcome<T> outcome_;
-  WaitList<Wait> waiters_;  // at most one
-  WaitList<Wait> taking_;   // woken, but its fiber has not run yet: it still needs the result
+  runtime_detail::Outcome<T> outcome_;
+  runtime_detail::WaitList<Wait> waiters_;  // at most one
+  runtime_detail::WaitList<Wait>
+      taking_;  // woken, but its fiber has not run yet: it still needs the result
 };
 
 template <class T>
-class [[nodiscard]] Completion<T>::Wait final : public Waiter {
+class [[nodiscard]] Completion<T>::Wait final : public runtime_detail::Waiter {
  public:
   static constexpr const char* kObject = "a Completion";
   static constexpr bool kSelectable = true;

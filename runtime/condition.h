@@ -41,11 +41,11 @@ class Condition {
  private:
   friend class ConditionWaiter;
 
-  WaitList<ConditionWaiter> waiters_;
+  runtime_detail::WaitList<ConditionWaiter> waiters_;
 };
 
 // The base of both wait operations. Internal.
-class ConditionWaiter : public Waiter {
+class ConditionWaiter : public runtime_detail::Waiter {
  public:
   static constexpr const char* kObject = "a Condition, Event or Latch";
 
@@ -65,7 +65,7 @@ class ConditionWaiter : public Waiter {
   ConditionWaiter& operator=(const ConditionWaiter&) = delete;
   ~ConditionWaiter() = default;
 
-  void start_until(TimerNode& timer, TimePoint deadline) {
+  void start_until(runtime_detail::TimerNode& timer, TimePoint deadline) {
     start();
     if (deadline == kNever) return;
     timer_ = &timer;
@@ -75,7 +75,7 @@ class ConditionWaiter : public Waiter {
 
  private:
   Condition* condition_;
-  TimerNode* timer_ = nullptr;
+  runtime_detail::TimerNode* timer_ = nullptr;
 };
 
 class [[nodiscard]] Condition::Wait : public ConditionWaiter {
@@ -84,7 +84,8 @@ class [[nodiscard]] Condition::Wait : public ConditionWaiter {
   void take() const {}
 };
 
-class [[nodiscard]] Condition::WaitUntil : public ConditionWaiter, private TimerNode {
+class [[nodiscard]] Condition::WaitUntil : public ConditionWaiter,
+                                           private runtime_detail::TimerNode {
  public:
   WaitUntil(Condition& condition, TimePoint deadline)
       : ConditionWaiter(condition), deadline_(deadline) {}

@@ -61,11 +61,12 @@ class Descriptor {
   [[nodiscard]] int number() const { return is_open() ? watched_->number() : -1; }
 
  private:
-  explicit Descriptor(std::unique_ptr<WatchedDescriptor> watched) : watched_(std::move(watched)) {}
+  explicit Descriptor(std::unique_ptr<runtime_detail::WatchedDescriptor> watched)
+      : watched_(std::move(watched)) {}
 
   [[nodiscard]] DescriptorWait wait_until(DescriptorWait::For what);
 
-  std::unique_ptr<WatchedDescriptor> watched_;
+  std::unique_ptr<runtime_detail::WatchedDescriptor> watched_;
 };
 
 }  // namespace coracle

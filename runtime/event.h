@@ -14,7 +14,7 @@ class Event {
   class WaitUntil;
 
   // Internal: see tasks/spawn_when_set.h.
-  class Observer : public WaitLink {
+  class Observer : public runtime_detail::WaitLink {
    public:
     static constexpr const char* kObject = "an Event";
     virtual void became_set() = 0;
@@ -54,7 +54,7 @@ class Event {
  private:
   bool set_ = false;
   Condition became_set_;
-  WaitList<Observer> observers_;
+  runtime_detail::WaitList<Observer> observers_;
 };
 
 class [[nodiscard]] Event::Wait : public Condition::Wait {

@@ -20,7 +20,7 @@ class Mutex {
 
  public:
   class Guard;
-  using Lock = Permits<Kind, Guard>::Acquire;
+  using Lock = runtime_detail::Permits<Kind, Guard>::Acquire;
 
   // Waits until it is this fiber's turn.
   //   Returns    a Guard, which unlocks when it is destroyed.
@@ -35,7 +35,7 @@ class Mutex {
   [[nodiscard]] bool locked() const { return turn_.available() == 0; }
 
  private:
-  Permits<Kind, Guard> turn_{1};
+  runtime_detail::Permits<Kind, Guard> turn_{1};
 };
 
 // Holds a mutex. Movable.
@@ -60,10 +60,10 @@ class [[nodiscard]] Mutex::Guard {
   [[nodiscard]] bool holds() const { return turn_ != nullptr; }
 
  private:
-  friend class Permits<Kind, Guard>;
-  explicit Guard(Permits<Kind, Guard>& turn) : turn_(&turn) {}
+  friend class runtime_detail::Permits<Kind, Guard>;
+  explicit Guard(runtime_detail::Permits<Kind, Guard>& turn) : turn_(&turn) {}
 
-  Permits<Kind, Guard>* turn_;
+  runtime_detail::Permits<Kind, Guard>* turn_;
 };
 
 inline std::optional<Mutex::Guard> Mutex::try_lock() { return turn_.try_acquire(); }

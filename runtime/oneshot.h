@@ -30,7 +30,7 @@ struct Block {
   explicit Block(LoopRef receiving) : loop(std::move(receiving)) {}
 
   LoopRef loop;
-  Outcome<T> outcome;
+  runtime_detail::Outcome<T> outcome;
   Oneshot<T>* home = nullptr;
   std::atomic<bool> abandoned = false;
 };
@@ -60,7 +60,7 @@ class OneshotSender {
   //              first. False if the loop has ended: the result is lost.
   //   Requires   that nothing was sent before.
   template <class... Args>
-    requires Outcome<T>::template
+    requires runtime_detail::Outcome<T>::template
   kCompletes<Args...> bool complete(Args&&... value) {
     check_open();
     block_->outcome.complete(std::forward<Args>(value)...);
@@ -151,14 +151,14 @@ class Oneshot {
   }
 
   std::shared_ptr<oneshot_detail::Block<T>> block_;
-  WaitList<Receive> receivers_;  // at most one
-  WaitList<Receive> taking_;     // woken, but its fiber has not run yet
+  runtime_detail::WaitList<Receive> receivers_;  // at most one
+  runtime_detail::WaitList<Receive> taking_;     // woken, but its fiber has not run yet
   bool sender_made_ = false;
   bool arrived_ = false;
 };
 
 template <class T>
-class [[nodiscard]] Oneshot<T>::Receive final : public Waiter {
+class [[nodiscard]] Oneshot<T>::Receive final : public runtime_detail::Waiter {
  public:
   static constexpr const char* kObject = "the receiving side of a Oneshot";
   static constexpr bool kSelectable = true;

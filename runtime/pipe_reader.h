@@ -17,9 +17,11 @@
 namespace coracle {
 
 // What PipeReader::read() returns; await it.
-class [[nodiscard]] PipeReadOperation final : public Leaf, private PipeSink {
+class [[nodiscard]] PipeReadOperation final : public runtime_detail::Leaf,
+                                              private runtime_detail::PipeSink {
  public:
-  PipeReadOperation(PipeEnd& end, std::span<std::byte> buffer) : end_(end), buffer_(buffer) {}
+  PipeReadOperation(runtime_detail::PipeEnd& end, std::span<std::byte> buffer)
+      : end_(end), buffer_(buffer) {}
 
   bool try_complete();
   void start() { end_.wait(*this); }
@@ -31,9 +33,9 @@ class [[nodiscard]] PipeReadOperation final : public Leaf, private PipeSink {
  private:
   void ready() override;
 
-  PipeEnd& end_;
+  runtime_detail::PipeEnd& end_;
   std::span<std::byte> buffer_;
-  PipeResult result_;
+  runtime_detail::PipeResult result_;
 };
 
 // The reading end of a pipe. Belongs to one loop. At most one read at a time.
@@ -47,7 +49,7 @@ class PipeReader {
   [[nodiscard]] static PipeReader standard_input();
 
   // Internal, for Process.
-  explicit PipeReader(std::unique_ptr<PipeEnd> end) : end_(std::move(end)) {}
+  explicit PipeReader(std::unique_ptr<runtime_detail::PipeEnd> end) : end_(std::move(end)) {}
 
   // Reads at least one byte, at most `buffer.size()`.
   //   Returns    how many bytes arrived; 0 once all writers have closed their end.
@@ -66,7 +68,7 @@ class PipeReader {
   [[nodiscard]] Task<std::string> read_to_end(std::size_t bytes_max = std::size_t{16} << 20);
 
  private:
-  std::unique_ptr<PipeEnd> end_;
+  std::unique_ptr<runtime_detail::PipeEnd> end_;
 };
 
 }  // namespace coracle

@@ -14,9 +14,11 @@
 namespace coracle {
 
 // What PipeWriter::write() returns; await it.
-class [[nodiscard]] PipeWriteOperation final : public Leaf, private PipeSink {
+class [[nodiscard]] PipeWriteOperation final : public runtime_detail::Leaf,
+                                               private runtime_detail::PipeSink {
  public:
-  PipeWriteOperation(PipeEnd& end, std::span<const std::byte> bytes) : end_(end), bytes_(bytes) {}
+  PipeWriteOperation(runtime_detail::PipeEnd& end, std::span<const std::byte> bytes)
+      : end_(end), bytes_(bytes) {}
 
   bool try_complete();
   void start();
@@ -31,7 +33,7 @@ class [[nodiscard]] PipeWriteOperation final : public Leaf, private PipeSink {
   [[nodiscard]] bool write_more();
   void leave();
 
-  PipeEnd& end_;
+  runtime_detail::PipeEnd& end_;
   std::span<const std::byte> bytes_;  // those that are left
   int error_ = 0;
 };
@@ -51,7 +53,7 @@ class PipeWriter {
   [[nodiscard]] static PipeWriter standard_output();
 
   // Internal, for Process.
-  explicit PipeWriter(std::shared_ptr<PipeEnd> end) : end_(std::move(end)) {}
+  explicit PipeWriter(std::shared_ptr<runtime_detail::PipeEnd> end) : end_(std::move(end)) {}
   PipeWriter(PipeWriter&&) noexcept = default;
   PipeWriter& operator=(PipeWriter&&) noexcept = default;
   ~PipeWriter() = default;
@@ -68,7 +70,7 @@ class PipeWriter {
   void close() { end_.reset(); }
 
  private:
-  std::shared_ptr<PipeEnd> end_;
+  std::shared_ptr<runtime_detail::PipeEnd> end_;
 };
 
 }  // namespace coracle

@@ -55,7 +55,8 @@ class PostedFunction {
 // Refers to a loop. Copyable; may be used on any thread, and may outlive the loop.
 class LoopRef {
  public:
-  explicit LoopRef(std::shared_ptr<Mailbox> mailbox) : mailbox_(std::move(mailbox)) {}
+  explicit LoopRef(std::shared_ptr<runtime_detail::Mailbox> mailbox)
+      : mailbox_(std::move(mailbox)) {}
 
   // Calls `function` on the loop's thread, outside any fiber, in the order of posting. The function
   // may wake fibers (set an Event, complete a Completion), but it must not wait or throw.
@@ -64,7 +65,7 @@ class LoopRef {
   bool post(PostedFunction function) const { return mailbox_->post(std::move(function.function_)); }
 
  private:
-  std::shared_ptr<Mailbox> mailbox_;
+  std::shared_ptr<runtime_detail::Mailbox> mailbox_;
 };
 
 // Refers to the current loop.

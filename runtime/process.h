@@ -91,7 +91,7 @@ class Process {
 };
 
 // What Process::wait() returns; await it.
-class [[nodiscard]] WaitForExitOperation final : public Leaf {
+class [[nodiscard]] WaitForExitOperation final : public runtime_detail::Leaf {
  public:
   explicit WaitForExitOperation(Process::State& process) : process_(process) {}
 

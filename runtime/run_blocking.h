@@ -20,11 +20,13 @@ namespace coracle {
 
 // What run_blocking() returns; await it.
 template <class F>
-class [[nodiscard]] BlockingOperation final : public Leaf, private BlockingRequest {
+class [[nodiscard]] BlockingOperation final : public runtime_detail::Leaf,
+                                              private runtime_detail::BlockingRequest {
  public:
   using Result = std::invoke_result_t<F&>;
 
-  explicit BlockingOperation(F function, WorkerPool threads = WorkerPool::program)
+  explicit BlockingOperation(
+      F function, runtime_detail::WorkerPool threads = runtime_detail::WorkerPool::program)
       : function_(std::move(function)) {
     pool = threads;
   }

@@ -66,16 +66,16 @@ namespace select_detail {
 
 // A branch without its type.
 struct Slot {
-  Leaf* leaf = nullptr;  // null if the branch is off
-  bool (*try_complete)(Leaf&) = nullptr;
-  void (*start)(Leaf&) = nullptr;
+  runtime_detail::Leaf* leaf = nullptr;  // null if the branch is off
+  bool (*try_complete)(runtime_detail::Leaf&) = nullptr;
+  void (*start)(runtime_detail::Leaf&) = nullptr;
   std::size_t index = 0;
 };
 
 // The part of select() that does not depend on the types. The fiber waits in this operation, and
 // each branch waits in its own place. The first branch that completes withdraws the others at once,
 // before anybody else can complete one of them.
-class Choice : public Leaf {
+class Choice : public runtime_detail::Leaf {
  public:
   void start();
   void on_cancel() override;
@@ -83,7 +83,7 @@ class Choice : public Leaf {
   [[nodiscard]] const char* waits_for() const override { return "a branch of select()"; }
 
   // Called instead of waking the fiber of a branch.
-  static void branch_completed(Leaf& branch);
+  static void branch_completed(runtime_detail::Leaf& branch);
 
  protected:
   Choice() = default;
@@ -152,7 +152,7 @@ class Branch {
 
  private:
   // A timer that is due would wait for its turn, and so always lose against a busy channel.
-  static bool try_complete(Leaf& leaf) {
+  static bool try_complete(runtime_detail::Leaf& leaf) {
     auto& operation = static_cast<Operation&>(leaf);
     if constexpr (requires { operation.is_due(); }) {
       return operation.is_due();
@@ -160,7 +160,7 @@ class Branch {
       return operation.try_complete();
     }
   }
-  static void start(Leaf& leaf) { static_cast<Operation&>(leaf).start(); }
+  static void start(runtime_detail::Leaf& leaf) { static_cast<Operation&>(leaf).start(); }
 
   Given operation_;
   bool is_on_;

@@ -26,7 +26,7 @@ class Semaphore {
 
  public:
   class Permit;
-  using Acquire = Permits<Kind, Permit>::Acquire;
+  using Acquire = runtime_detail::Permits<Kind, Permit>::Acquire;
 
   explicit Semaphore(std::size_t permits) : permits_(permits) {}
 
@@ -47,7 +47,7 @@ class Semaphore {
   [[nodiscard]] std::size_t available() const { return permits_.available(); }
 
  private:
-  Permits<Kind, Permit> permits_;
+  runtime_detail::Permits<Kind, Permit> permits_;
 };
 
 // Holds one permit. Movable.
@@ -74,10 +74,10 @@ class [[nodiscard]] Semaphore::Permit {
   [[nodiscard]] bool holds() const { return permits_ != nullptr; }
 
  private:
-  friend class Permits<Kind, Permit>;
-  explicit Permit(Permits<Kind, Permit>& permits) : permits_(&permits) {}
+  friend class runtime_detail::Permits<Kind, Permit>;
+  explicit Permit(runtime_detail::Permits<Kind, Permit>& permits) : permits_(&permits) {}
 
-  Permits<Kind, Permit>* permits_;
+  runtime_detail::Permits<Kind, Permit>* permits_;
 };
 
 inline std::optional<Semaphore::Permit> Semaphore::try_acquire() { return permits_.try_acquire(); }

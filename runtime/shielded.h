@@ -20,8 +20,8 @@ namespace shielded_detail {
 template <Work W>
 struct Shielded {
   static Task<Awaited<W>> run(TimeSpan span, W work) {
-    co_return co_await timeout_detail::Scoped<W>::await_until(deadline_after(now(), span),
-                                                              Scope::Kind::shield, std::move(work));
+    co_return co_await timeout_detail::Scoped<W>::await_until(
+        deadline_after(now(), span), runtime_detail::Scope::Kind::shield, std::move(work));
   }
 };
 

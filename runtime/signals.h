@@ -21,7 +21,7 @@ class NextSignalOperation;
 // something else in the process watches them, or the program has set another action meanwhile. If
 // several objects watch a signal, all of them get it (run() watches SIGINT, SIGTERM and SIGQUIT,
 // see RunOptions). Belongs to one loop, and must be destroyed before that loop ends.
-class Signals final : private SignalSink {
+class Signals final : private runtime_detail::SignalSink {
  public:
   // A constructor, not an awaitable: GCC 12 rejects a braced list inside a co_await expression.
   //   Throws     Error for a signal that cannot be caught (SIGKILL).
@@ -45,14 +45,14 @@ class Signals final : private SignalSink {
 
   void signaled(int number) override;
 
-  const Home home_ = Home(Loop::current_or_null());
+  const runtime_detail::Home home_ = runtime_detail::Home(Loop::current_or_null());
   std::deque<int> arrived_;  // in order, each number at most once
   NextSignalOperation* waiter_ = nullptr;
-  std::vector<std::unique_ptr<SignalWatch>> watches_;
+  std::vector<std::unique_ptr<runtime_detail::SignalWatch>> watches_;
 };
 
 // What Signals::next() returns; await it.
-class [[nodiscard]] NextSignalOperation final : public Leaf {
+class [[nodiscard]] NextSignalOperation final : public runtime_detail::Leaf {
  public:
   static constexpr bool kSelectable = true;
 

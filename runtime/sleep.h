@@ -8,11 +8,12 @@
 namespace coracle {
 
 // What sleep_for() and sleep_until() return; await it.
-class [[nodiscard]] SleepOperation final : public Leaf, private TimerNode {
+class [[nodiscard]] SleepOperation final : public runtime_detail::Leaf,
+                                           private runtime_detail::TimerNode {
  public:
   static constexpr bool kSelectable = true;
 
-  explicit SleepOperation(TimePoint deadline) : TimerNode(deadline) {}
+  explicit SleepOperation(TimePoint deadline) : runtime_detail::TimerNode(deadline) {}
   SleepOperation(SleepOperation&& other) noexcept : SleepOperation(other.deadline()) {}
   SleepOperation& operator=(SleepOperation&&) = delete;
 
@@ -42,7 +43,7 @@ class [[nodiscard]] SleepOperation final : public Leaf, private TimerNode {
 }
 
 // What yield() returns; await it.
-class [[nodiscard]] YieldOperation final : public Leaf {
+class [[nodiscard]] YieldOperation final : public runtime_detail::Leaf {
  public:
   static bool try_complete() { return false; }
   void start() {

@@ -20,18 +20,18 @@ namespace coracle {
 //   Canceled   only the leaf operation in which the coroutine waits is canceled.
 //   Requires   to be awaited at most once.
 template <class T = void>
-class [[nodiscard]] Task : public TaskHandle {
+class [[nodiscard]] Task : public runtime_detail::TaskHandle {
  public:
   using value_type = T;
-  using promise_type = TaskPromise<T>;
+  using promise_type = runtime_detail::TaskPromise<T>;
 
   Task() = default;
 
  private:
-  friend struct TaskPromise<T>;
-  friend struct TaskPromiseBase;
+  friend struct runtime_detail::TaskPromise<T>;
+  friend struct runtime_detail::TaskPromiseBase;
 
-  explicit Task(promise_type& promise) : TaskHandle(&promise) {}
+  explicit Task(promise_type& promise) : runtime_detail::TaskHandle(&promise) {}
 
   [[nodiscard]] promise_type* promise() const { return static_cast<promise_type*>(frame()); }
   void begin() {
@@ -45,17 +45,17 @@ class [[nodiscard]] Task : public TaskHandle {
 // ---- Mechanism ----
 
 template <class T>
-inline Task<T> TaskPromise<T>::get_return_object() {
-  handle = NewestFrame::handle_of(*this);
+inline Task<T> runtime_detail::TaskPromise<T>::get_return_object() {
+  handle = runtime_detail::NewestFrame::handle_of(*this);
   return Task<T>(*this);
 }
 template <class T>
-inline Task<T&> TaskPromise<T&>::get_return_object() {
-  handle = NewestFrame::handle_of(*this);
+inline Task<T&> runtime_detail::TaskPromise<T&>::get_return_object() {
+  handle = runtime_detail::NewestFrame::handle_of(*this);
   return Task<T&>(*this);
 }
-inline Task<void> TaskPromise<void>::get_return_object() {
-  handle = NewestFrame::handle_of(*this);
+inline Task<void> runtime_detail::TaskPromise<void>::get_return_object() {
+  handle = runtime_detail::NewestFrame::handle_of(*this);
   return Task<void>(*this);
 }
 

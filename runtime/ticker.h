@@ -54,11 +54,12 @@ class Ticker {
 
   Duration interval_;
   TimePoint next_;
-  WaitList<Tick> waiting_;  // at most one, until its fiber has run
+  runtime_detail::WaitList<Tick> waiting_;  // at most one, until its fiber has run
 };
 
 // What Ticker::tick() returns; await it.
-class [[nodiscard]] Ticker::Tick final : public Waiter, private TimerNode {
+class [[nodiscard]] Ticker::Tick final : public runtime_detail::Waiter,
+                                         private runtime_detail::TimerNode {
  public:
   static constexpr const char* kObject = "a Ticker";
   static constexpr bool kSelectable = true;

@@ -20,14 +20,15 @@ namespace coracle {
 //   Requires   with GCC 12, a function that owns nothing (captures by reference).
 template <Work W>
 [[nodiscard]] Task<Awaited<W>> with_timeout(TimeSpan span, W work) {
-  return timeout_detail::Scoped<W>::await_until(deadline_after(now(), span), Scope::Kind::deadline,
-                                                std::move(work));
+  return timeout_detail::Scoped<W>::await_until(
+      deadline_after(now(), span), runtime_detail::Scope::Kind::deadline, std::move(work));
 }
 
 // The same with a deadline instead of a span.
 template <Work W>
 [[nodiscard]] Task<Awaited<W>> with_deadline(TimePoint deadline, W work) {
-  return timeout_detail::Scoped<W>::await_until(deadline, Scope::Kind::deadline, std::move(work));
+  return timeout_detail::Scoped<W>::await_until(deadline, runtime_detail::Scope::Kind::deadline,
+                                                std::move(work));
 }
 
 // The same where a timeout is an expected outcome.
@@ -42,6 +43,8 @@ template <Work W>
 
 // Returns    the earliest deadline around the running task, up to the next shield; kNever if there
 // is none. For telling another service how long it has.
-[[nodiscard]] inline TimePoint current_deadline() { return DeadlineScope::earliest(); }
+[[nodiscard]] inline TimePoint current_deadline() {
+  return runtime_detail::DeadlineScope::earliest();
+}
 
 }  // namespace coracle

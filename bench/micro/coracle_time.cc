@@ -22,7 +22,7 @@ Task<> time_operations(benchmark::State& state) {
   if (!in_time) state.SkipWithError("a timeout fired");
 }
 
-class Timer final : public coracle::TimerNode {
+class Timer final : public coracle::runtime_detail::TimerNode {
  public:
   void arm(int ms) {
     coracle::Loop::current().timers().arm(*this, coracle::now() + std::chrono::milliseconds(ms));

@@ -9,7 +9,7 @@
 namespace coracle::net {
 
 // Must be destroyed before its loop ends.
-class Alarm final : private TimerNode {
+class Alarm final : private runtime_detail::TimerNode {
  public:
   // `ring` runs outside of any task. It must neither throw nor destroy this alarm.
   explicit Alarm(std::function<void()> ring) : ring_(std::move(ring)) {}
@@ -28,7 +28,7 @@ class Alarm final : private TimerNode {
   void expired() override { ring_(); }
 
   std::function<void()> ring_;
-  TimerHeap* timers_ = nullptr;
+  runtime_detail::TimerHeap* timers_ = nullptr;
 };
 
 }  // namespace coracle::net

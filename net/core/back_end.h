@@ -26,7 +26,7 @@ struct UnixListenOptions;
 class Lookup;
 class ResolveOperation;
 
-class BackEnd : public LoopExtension {
+class BackEnd : public runtime_detail::LoopExtension {
  public:
   // Returns the back end of the current loop; creates the real one if there is none yet.
   static BackEnd& current();

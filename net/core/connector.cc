@@ -11,6 +11,8 @@
 
 namespace coracle::net {
 
+using runtime_detail::ScopeGuard;
+
 struct Connector::Shared {
   Attempt attempt;  // empty once it has an outcome
   Connector* owner = nullptr;

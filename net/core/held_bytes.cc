@@ -12,6 +12,9 @@
 #include <coracle/runtime/run/limit_reports.h>
 
 namespace coracle::net {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 constexpr Duration kLookAtHoldersEvery = std::chrono::milliseconds(250);
@@ -231,7 +234,7 @@ void HeldBytes::grant_wishes() {
 void HeldBytes::watch() {
   const bool is_needed = is_room_scarce() || !wishes_.empty();
   if (is_needed == armed()) return;
-  TimerHeap& timers = Loop::current().timers();
+  runtime_detail::TimerHeap& timers = Loop::current().timers();
   is_needed ? timers.arm(*this, deadline_after(now(), kLookAtHoldersEvery)) : timers.disarm(*this);
 }
 

@@ -44,7 +44,7 @@ class Output {
 
 }  // namespace held_detail
 
-class HeldBytes final : private TimerNode {
+class HeldBytes final : private runtime_detail::TimerNode {
   struct Wish;
   struct Common {  // a message for many connections
     std::size_t bytes = 0;

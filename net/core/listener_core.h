@@ -20,7 +20,7 @@ class Combined;
 }
 
 // An accept in progress, for any kind of stream.
-class PendingAccept : public Leaf {
+class PendingAccept : public runtime_detail::Leaf {
  public:
   bool try_complete();
   void start();
@@ -103,7 +103,7 @@ class ListenerCore {
   // Returns whether one more may be accepted before other fibers get their turn.
   [[nodiscard]] bool has_turn();
 
-  const Home home_ = Home(Loop::current_or_null());
+  const runtime_detail::Home home_ = runtime_detail::Home(Loop::current_or_null());
   std::string name_;
   ListenerCore* whole_ = this;  // where accepts wait, if this is one of several sockets
   PendingAccept* first_ = nullptr;

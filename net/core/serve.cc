@@ -78,7 +78,7 @@ class Server {
 
   Task<> accept() {
     ++listener_.servers();
-    const ScopeGuard at_end([this] {
+    const runtime_detail::ScopeGuard at_end([this] {
       --listener_.servers();
       accepting_ended_.set();
     });

@@ -32,7 +32,7 @@ StreamCore::StreamCore(std::string name)
     : loop_(Loop::current()), name_(std::move(name)), linger_max_(kLinger) {}
 
 [[gnu::hot]] void StreamCore::begin_operation() {
-  Home(&loop_).check("the connection", name_);
+  runtime_detail::Home(&loop_).check("the connection", name_);
   if (is_inherited()) [[unlikely]]
     use_inherited();
 }

@@ -30,7 +30,7 @@ class Stream;
 class StreamCore;
 class StreamLayer;
 
-class [[nodiscard]] ReadOperation final : public Leaf {
+class [[nodiscard]] ReadOperation final : public runtime_detail::Leaf {
  public:
   ReadOperation(StreamCore& core, std::span<std::byte> buffer) : core_(&core), buffer_(buffer) {}
 
@@ -48,7 +48,7 @@ class [[nodiscard]] ReadOperation final : public Leaf {
   std::span<std::byte> buffer_;  // in the end, the part of it that was filled
 };
 
-class [[nodiscard]] WriteOperation final : public Leaf {
+class [[nodiscard]] WriteOperation final : public runtime_detail::Leaf {
  public:
   WriteOperation(StreamCore& core, std::span<const std::byte> bytes)
       : core_(&core), bytes_(bytes) {}
@@ -69,7 +69,8 @@ class [[nodiscard]] WriteOperation final : public Leaf {
   std::span<const std::byte> bytes_;  // those that are left
 };
 
-class [[nodiscard]] FinishOperation final : public Leaf, private TimerNode {
+class [[nodiscard]] FinishOperation final : public runtime_detail::Leaf,
+                                            private runtime_detail::TimerNode {
  public:
   explicit FinishOperation(StreamCore& core) : core_(&core) {}
   FinishOperation(FinishOperation&& other) noexcept : core_(other.core_) {}
@@ -240,7 +241,7 @@ class StreamCore {
     std::array<std::byte, kReadBufferBytes> bytes;
   };
   // Sends the rest after the Stream was destroyed.
-  struct Linger final : TimerNode {
+  struct Linger final : runtime_detail::TimerNode {
     Linger(StreamCore& stream, TimePoint latest) : core(stream), end(latest) {}
     void expired() override { core.linger_expired(); }
 

@@ -9,6 +9,9 @@
 #include <coracle/runtime/file.h>
 
 namespace coracle::net {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 // Each takes a few hundred microseconds, in which the loop does nothing else.

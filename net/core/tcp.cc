@@ -42,7 +42,7 @@ std::vector<Address> in_turns(const std::vector<Address>& addresses) {
 class Attempts {
  public:
   Task<TcpStream> run(std::vector<Address> addresses) {
-    const WaitingFor step("a connection");
+    const runtime_detail::WaitingFor step("a connection");
     co_await task_group([&](TaskGroup& group) { return begin_each(group, addresses); });
     if (!connected_) std::rethrow_exception(failure_);
     co_return *std::move(connected_);

@@ -45,7 +45,7 @@ class ConnectAttempt {
   ~ConnectAttempt() = default;
 };
 
-class [[nodiscard]] ConnectOperation final : public Leaf {
+class [[nodiscard]] ConnectOperation final : public runtime_detail::Leaf {
  public:
   explicit ConnectOperation(const Address& address) : address_(address) {}
 

@@ -19,7 +19,7 @@ class UdpCore;
 class UdpSocket;
 
 // Waits for a datagram, and takes all that have arrived by then and for which there is a slot.
-class ReceiveDatagrams : public Leaf {
+class ReceiveDatagrams : public runtime_detail::Leaf {
  public:
   bool try_complete();
   void start();
@@ -70,7 +70,7 @@ class [[nodiscard]] ReceiveBatchOperation final : public ReceiveDatagrams {
 };
 
 // Sends datagrams in order; waits while the kernel's buffer is full.
-class SendDatagrams : public Leaf {
+class SendDatagrams : public runtime_detail::Leaf {
  public:
   bool try_complete();
   void start();
@@ -170,7 +170,7 @@ class UdpCore {
   void keep_error(int error);
   void set_watch(bool readable, bool writable);
 
-  const Home home_ = Home(Loop::current_or_null());
+  const runtime_detail::Home home_ = runtime_detail::Home(Loop::current_or_null());
   ReceiveDatagrams* receiver_ = nullptr;
   SendDatagrams* first_sender_ = nullptr;
   SendDatagrams* last_sender_ = nullptr;

@@ -30,7 +30,8 @@ class UnixSocket {
 [[nodiscard]] std::string name_of_accepted(const std::string& path, int pid);
 
 // Connecting succeeds or fails at once. It waits only if the listener's queue is full.
-class [[nodiscard]] UnixConnectOperation final : public Leaf, private TimerNode {
+class [[nodiscard]] UnixConnectOperation final : public runtime_detail::Leaf,
+                                                 private runtime_detail::TimerNode {
  public:
   explicit UnixConnectOperation(std::string path) : path_(std::move(path)) {}
   UnixConnectOperation(UnixConnectOperation&& other) noexcept : path_(std::move(other.path_)) {}

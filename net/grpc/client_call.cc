@@ -10,6 +10,8 @@
 
 namespace coracle::net {
 
+using runtime_detail::YieldPoint;
+
 GrpcClientCall::GrpcClientCall(GrpcChannel& channel, const char* path, GrpcCall* details)
     : channel_(channel),
       path_(path),
@@ -51,9 +53,9 @@ bool GrpcClientCall::must_repeat() const {
 }
 
 Task<> GrpcClientCall::await_change() {
-  const WaitingFor step(stream_->unsent_bytes() >= Http2Stream::kUnsentBytesMax
-                            ? "the gRPC server to read"
-                            : "the gRPC server to answer");
+  const runtime_detail::WaitingFor step(stream_->unsent_bytes() >= Http2Stream::kUnsentBytesMax
+                                            ? "the gRPC server to read"
+                                            : "the gRPC server to answer");
   if (!must_repeat()) {
     const auto awaited = stream_;  // another task may replace it
     co_await awaited->changed.wait_until(deadline());

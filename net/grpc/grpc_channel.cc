@@ -18,6 +18,9 @@
 #include <coracle/runtime/timeout.h>
 
 namespace coracle::net {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 // Addresses that a lookup has just found need none of their own.
@@ -80,7 +83,7 @@ Task<GrpcChannel::Server*> GrpcChannel::choose_server(TimePoint deadline, bool w
   Server* server = &servers_.front();
   try {
     while (server == nullptr || session_of(*server) == nullptr) {
-      const WaitingFor step("a connection");
+      const runtime_detail::WaitingFor step("a connection");
       Task<Server*> search = connector_.runs() ? await_background(waits) : find_server(waits);
       server = co_await with_deadline(deadline, std::move(search));
     }

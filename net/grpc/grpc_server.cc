@@ -10,6 +10,11 @@
 #include <coracle/runtime/timeout.h>
 
 namespace coracle::net {
+
+using runtime_detail::ScopeGuard;
+using runtime_detail::WorkerPool;
+using runtime_detail::YieldPoint;
+
 namespace {
 
 constexpr Duration kCancelJitter = std::chrono::milliseconds(2);

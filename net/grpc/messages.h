@@ -33,7 +33,8 @@ inline std::string grpc_frame(const google::protobuf::MessageLite& message) {
 
 inline Task<> compress_aside(std::string& frame) {
   if (frame.size() <= kDeflatedOnLoopBytesMax) co_return compress_grpc_frame(frame);
-  co_await run_aside(WorkerPool::messages, [&frame] { compress_grpc_frame(frame); });
+  co_await run_aside(runtime_detail::WorkerPool::messages,
+                     [&frame] { compress_grpc_frame(frame); });
 }
 
 inline void parse_grpc_message(const std::string& bytes, google::protobuf::MessageLite& message) {
@@ -46,7 +47,8 @@ inline void parse_grpc_message(const std::string& bytes, google::protobuf::Messa
 // Is not canceled, or the message would be lost.
 inline Task<> parse_aside(const std::string& bytes, google::protobuf::MessageLite& message) {
   co_await shielded(Duration::max(), [&]() -> Task<> {
-    co_await run_aside(WorkerPool::messages, [&] { parse_grpc_message(bytes, message); });
+    co_await run_aside(runtime_detail::WorkerPool::messages,
+                       [&] { parse_grpc_message(bytes, message); });
   });
 }
 

@@ -21,6 +21,9 @@
 #include <coracle/runtime/timeout.h>
 
 namespace coracle::net {
+
+using runtime_detail::WaitingFor;
+
 namespace {
 
 // Carrying out such a request twice has the same effect as once. (RFC 9110, section 9.2.2)

@@ -16,6 +16,9 @@
 #include <coracle/runtime/timeout.h>
 
 namespace coracle::net {
+
+using runtime_detail::WaitingFor;
+
 namespace {
 
 // How much of a response is kept while the request is still being sent.

@@ -65,7 +65,7 @@ Task<> HttpClient::run_websocket(HttpClientRequest given, WebSocketHandler handl
 
   std::unique_ptr<HttpClientConnection> connection;
   co_await with_timeout(options_.timeout, [&]() -> Task<> {
-    const WaitingFor step("the WebSocket handshake");
+    const runtime_detail::WaitingFor step("the WebSocket handshake");
     const std::shared_ptr<Mutex> turns = turns_for(url);
     const Mutex::Guard turn = co_await turns->lock();
     connection = co_await connect(url, /*needs_tunnel=*/true);

@@ -30,7 +30,7 @@ void append_number(std::string& out, std::uint64_t number, int base = 10) {
 // Breaks the connection if the client reads too slowly during a write. It counts what the client
 // has acknowledged: the kernel's buffer can hold megabytes, and reports room only when a third is
 // free.
-class HttpConnection::SlowReader final : private TimerNode {
+class HttpConnection::SlowReader final : private runtime_detail::TimerNode {
  public:
   explicit SlowReader(HttpConnection& connection) : connection_(connection) {
     connection_.is_writing_ = true;
@@ -64,7 +64,7 @@ class HttpConnection::SlowReader final : private TimerNode {
   }
 
   HttpConnection& connection_;
-  TimerHeap& timers_ = Loop::current().timers();
+  runtime_detail::TimerHeap& timers_ = Loop::current().timers();
   std::size_t left_ = 0;
   bool was_too_slow_ = false;
 };

@@ -6,6 +6,8 @@
 
 namespace coracle::net {
 
+using runtime_detail::ScopeGuard;
+
 Task<> HttpConnection::upgrade(HttpResponse& head, WebSocketHandler handler,
                                WebSocketOptions options) {
   const std::unique_ptr<WebSocketCore> socket = switch_protocols(head, options);

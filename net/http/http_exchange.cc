@@ -12,6 +12,9 @@
 #include <coracle/runtime/task_local.h>
 
 namespace coracle::net {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 Task<> await_response(Task<HttpResponse> responding, HttpResponse& response) {
@@ -256,7 +259,7 @@ Task<std::string> HttpExchange::read_whole_body() {
       if (wanted > share.bytes()) co_await share.take(wanted - share.bytes());
       const auto grow = [&] { body.resize(size + more); };
       if (size > 4 * kStepBytesMax && size + more > body.capacity()) {
-        co_await run_aside(WorkerPool::messages, grow);  // it copies all
+        co_await run_aside(runtime_detail::WorkerPool::messages, grow);  // it copies all
       } else {
         grow();
       }

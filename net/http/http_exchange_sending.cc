@@ -12,6 +12,9 @@
 #include <coracle/runtime/timeout.h>
 
 namespace coracle::net {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 constexpr Duration kEventPause = std::chrono::seconds(15);
@@ -23,7 +26,7 @@ Task<> compress_body(std::string& body) {
     Deflater::shared(DeflateFormat::gzip).append(compressed, body, /*is_last=*/true);
   };
   if (body.size() > kDeflatedOnLoopBytesMax) {
-    co_await run_aside(WorkerPool::messages, compress);
+    co_await run_aside(runtime_detail::WorkerPool::messages, compress);
   } else {
     compress();
   }

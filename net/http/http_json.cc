@@ -6,6 +6,9 @@
 #include <coracle/runtime/run/run_aside.h>
 
 namespace coracle::net {
+
+using runtime_detail::WorkerPool;
+
 namespace {
 
 // More than this is converted on a worker thread.

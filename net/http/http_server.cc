@@ -12,6 +12,8 @@
 
 namespace coracle::net {
 
+using runtime_detail::ScopeGuard;
+
 HttpServer::HttpServer(const HttpServerOptions& options)
     : options_(options),
       receiving_(options.held_bytes_max, "its request is not finished", "http_closed"),

@@ -7,6 +7,10 @@
 #include <coracle/runtime/core/waiting_for.h>
 
 namespace coracle::net {
+
+using runtime_detail::WaitingFor;
+using runtime_detail::YieldPoint;
+
 namespace {
 
 class Http2Download final : public HttpResponseSource {

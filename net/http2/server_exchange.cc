@@ -8,6 +8,9 @@
 
 namespace coracle::net {
 
+using runtime_detail::ScopeGuard;
+using runtime_detail::YieldPoint;
+
 Task<> Http2Exchange::run() {
   try {
     const ScopeGuard at_end([this] { group_ = nullptr; });

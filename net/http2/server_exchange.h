@@ -18,8 +18,10 @@ class Http2Exchange final : public Http2Stream, public HttpExchange, private hel
   }
 
   // It is too large for the fast path of malloc.
-  static void* operator new(std::size_t bytes) { return FramePool::allocate(bytes); }
-  static void operator delete(void* memory) { FramePool::release(memory, sizeof(Http2Exchange)); }
+  static void* operator new(std::size_t bytes) { return frame_detail::FramePool::allocate(bytes); }
+  static void operator delete(void* memory) {
+    frame_detail::FramePool::release(memory, sizeof(Http2Exchange));
+  }
 
   // Answers it. A reset cancels the handler.
   [[nodiscard]] Task<> run();

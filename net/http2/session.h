@@ -126,7 +126,7 @@ class Http2Stream {
   bool is_closed_ = false;
 };
 
-class Http2Session : private TimerNode {
+class Http2Session : private runtime_detail::TimerNode {
  public:
   // Sends what is queued, now or soon.
   virtual void flush() = 0;
@@ -177,7 +177,7 @@ class Http2Session : private TimerNode {
   }
 
   const Http2Options options_;
-  TimerHeap& timers_ = Loop::current().timers();
+  runtime_detail::TimerHeap& timers_ = Loop::current().timers();
   // Is notified when the peer's settings arrive, and at the end.
   Condition changed_;
 

@@ -13,6 +13,10 @@
 #include <coracle/runtime/version.h>
 
 namespace coracle::net {
+
+using runtime_detail::LoopStatistics;
+using runtime_detail::ProcessUsage;
+
 namespace {
 
 void write_process(MetricWriter& out, const ProcessUsage& usage) {
@@ -159,7 +163,8 @@ std::string Metrics::text() const {
             {{"version", std::string(version())}});
   const std::optional<ProcessUsage> usage = Loop::current().back_end().process_usage();
   if (usage) write_process(out, *usage);
-  if (const std::optional<MemoryUse> memory = Loop::current().back_end().memory_use()) {
+  if (const std::optional<runtime_detail::MemoryUse> memory =
+          Loop::current().back_end().memory_use()) {
     out.gauge("coracle_memory_limit_bytes", "The memory of the container, or else of the machine",
               memory->bytes_max);
   }

@@ -95,7 +95,7 @@ class Link {
     return is_resetting_;
   }
   [[nodiscard]] Task<> finish_reset() {
-    const WaitingFor step("a result from PostgreSQL");
+    const runtime_detail::WaitingFor step("a result from PostgreSQL");
     while (is_resetting()) co_await readable(raw(), socket_);
   }
 
@@ -149,7 +149,7 @@ class Link {
   //   Throws     PostgresError.
   //   Canceled   loses nothing: it can be called again.
   [[nodiscard]] Task<PostgresResult> receive() {
-    const WaitingFor step("a result from PostgreSQL");
+    const runtime_detail::WaitingFor step("a result from PostgreSQL");
     while (const int left = PQflush(raw())) {
       if (left < 0) throw last_error();
       // The server may wait until we read its notices and notifications.

@@ -76,7 +76,7 @@ class Link {
   //              only be withdrawn by ending the connection.
   [[nodiscard]] Task<RedisReply> command(Words words) {
     const std::shared_ptr<Pending> pending = send(std::move(words));
-    const ScopeGuard at_end([&] {
+    const runtime_detail::ScopeGuard at_end([&] {
       if (pending->blocks_for > Duration::zero() && !pending->is_answered) {
         fail("a command that blocks was canceled");
       }
@@ -120,7 +120,8 @@ class Link {
   }
 
   Task<> await_reply(const Pending& pending) {
-    const WaitingFor step(has_answered_ ? "a reply from Redis" : "a connection to Redis");
+    const runtime_detail::WaitingFor step(has_answered_ ? "a reply from Redis"
+                                                        : "a connection to Redis");
     const Mutex::Guard turn = co_await turn_.lock();
     while (!pending.is_answered && failure_.empty()) {
       co_await try_for(silent_until() - now(), wait());

@@ -8,6 +8,9 @@
 #include <coracle/runtime/timeout.h>
 
 namespace coracle::net {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 // If room for the whole message is counted already, a smaller buffer frees none, and costs a copy.

@@ -14,7 +14,7 @@ namespace coracle::net {
 
 // Waits until all fibers that are ready now have run. Ignores cancellation: the messages of the
 // other fibers must still be sent.
-class [[nodiscard]] YieldToEndOfQueue final : public Leaf {
+class [[nodiscard]] YieldToEndOfQueue final : public runtime_detail::Leaf {
  public:
   static constexpr bool kJoin = true;
   static bool try_complete() { return false; }

@@ -23,7 +23,7 @@
 namespace coracle::net {
 
 // A fiber that waits for a message from the connection.
-class RpcWaiter : public WaitLink {
+class RpcWaiter : public runtime_detail::WaitLink {
  public:
   static constexpr const char* kObject = "an RpcClient";
 

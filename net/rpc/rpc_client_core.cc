@@ -14,6 +14,9 @@
 #include <coracle/runtime/timeout.h>
 
 namespace coracle::net {
+
+using runtime_detail::WaitingFor;
+
 namespace {
 
 constexpr Duration kRepeatAtLatest = std::chrono::seconds(10);

@@ -73,7 +73,7 @@ class RpcClientCore {
   std::vector<RpcCall*> slots_;  // calls in flight, each at its id modulo the size
   std::uint32_t next_id_;
   const std::uint32_t first_id_;
-  WaitList<RpcWaiter> waiting_;  // fibers that wait while another one reads
+  runtime_detail::WaitList<RpcWaiter> waiting_;  // fibers that wait while another one reads
   bool reading_ = false;
   std::uint64_t unanswered_ = 0;  // requests, also those that were given up
   LogThrottle strays_;

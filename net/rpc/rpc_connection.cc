@@ -22,6 +22,9 @@
 #include <coracle/runtime/timeout.h>
 
 namespace coracle::net {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 constexpr std::uint64_t kFirstCalls = 4;

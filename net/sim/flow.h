@@ -155,8 +155,8 @@ class Flow {
   Position edge_ = 1 + kReceiveBufferBytes;
   bool awaits_room_ = false;
 
-  RingBuffer<Segment> segments_;  // in transit, in the order of sending
-  RingBuffer<Ack> acks_;
+  runtime_detail::RingBuffer<Segment> segments_;  // in transit, in the order of sending
+  runtime_detail::RingBuffer<Ack> acks_;
   Arrival arrival_{*this};
 
   Position delivered_ = 0;

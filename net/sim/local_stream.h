@@ -92,7 +92,7 @@ class LocalEnd final : public StreamEnd {
   bool arrived_in_queue_ = false;
 
   ByteQueue queue_;  // bytes from the peer that were not read yet
-  RingBuffer<Parcel> parcels_;
+  runtime_detail::RingBuffer<Parcel> parcels_;
   Arrival arrival_{*this};
   Position written_ = 0;
   Position delivered_ = 0;

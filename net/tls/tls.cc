@@ -156,7 +156,7 @@ Task<Stream> Tls::shake_hands(Stream plain, std::optional<std::string> server, P
   TlsStream stream(core);
   HandshakeTurns* const admissions =
       !server && options_.clients_need_certificates ? admissions_.get() : nullptr;
-  const WaitingFor step("the TLS handshake");
+  const runtime_detail::WaitingFor step("the TLS handshake");
   const bool is_done =
       co_await try_for(options_.handshake_timeout,
                        core.shake_hands(server.has_value(), is_urgent, admissions, stopping));

@@ -23,6 +23,9 @@
 #include <coracle/runtime/timeout.h>
 
 namespace coracle::net {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 // The largest record, and more: what one read of a busy connection takes.

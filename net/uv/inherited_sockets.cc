@@ -115,7 +115,7 @@ bool serves(int descriptor, const Address& wanted, SocketKind kind) {
 }
 
 template <class Fits>
-coracle::uv::Poll duplicate_passed(UvNet& net, SocketKind kind, Fits fits) {
+coracle::runtime_detail::uv::Poll duplicate_passed(UvNet& net, SocketKind kind, Fits fits) {
   for (const int descriptor : all_passed().duplicates) {
     if (kind_of(descriptor) != kind || !fits(descriptor)) continue;
     const int duplicate = fcntl(descriptor, F_DUPFD_CLOEXEC, 0);
@@ -127,7 +127,7 @@ coracle::uv::Poll duplicate_passed(UvNet& net, SocketKind kind, Fits fits) {
 
 }  // namespace
 
-coracle::uv::Poll adopt_socket(UvNet& net, int descriptor, SocketKind kind) {
+coracle::runtime_detail::uv::Poll adopt_socket(UvNet& net, int descriptor, SocketKind kind) {
   const std::string subject = "descriptor " + std::to_string(descriptor);
   if (fcntl(descriptor, F_SETFD, FD_CLOEXEC) != 0) throw Error(errno, "use", subject);
   if (const SocketKind found = kind_of(descriptor); found != kind) {
@@ -136,7 +136,7 @@ coracle::uv::Poll adopt_socket(UvNet& net, int descriptor, SocketKind kind) {
                 subject + " as " + describe(kind) + " (it is " + describe(found) + ")");
   }
   fcntl(descriptor, F_SETFL, fcntl(descriptor, F_GETFL) | O_NONBLOCK);
-  coracle::uv::Poll socket;
+  coracle::runtime_detail::uv::Poll socket;
   const int error = socket.open_socket(net.polls(), descriptor);
   if (error != 0) throw Error(error, "use", subject);
   return socket;
@@ -144,11 +144,12 @@ coracle::uv::Poll adopt_socket(UvNet& net, int descriptor, SocketKind kind) {
 
 void remember_passed_sockets() { static_cast<void>(all_passed()); }
 
-coracle::uv::Poll passed_socket_at(UvNet& net, const Address& address, SocketKind kind) {
+coracle::runtime_detail::uv::Poll passed_socket_at(UvNet& net, const Address& address,
+                                                   SocketKind kind) {
   return duplicate_passed(net, kind, [&](int each) { return serves(each, address, kind); });
 }
 
-coracle::uv::Poll passed_socket_at(UvNet& net, const std::string& path) {
+coracle::runtime_detail::uv::Poll passed_socket_at(UvNet& net, const std::string& path) {
   return duplicate_passed(net, SocketKind::unix_listener, [&](int each) {
     const std::string own = path_of(each);
     std::error_code none;
@@ -211,14 +212,16 @@ void UvNet::send_notifications() {
 }
 
 StreamCore& UvNet::adopt_tcp(int descriptor) {
-  coracle::uv::Poll socket = adopt_socket(*this, descriptor, SocketKind::tcp_connection);
+  coracle::runtime_detail::uv::Poll socket =
+      adopt_socket(*this, descriptor, SocketKind::tcp_connection);
   set_tcp_options(descriptor);
   return *new UvTcp(*this, unmapped(peer_address_of(descriptor).value_or(Address())),
                     std::move(socket));
 }
 
 StreamCore& UvNet::adopt_unix(int descriptor) {
-  coracle::uv::Poll socket = adopt_socket(*this, descriptor, SocketKind::unix_connection);
+  coracle::runtime_detail::uv::Poll socket =
+      adopt_socket(*this, descriptor, SocketKind::unix_connection);
   const std::string path = path_of(descriptor);
   const int pid = peer_credentials_of(descriptor).pid;
   return *new UvUnix(*this, name_of_accepted(path.empty() ? "unnamed" : path, pid),

@@ -21,7 +21,8 @@ enum class SocketKind : std::uint8_t {
 
 // Takes over a descriptor, and makes it non-blocking.
 //   Throws     Error, after closing it, if it is not of this kind.
-[[nodiscard]] coracle::uv::Poll adopt_socket(UvNet& net, int descriptor, SocketKind kind);
+[[nodiscard]] coracle::runtime_detail::uv::Poll adopt_socket(UvNet& net, int descriptor,
+                                                             SocketKind kind);
 
 // Keeps duplicates of the sockets that a service manager has passed, before the program can close
 // them. Only the first call has an effect.
@@ -29,9 +30,10 @@ void remember_passed_sockets();
 
 // Returns    a new duplicate of the passed socket for an address or a path; not open if there is
 //            none.
-[[nodiscard]] coracle::uv::Poll passed_socket_at(UvNet& net, const Address& address,
-                                                 SocketKind kind);
-[[nodiscard]] coracle::uv::Poll passed_socket_at(UvNet& net, const std::string& path);
+[[nodiscard]] coracle::runtime_detail::uv::Poll passed_socket_at(UvNet& net, const Address& address,
+                                                                 SocketKind kind);
+[[nodiscard]] coracle::runtime_detail::uv::Poll passed_socket_at(UvNet& net,
+                                                                 const std::string& path);
 
 // Returns    the value of a socket option; -1 if it has no such option, or is not a socket.
 [[nodiscard]] int option_of(int descriptor, int level, int option);

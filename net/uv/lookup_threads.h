@@ -67,7 +67,7 @@ class LookupThreads {
   void start_thread();
   void work();
 
-  ForkSafeMutex mutex_;
+  runtime_detail::ForkSafeMutex mutex_;
   std::list<Question> questions_;  // unanswered ones, oldest first
   std::size_t threads_ = 0;
   unsigned forks_ = forks();  // of the process that has these threads

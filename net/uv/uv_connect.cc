@@ -15,10 +15,11 @@ bool is_its_own_peer(int descriptor) {
 }
 
 // Ends with the attempt, or when it is abandoned.
-class UvConnectAttempt final : public ConnectAttempt, private coracle::uv::PollSink {
+class UvConnectAttempt final : public ConnectAttempt,
+                               private coracle::runtime_detail::uv::PollSink {
  public:
   UvConnectAttempt(UvNet& net, const Address& address, ConnectOperation& operation,
-                   coracle::uv::Poll socket)
+                   coracle::runtime_detail::uv::Poll socket)
       : net_(net), address_(address), operation_(operation), socket_(std::move(socket)) {
     socket_.set_sink(*this);
     socket_.watch(/*readable=*/false, /*writable=*/true);
@@ -46,7 +47,7 @@ class UvConnectAttempt final : public ConnectAttempt, private coracle::uv::PollS
   UvNet& net_;
   const Address address_;
   ConnectOperation& operation_;
-  coracle::uv::Poll socket_;
+  coracle::runtime_detail::uv::Poll socket_;
 };
 
 // Returns    the errno value if the attempt failed at once, otherwise 0.
@@ -63,7 +64,7 @@ ConnectAttempt* UvNet::connect(const Address& address, ConnectOperation& operati
   const int family = address.family() == Address::Family::ipv4 ? AF_INET : AF_INET6;
   const int descriptor = ::socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   int error = descriptor < 0 ? errno : 0;
-  coracle::uv::Poll socket;
+  coracle::runtime_detail::uv::Poll socket;
   if (error == 0) error = socket.open_socket(polls(), descriptor);
   if (error == 0) {
     set_tcp_options(descriptor);

@@ -68,12 +68,13 @@ int lowest_free(int any_descriptor) {
 
 }  // namespace
 
-UvListener::UvListener(UvNet& net, std::string name, coracle::uv::Poll socket) : net_(net) {
+UvListener::UvListener(UvNet& net, std::string name, coracle::runtime_detail::uv::Poll socket)
+    : net_(net) {
   set_name(std::move(name));
   use(std::move(socket));
 }
 
-void UvListener::use(coracle::uv::Poll socket) {
+void UvListener::use(coracle::runtime_detail::uv::Poll socket) {
   socket_ = std::move(socket);
   socket_.set_sink(*this);
 }
@@ -105,7 +106,7 @@ StreamCore* UvListener::try_accept(int& error) {
   }
   refusals_ = 0;
   highest_accepted_ = std::max(highest_accepted_, accepted);
-  coracle::uv::Poll socket;
+  coracle::runtime_detail::uv::Poll socket;
   error = socket.open_socket(net_.polls(), accepted);
   return error == 0 ? make_stream(std::move(socket), peer) : nullptr;
 }
@@ -139,8 +140,8 @@ void NewSocket::listen(int backlog) const {
   expect(::listen(descriptor_, backlog) == 0 ? 0 : errno);
 }
 
-coracle::uv::Poll NewSocket::take(UvNet& net) {
-  coracle::uv::Poll socket;
+coracle::runtime_detail::uv::Poll NewSocket::take(UvNet& net) {
+  coracle::runtime_detail::uv::Poll socket;
   expect(socket.open_socket(net.polls(), std::exchange(descriptor_, -1)));
   return socket;
 }

@@ -13,10 +13,10 @@ namespace coracle::net::uv {
 
 // Accepts connections itself instead of using uv_listen: libuv would close connections when it gets
 // EMFILE, and supports neither SO_REUSEPORT nor abstract names.
-class UvListener : public ListenerCore, private coracle::uv::PollSink {
+class UvListener : public ListenerCore, private coracle::runtime_detail::uv::PollSink {
  public:
   // Takes over a listening socket.
-  UvListener(UvNet& net, std::string name, coracle::uv::Poll socket);
+  UvListener(UvNet& net, std::string name, coracle::runtime_detail::uv::Poll socket);
 
   [[nodiscard]] int descriptor() const final { return socket_.descriptor(); }
 
@@ -24,11 +24,11 @@ class UvListener : public ListenerCore, private coracle::uv::PollSink {
   [[nodiscard]] UvNet& net() const { return net_; }
   void close_socket() override { socket_.close(); }
   // Takes over another listening socket.
-  void use(coracle::uv::Poll socket);
+  void use(coracle::runtime_detail::uv::Poll socket);
 
  private:
   // Makes the stream for an accepted socket.
-  [[nodiscard]] virtual StreamCore* make_stream(coracle::uv::Poll socket,
+  [[nodiscard]] virtual StreamCore* make_stream(coracle::runtime_detail::uv::Poll socket,
                                                 const sockaddr_storage& peer) = 0;
 
   StreamCore* try_accept(int& error) final;
@@ -38,7 +38,7 @@ class UvListener : public ListenerCore, private coracle::uv::PollSink {
   [[nodiscard]] std::string describe() const final { return "the listener " + name(); }
 
   UvNet& net_;
-  coracle::uv::Poll socket_;
+  coracle::runtime_detail::uv::Poll socket_;
   int highest_accepted_ = 0;
   int first_reserved_ = 0;  // the lowest descriptor that connections must leave to others
   int refusals_ = 0;        // in a row
@@ -61,7 +61,7 @@ class NewSocket {
   // Throws unless `error` is 0.
   void expect(int error) const;
   // Hands the socket over to the loop.
-  [[nodiscard]] coracle::uv::Poll take(UvNet& net);
+  [[nodiscard]] coracle::runtime_detail::uv::Poll take(UvNet& net);
 
  private:
   std::string name_;

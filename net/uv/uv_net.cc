@@ -16,12 +16,12 @@
 namespace coracle::net::uv {
 
 std::unique_ptr<BackEnd> make_back_end(Loop& loop) {
-  auto* below = dynamic_cast<coracle::uv::UvBackEnd*>(&loop.back_end());
+  auto* below = dynamic_cast<coracle::runtime_detail::uv::UvBackEnd*>(&loop.back_end());
   CORACLE_CHECK(below != nullptr, "real sockets must be used on a loop that runs on libuv");
   return std::make_unique<UvNet>(loop, below->polls());
 }
 
-UvNet::UvNet(Loop& loop, coracle::uv::Polls& polls) : loop_(loop), polls_(polls) {
+UvNet::UvNet(Loop& loop, coracle::runtime_detail::uv::Polls& polls) : loop_(loop), polls_(polls) {
   remember_passed_sockets();
 }
 

@@ -19,7 +19,7 @@ namespace coracle::net::uv {
 
 class UvNet final : public BackEnd {
  public:
-  UvNet(Loop& loop, coracle::uv::Polls& polls);
+  UvNet(Loop& loop, coracle::runtime_detail::uv::Polls& polls);
 
   [[nodiscard]] ConnectAttempt* connect(const Address& address,
                                         ConnectOperation& operation) override;
@@ -45,7 +45,7 @@ class UvNet final : public BackEnd {
   [[nodiscard]] std::string busy_with() const override;
   void forked() override;
 
-  [[nodiscard]] coracle::uv::Polls& polls() const { return polls_; }
+  [[nodiscard]] coracle::runtime_detail::uv::Polls& polls() const { return polls_; }
   [[nodiscard]] Loop& loop() const { return loop_; }
   // Count work that continues without a fiber; the loop waits for it.
   void begin_busy() { ++busy_; }
@@ -55,7 +55,7 @@ class UvNet final : public BackEnd {
   void send_notifications();
 
   Loop& loop_;
-  coracle::uv::Polls& polls_;
+  coracle::runtime_detail::uv::Polls& polls_;
   std::size_t busy_ = 0;
   std::vector<std::string> notifications_;  // for which the service manager has had no room
   Alarm next_notification_{[this] { send_notifications(); }};

@@ -13,7 +13,7 @@
 
 namespace coracle::net::uv {
 
-UvStream::UvStream(UvNet& net, std::string name, coracle::uv::Poll socket)
+UvStream::UvStream(UvNet& net, std::string name, coracle::runtime_detail::uv::Poll socket)
     : StreamCore(std::move(name)), socket_(std::move(socket)) {
   socket_.set_sink(*this);
   count_as_connection(net.statistics());

@@ -18,10 +18,10 @@ namespace coracle::net::uv {
 
 // Uses libuv only to wait: the core decides when to read and write, and libuv's own streams would
 // read on while others wait.
-class UvStream : public StreamCore, private coracle::uv::PollSink {
+class UvStream : public StreamCore, private coracle::runtime_detail::uv::PollSink {
  public:
   // Takes over a connected socket.
-  UvStream(UvNet& net, std::string name, coracle::uv::Poll socket);
+  UvStream(UvNet& net, std::string name, coracle::runtime_detail::uv::Poll socket);
 
  protected:
   ~UvStream() override = default;
@@ -56,7 +56,7 @@ class UvStream : public StreamCore, private coracle::uv::PollSink {
   void mark_busy();
   [[nodiscard]] UvNet& net() const { return static_cast<UvNet&>(*loop().extension()); }
 
-  coracle::uv::Poll socket_;
+  coracle::runtime_detail::uv::Poll socket_;
   std::uint32_t taken_ = 0;  // of in_flush()
   bool is_reading_ = false;
   bool awaits_room_ = false;

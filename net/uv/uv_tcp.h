@@ -18,7 +18,7 @@ void reset_at_close(int descriptor);
 
 class UvTcp final : public UvStream, public TcpSocket {
  public:
-  UvTcp(UvNet& net, const Address& peer, coracle::uv::Poll socket)
+  UvTcp(UvNet& net, const Address& peer, coracle::runtime_detail::uv::Poll socket)
       : UvStream(net, peer.to_string(), std::move(socket)) {}
 
   void set_user_timeout(Duration span) override;

@@ -17,8 +17,9 @@ struct TcpPort {
   bool is_ipv6_only = true;
   bool is_inherited = false;  // the socket that is open now
 
-  [[nodiscard]] coracle::uv::Poll open(UvNet& net) {
-    coracle::uv::Poll passed = passed_socket_at(net, address, SocketKind::tcp_listener);
+  [[nodiscard]] coracle::runtime_detail::uv::Poll open(UvNet& net) {
+    coracle::runtime_detail::uv::Poll passed =
+        passed_socket_at(net, address, SocketKind::tcp_listener);
     is_inherited = passed.is_open();
     if (is_inherited) return passed;
     const bool is_ipv4 = address.family() == Address::Family::ipv4;
@@ -35,11 +36,12 @@ struct TcpPort {
 
 class UvTcpListener final : public UvListener {
  public:
-  UvTcpListener(UvNet& net, const TcpPort& port, coracle::uv::Poll socket)
+  UvTcpListener(UvNet& net, const TcpPort& port, coracle::runtime_detail::uv::Poll socket)
       : UvListener(net, port.address.to_string(), std::move(socket)), port_(port) {}
 
  private:
-  StreamCore* make_stream(coracle::uv::Poll socket, const sockaddr_storage& peer) override {
+  StreamCore* make_stream(coracle::runtime_detail::uv::Poll socket,
+                          const sockaddr_storage& peer) override {
     if (port_.is_inherited) set_tcp_options(socket.descriptor());  // the listener is not ours alone
     return new UvTcp(net(), unmapped(from_system(peer)), std::move(socket));
   }
@@ -53,13 +55,14 @@ class UvTcpListener final : public UvListener {
 
 std::unique_ptr<ListenerCore> UvNet::listen(Address& address, const ListenOptions& options) {
   TcpPort port{.address = address, .options = options};
-  coracle::uv::Poll socket = port.open(*this);
+  coracle::runtime_detail::uv::Poll socket = port.open(*this);
   address = port.address = local_address_of(socket.descriptor());
   return std::make_unique<UvTcpListener>(*this, port, std::move(socket));
 }
 
 std::unique_ptr<ListenerCore> UvNet::adopt_tcp_listener(int descriptor, Address& address) {
-  coracle::uv::Poll socket = adopt_socket(*this, descriptor, SocketKind::tcp_listener);
+  coracle::runtime_detail::uv::Poll socket =
+      adopt_socket(*this, descriptor, SocketKind::tcp_listener);
   address = local_address_of(descriptor);
   const TcpPort port{
       .address = address,

@@ -197,9 +197,9 @@ bool is_about_groups(int error) {
          error == ENOPROTOOPT;
 }
 
-class UvUdp final : public UdpCore, private coracle::uv::PollSink {
+class UvUdp final : public UdpCore, private coracle::runtime_detail::uv::PollSink {
  public:
-  UvUdp(coracle::uv::Poll socket, std::optional<Address> peer)
+  UvUdp(coracle::runtime_detail::uv::Poll socket, std::optional<Address> peer)
       : socket_(std::move(socket)), peer_(std::move(peer)) {
     socket_.set_sink(*this);
     const Address own = local_address();
@@ -273,7 +273,7 @@ class UvUdp final : public UdpCore, private coracle::uv::PollSink {
     return result;
   }
 
-  coracle::uv::Poll socket_;
+  coracle::runtime_detail::uv::Poll socket_;
   const std::optional<Address> peer_;
   std::uint16_t shared_port_ = 0;  // its port, if it has all addresses of the machine
   bool is_ipv6_ = false;
@@ -360,8 +360,8 @@ class NewUdpSocket {
   void bind() const { expect(::bind(descriptor_, system_.get(), system_.bytes) == 0); }
   void connect() const { expect(::connect(descriptor_, system_.get(), system_.bytes) == 0); }
   // Hands the socket over to the loop.
-  [[nodiscard]] coracle::uv::Poll take(UvNet& net) {
-    coracle::uv::Poll socket;
+  [[nodiscard]] coracle::runtime_detail::uv::Poll take(UvNet& net) {
+    coracle::runtime_detail::uv::Poll socket;
     const int error = socket.open_socket(net.polls(), std::exchange(descriptor_, -1));
     if (error != 0) throw Error(error, operation_, address_.to_string());
     return socket;
@@ -388,7 +388,7 @@ class NewUdpSocket {
 }  // namespace
 
 std::unique_ptr<UdpCore> UvNet::bind_udp(const Address& address, const UdpOptions& options) {
-  coracle::uv::Poll passed = passed_socket_at(*this, address, SocketKind::udp);
+  coracle::runtime_detail::uv::Poll passed = passed_socket_at(*this, address, SocketKind::udp);
   if (passed.is_open()) return std::make_unique<UvUdp>(std::move(passed), std::nullopt);
   NewUdpSocket socket(address, "bind", options);
   socket.bind();

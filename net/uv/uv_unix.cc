@@ -64,7 +64,7 @@ StreamCore* UvNet::connect_unix(const std::string& path, int& error) {
     ::close(descriptor);
     return nullptr;
   }
-  coracle::uv::Poll connected;
+  coracle::runtime_detail::uv::Poll connected;
   error = connected.open_socket(polls(), descriptor);
   return error == 0 ? new UvUnix(*this, path, std::move(connected)) : nullptr;
 }

@@ -126,11 +126,11 @@ struct UnixPlace {
   std::string full_path = path.front() == '@' ? path : absolute_path_of(path);
   std::optional<FileIdentity> own_file{};  // not that of an inherited socket
 
-  [[nodiscard]] coracle::uv::Poll open(UvNet& net) {
+  [[nodiscard]] coracle::runtime_detail::uv::Poll open(UvNet& net) {
     own_file.reset();
     const bool has_moved = path.front() != '@' && absolute_path_of(path) != full_path;
     const std::string& name = has_moved ? full_path : path;  // which may be too long
-    coracle::uv::Poll passed = passed_socket_at(net, name);
+    coracle::runtime_detail::uv::Poll passed = passed_socket_at(net, name);
     if (passed.is_open()) return passed;
     NewSocket socket(AF_UNIX, name);
     socket.expect(unix_path_error(name));
@@ -160,12 +160,12 @@ struct UnixPlace {
 
 class UvUnixListener final : public UvListener {
  public:
-  UvUnixListener(UvNet& net, UnixPlace place, coracle::uv::Poll socket)
+  UvUnixListener(UvNet& net, UnixPlace place, coracle::runtime_detail::uv::Poll socket)
       : UvListener(net, place.path, std::move(socket)), place_(std::move(place)) {}
   ~UvUnixListener() override { UvUnixListener::close_socket(); }
 
  private:
-  StreamCore* make_stream(coracle::uv::Poll socket,
+  StreamCore* make_stream(coracle::runtime_detail::uv::Poll socket,
                           const sockaddr_storage& /*peer: usually unnamed*/) override {
     const int pid = peer_credentials_of(socket.descriptor()).pid;
     return new UvUnix(net(), name_of_accepted(name(), pid), std::move(socket));
@@ -185,12 +185,13 @@ class UvUnixListener final : public UvListener {
 std::unique_ptr<ListenerCore> UvNet::listen_unix(const std::string& path,
                                                  const UnixListenOptions& options) {
   UnixPlace place{.path = path, .options = options};
-  coracle::uv::Poll socket = place.open(*this);
+  coracle::runtime_detail::uv::Poll socket = place.open(*this);
   return std::make_unique<UvUnixListener>(*this, std::move(place), std::move(socket));
 }
 
 std::unique_ptr<ListenerCore> UvNet::adopt_unix_listener(int descriptor) {
-  coracle::uv::Poll socket = adopt_socket(*this, descriptor, SocketKind::unix_listener);
+  coracle::runtime_detail::uv::Poll socket =
+      adopt_socket(*this, descriptor, SocketKind::unix_listener);
   UnixPlace place{.path = path_of(descriptor), .options = {}};
   struct stat file{};
   if (stat(place.path.c_str(), &file) == 0) place.options.mode = file.st_mode & ALLPERMS;

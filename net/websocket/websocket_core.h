@@ -20,7 +20,7 @@
 
 namespace coracle::net {
 
-class WebSocketCore final : private TimerNode {
+class WebSocketCore final : private runtime_detail::TimerNode {
  public:
   // `early`: what has arrived after the handshake. `held` and `reserved`: for a server; the second
   // is what HttpRequest::reserve_response() gets.
@@ -109,7 +109,7 @@ class WebSocketCore final : private TimerNode {
   HeldShares* const held_;
   HeldBytes::Part* const reservation_;
   const WebSocketOptions options_;  // without its texts
-  TimerHeap& timers_ = Loop::current().timers();
+  runtime_detail::TimerHeap& timers_ = Loop::current().timers();
 
   FrameReader reader_;
   std::string buffer_;

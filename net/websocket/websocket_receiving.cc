@@ -9,6 +9,10 @@
 #include <coracle/runtime/timeout.h>
 
 namespace coracle::net {
+
+using runtime_detail::ScopeGuard;
+using runtime_detail::WaitingFor;
+
 namespace {
 
 constexpr std::size_t kInboxBytesMax = std::size_t{64} << 10;
@@ -27,7 +31,7 @@ Task<std::optional<WebSocketMessage>> WebSocketCore::receive() {
     if (group_ == nullptr) changed_.notify_all();
   });
   if (std::exchange(handled_bytes_, 0) > 0) count_held();
-  if (!inbox_.empty()) co_await YieldPoint();
+  if (!inbox_.empty()) co_await runtime_detail::YieldPoint();
   while (inbox_.empty()) {
     if (close_code_ != 0 && is_closing_) {
       if (failure_) std::rethrow_exception(failure_);

@@ -9,6 +9,9 @@
 #include <coracle/runtime/run/run_aside.h>
 
 namespace coracle::net {
+
+using runtime_detail::WorkerPool;
+
 namespace {
 
 // Posted frames up to this size share a write, and the stream may copy them.
@@ -119,13 +122,13 @@ Task<> WebSocketCore::await_closing() {
 // Small frames do not wait, so the answers to messages that have arrived together share a write.
 // Others wait before they join the backlog, or canceled ones would pile up.
 Task<> WebSocketCore::send_in_turn(Frame frame) {
-  const WaitingFor step("room to send a WebSocket message");
+  const runtime_detail::WaitingFor step("room to send a WebSocket message");
   const bool waits = backlog_bytes_ + frame.bytes->size() >
                      std::min(kJoinedFrameBytes, options_.backlog_bytes_max / 2);
   if (waits) co_await await_written(enqueued_);
   if (is_closing_) refuse_to_send();
   enqueue(std::move(frame), waits);
-  if (!waits) co_return co_await YieldPoint();
+  if (!waits) co_return co_await runtime_detail::YieldPoint();
   const std::uint64_t own = enqueued_;
   co_await await_written(own);
   if (std::min(finished_, last_kept_) < own) refuse_to_send();

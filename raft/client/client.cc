@@ -14,6 +14,9 @@
 #include <coracle/runtime/timeout.h>
 
 namespace coracle::raft {
+
+using runtime_detail::WaitingFor;
+
 namespace {
 
 using client_detail::Call;

@@ -16,6 +16,9 @@
 #include <coracle/runtime/core/scope_guard.h>
 
 namespace coracle::raft {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 using client_detail::with_codes;

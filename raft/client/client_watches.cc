@@ -6,6 +6,9 @@
 #include <coracle/runtime/core/waiting_for.h>
 
 namespace coracle::raft::client_detail {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 using namespace std::chrono_literals;
@@ -104,7 +107,7 @@ ClientWatches::ClientWatches(std::vector<net::HostPort> servers, Dispatcher& sha
     : given_(std::move(servers)), shared_(shared) {}
 
 Task<WatchBatch> ClientWatches::next(WatchPosition after, std::string prefix) {
-  const WaitingFor step("the next events");
+  const runtime_detail::WaitingFor step("the next events");
   Lane& lane = lane_with_room();
   const ScopeGuard at_end([&lane] { --lane.watches; });
   ++lane.watches;

@@ -12,6 +12,9 @@
 #include <coracle/runtime/core/scope_guard.h>
 
 namespace coracle::raft::client_detail {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 using namespace std::chrono_literals;

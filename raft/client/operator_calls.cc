@@ -10,6 +10,9 @@
 #include <coracle/runtime/core/scope_guard.h>
 
 namespace coracle::raft {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 // A client first goes where a follower sends it. If it is sent to the same address again, it could

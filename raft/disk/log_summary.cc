@@ -80,7 +80,7 @@ Task<> LogSummary::extend(std::uint64_t first) {
   const std::string content = co_await read_file(directory_ + "/" + name, kAnySize);
   const auto file = std::as_bytes(std::span(content));
   const bool is_valid =
-      co_await run_aside(WorkerPool::state, [&] { return scan_.add(name, file); });
+      co_await run_aside(runtime_detail::WorkerPool::state, [&] { return scan_.add(name, file); });
   if (!is_valid || scan_.tail().torn()) {
     throw Error(EIO, "read",
                 directory_ + " (" + (is_valid ? name + " is damaged" : scan_.refusal()) + ")");

@@ -84,7 +84,7 @@ Task<> find_attempts(StoredLog& log, const SnapshotFolder& snapshots, LogIndex e
   const Configurations versions = log.scan().configurations();
   const bool has_versions = !versions.empty() || versions.is_restored();
   for (LogIndex index = earliest + 1; index <= until; ++index) {
-    co_await YieldPoint();
+    co_await runtime_detail::YieldPoint();
     const Entry entry = co_await read_as_proposed(log, index);
     const Release release = has_versions ? versions.at(index - 1).release : release_0_0::kRelease;
     const std::vector<Applied> applied =

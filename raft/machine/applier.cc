@@ -376,7 +376,7 @@ Task<> Applier::restore_own(SnapshotReader& in) {
   const SnapshotEffects effects = begin.effects.value_or(SnapshotEffects());
   auto old = std::pair(std::exchange(timers_, {}), std::exchange(keys_, {}));
   if (old.first.size() + old.second.size() > 0)
-    co_await run_aside(WorkerPool::state, [&old] { old = {}; });
+    co_await run_aside(runtime_detail::WorkerPool::state, [&old] { old = {}; });
   co_await timers_.read(in, effects.timers);
   co_await keys_.read(in, effects.keys);
   sessions_ = std::move(sessions);

@@ -18,7 +18,7 @@ template <class Filled>
   } catch (const Error&) {
     failure = std::current_exception();
   }
-  co_await run_aside(WorkerPool::state, [&filled] { filled.reset(); });
+  co_await run_aside(runtime_detail::WorkerPool::state, [&filled] { filled.reset(); });
   std::rethrow_exception(failure);
 }
 

@@ -14,7 +14,7 @@ namespace coracle::raft {
   std::unique_ptr<StateImage> own = std::move(image);
   if (own == nullptr || !own->is_freed_on_thread()) co_return;
   try {
-    co_await run_aside(WorkerPool::state, [&own] { own.reset(); });
+    co_await run_aside(runtime_detail::WorkerPool::state, [&own] { own.reset(); });
   } catch (const Error&) {
     own.reset();  // there is no thread
   }

@@ -12,6 +12,9 @@
 #include <coracle/runtime/run/run_aside.h>
 
 namespace coracle::raft {
+
+using runtime_detail::YieldPoint;
+
 namespace {
 
 constexpr std::size_t kDeadlineBytes = 8;
@@ -188,7 +191,7 @@ Task<> ReplicatedTimers::index_queue() {
   std::vector<SortedPlace> sorted;
   const auto sort = [&, count = size()] { sorted = sorted_by_key(queue, count); };
   if (size() <= kAtOnce) sort();
-  if (size() > kAtOnce) co_await run_aside(WorkerPool::state, sort);
+  if (size() > kAtOnce) co_await run_aside(runtime_detail::WorkerPool::state, sort);
   for (std::size_t i = 0; i < sorted.size(); ++i) {
     if (i + 8 < sorted.size()) __builtin_prefetch(sorted[i + 8].place.data());
     const std::string_view key = sorted[i].key();

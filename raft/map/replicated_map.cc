@@ -114,7 +114,8 @@ static Task<> read_values(SnapshotReader& in, CopyOnWriteMap& values) {
 
 Task<> ReplicatedMap::restore(SnapshotReader& in) {
   std::optional<CopyOnWriteMap> values = std::exchange(values_, {});
-  if (!values->empty()) co_await run_aside(WorkerPool::state, [&values] { values.emplace(); });
+  if (!values->empty())
+    co_await run_aside(runtime_detail::WorkerPool::state, [&values] { values.emplace(); });
   co_await free_aside_if_it_fails(read_values(in, *values), values);
   values_ = *std::move(values);
 }

@@ -11,6 +11,9 @@
 #include <coracle/runtime/run/limit_reports.h>
 
 namespace coracle::raft {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 // Then queries get their turn, and see the progress.
@@ -142,7 +145,8 @@ Task<> ApplyLoop::apply_committed() {
   const TimePoint began = now();
   std::span<const Entry> rest = entries;
   while (!rest.empty()) {
-    co_await YieldPoint();  // until a woken watch has run, all later events stay in memory
+    co_await runtime_detail::YieldPoint();  // until a woken watch has run, all later events stay in
+                                            // memory
     // A snapshot may have replaced them in the meantime, also while they were being read.
     if (state_.applied_index() < state_.log().beginning().index) break;
     if (journal_ && journal_->needs_checkpoint()) {  // a start loads all receipts since the last

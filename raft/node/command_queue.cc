@@ -5,6 +5,8 @@
 
 namespace coracle::raft {
 
+using runtime_detail::ScopeGuard;
+
 CommandQueue::CommandQueue(NodeCore& node, const Forwarding& forwarding)
     : node_(node), state_(node.state), forwarding_(forwarding) {}
 

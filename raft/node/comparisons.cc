@@ -12,6 +12,8 @@
 
 namespace coracle::raft {
 
+using runtime_detail::ScopeGuard;
+
 bool StateVerification::differs() const {
   std::optional<StateDigest> first;
   for (const VerifiedReplica& replica : replicas) {

@@ -11,6 +11,9 @@
 #include <coracle/runtime/timeout.h>
 
 namespace coracle::raft {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 // A leader serves 1,024 requests of a member at a time. So many may carry commands; votes and

@@ -7,6 +7,8 @@
 
 namespace coracle::raft {
 
+using runtime_detail::ScopeGuard;
+
 Task<SharedBytes> Leadership::propose(SharedBytes command) const {
   return proposer_->propose_in_term(std::move(command), term_);
 }

@@ -15,6 +15,9 @@
 #include <coracle/runtime/sleep.h>
 
 namespace coracle::raft {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 // Like yield(), but also waits for the tasks that the ready tasks wake: a deadline that has passed

@@ -19,6 +19,9 @@
 #include <coracle/runtime/sleep.h>
 
 namespace coracle::raft {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 using namespace std::chrono_literals;

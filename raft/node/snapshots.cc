@@ -19,6 +19,9 @@
 #include <coracle/runtime/shielded.h>
 
 namespace coracle::raft {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 Error lack_of_images() {

@@ -14,6 +14,9 @@
 #include <coracle/runtime/timeout.h>
 
 namespace coracle::raft {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 // How long a server that is told to stop takes for a hand-over, and for requests in progress.

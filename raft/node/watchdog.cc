@@ -121,7 +121,7 @@ Task<> Watchdog::run() {
 }
 
 void Watchdog::check_memory() {
-  const std::optional<MemoryUse> memory = Loop::current().back_end().memory_use();
+  const std::optional<runtime_detail::MemoryUse> memory = Loop::current().back_end().memory_use();
   if (!memory || memory->resident_bytes < memory->bytes_max / 4 * 3 || !memory_fills_up_.rings())
     return;
   log_warn(

@@ -14,6 +14,9 @@
 #include <coracle/runtime/sim/sim_process.h>
 
 namespace coracle::raft::sim {
+
+using runtime_detail::CurrentLoop;
+
 namespace {
 
 // Returns    whether nothing was done, according to an answer.

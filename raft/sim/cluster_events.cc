@@ -36,7 +36,8 @@ void RaftCluster::after_pass(const coracle::sim::Host& host) {
   tell_commit(server);
   if (observer_ != nullptr) observer_->changed(server.id);
   if (invariants_ == nullptr) return;
-  const CurrentLoop current(host.process()->loop());  // so that a failed check names the process
+  const runtime_detail::CurrentLoop current(
+      host.process()->loop());  // so that a failed check names the process
   invariants_->observe(server.view());
   if (invariants_->local_reads().is_first_to_commit(server.view())) {
     for (const auto& each : servers_) {

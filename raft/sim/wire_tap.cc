@@ -12,6 +12,9 @@
 #include <coracle/runtime/sleep.h>
 
 namespace coracle::raft::sim {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 // Returns early when it is canceled; the next await then ends the task.

@@ -20,6 +20,9 @@
 #include <coracle/runtime/timeout.h>
 
 namespace coracle::raft {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 using namespace std::chrono_literals;

@@ -11,6 +11,9 @@
 #include <coracle/runtime/task_group.h>
 
 namespace coracle::raft {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 // Allows clients messages as large as a batch or the largest command, and at least RPC's default

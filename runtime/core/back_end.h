@@ -17,21 +17,23 @@
 
 namespace coracle {
 
+class Loop;
+struct FileCall;
+struct ProcessOptions;
+namespace driver_detail {
+class ProcessSignals;
+}
+
+namespace runtime_detail {
+
 class BlockingRequest;
 class Child;
 class ChildSink;
 class FileRequest;
-class Loop;
 class Request;
 struct ChildPipes;
-struct FileCall;
-struct ProcessOptions;
 class WatchedDescriptor;
 enum class DescriptorOwner : bool;
-
-namespace driver_detail {
-class ProcessSignals;
-}
 
 // Receives signals.
 class SignalSink {
@@ -179,4 +181,5 @@ class BackEnd {
   std::weak_ptr<PipeEnd> standard_output_;
 };
 
+}  // namespace runtime_detail
 }  // namespace coracle

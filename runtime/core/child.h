@@ -6,7 +6,7 @@
 #include <coracle/runtime/core/pipe_end.h>
 #include <coracle/runtime/process_options.h>
 
-namespace coracle {
+namespace coracle::runtime_detail {
 
 // Our ends of the streams that are ChildStream::pipe.
 struct ChildPipes {
@@ -41,4 +41,4 @@ class Child {
   virtual bool kill(int signal) = 0;
 };
 
-}  // namespace coracle
+}  // namespace coracle::runtime_detail

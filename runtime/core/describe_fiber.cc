@@ -11,6 +11,9 @@
 #include <coracle/runtime/quote.h>
 
 namespace coracle {
+
+using runtime_detail::FrameLink;
+
 namespace {
 
 constexpr std::size_t kShownFrames = 50;  // of a long chain, at either end
@@ -18,7 +21,7 @@ constexpr std::size_t kLoggedFrames = 8;
 
 std::string state_of(const Fiber& fiber, Duration waited_min) {
   if (fiber.loop().running_fiber() == &fiber) return "running";
-  const Leaf* leaf = fiber.pending();
+  const runtime_detail::Leaf* leaf = fiber.pending();
   if (leaf == nullptr || !leaf->waiting()) return "ready";
   const Duration waited = fiber.loop().back_end().now() - fiber.waits_since();
   if (waited < waited_min) return fmt::format("waits for {}", leaf->waits_for());

@@ -12,7 +12,7 @@
 
 #include <cstdint>
 
-namespace coracle {
+namespace coracle::runtime_detail {
 
 class FairOrder {
  public:
@@ -80,4 +80,4 @@ class FairOrder {
   std::uint64_t far_before_ = 0;  // `far_woken_` when the turn began
 };
 
-}  // namespace coracle
+}  // namespace coracle::runtime_detail

@@ -12,8 +12,11 @@
 
 namespace coracle {
 
-Fiber::Fiber(Loop& loop, FiberGroup* group, Scope* parent_scope, std::string_view name,
-             FrameLink& root)
+using runtime_detail::FiberGroup;
+using runtime_detail::FrameLink;
+
+Fiber::Fiber(Loop& loop, FiberGroup* group, runtime_detail::Scope* parent_scope,
+             std::string_view name, FrameLink& root)
     : loop_(loop),
       innermost_(&root),
       root_scope_(*this, parent_scope),
@@ -107,7 +110,8 @@ void fiber_detail::Thrower::give(Fiber& fiber, std::unique_ptr<Thrower> thrower)
 void Fiber::destroy_innermost() {
   FrameLink* frame = innermost_;
   innermost_ = frame->parent;
-  if (frame->owner != nullptr) TaskHandle::destroy(*frame);  // the root goes with the fiber
+  if (frame->owner != nullptr)
+    runtime_detail::TaskHandle::destroy(*frame);  // the root goes with the fiber
 }
 
 // Without recursion, because programs may nest groups to any depth.
@@ -120,7 +124,7 @@ void Fiber::tear_down() {
            fiber->opened_group_->opened_by(*fiber->innermost_)) {
       fiber = fiber->opened_group_->last_child();
     }
-    if (Leaf* const pending = std::exchange(fiber->pending_, nullptr)) {
+    if (runtime_detail::Leaf* const pending = std::exchange(fiber->pending_, nullptr)) {
       pending->is_untaken_ = false;
       pending->on_tear_down();
     }

@@ -21,10 +21,14 @@
 namespace coracle {
 
 class Fiber;
-class Leaf;
 class Loop;
+
+namespace runtime_detail {
+class Leaf;
 class FiberGroup;
 class TaskHandle;
+class WaitingFor;
+}  // namespace runtime_detail
 
 namespace fiber_detail {
 // Names the task that has thrown an exception. It travels up through the groups beside the
@@ -43,6 +47,8 @@ struct Thrower {
 };
 }  // namespace fiber_detail
 
+namespace runtime_detail {
+
 // The part of every coroutine frame that links it into its fiber's chain of awaits.
 struct FrameLink {
   std::coroutine_handle<> handle;
@@ -52,11 +58,14 @@ struct FrameLink {
   std::source_location awaiting;  // of this frame's current or last await
 };
 
+}  // namespace runtime_detail
+
 // Lives in the frame at the fiber's root. The group (or, for the main fiber, the loop) destroys
 // that frame when the pump has finished with it.
 class Fiber {
  public:
-  Fiber(Loop& loop, FiberGroup* group, Scope* parent_scope, std::string_view name, FrameLink& root);
+  Fiber(Loop& loop, runtime_detail::FiberGroup* group, runtime_detail::Scope* parent_scope,
+        std::string_view name, runtime_detail::FrameLink& root);
   Fiber(const Fiber&) = delete;
   Fiber& operator=(const Fiber&) = delete;
   ~Fiber();
@@ -67,27 +76,27 @@ class Fiber {
 
   [[nodiscard]] Loop& loop() const { return loop_; }
   [[nodiscard]] const std::string& name() const { return name_; }
-  [[nodiscard]] FiberGroup* group() const { return group_; }
+  [[nodiscard]] runtime_detail::FiberGroup* group() const { return group_; }
   [[nodiscard]] local_detail::Values& locals() { return locals_; }
   [[nodiscard]] const local_detail::Values& locals() const { return locals_; }
   // Whether it serves a connection, or descends by spawn() from a fiber that does.
   [[nodiscard]] bool works_for_client() const { return works_for_client_; }
   void set_works_for_client() { works_for_client_ = true; }
   // The innermost scope.
-  [[nodiscard]] Scope& scope() const { return *scope_; }
+  [[nodiscard]] runtime_detail::Scope& scope() const { return *scope_; }
   // The outermost scope: that of the whole fiber.
-  [[nodiscard]] Scope& root_scope() { return root_scope_; }
+  [[nodiscard]] runtime_detail::Scope& root_scope() { return root_scope_; }
   // The innermost frame: the one that runs, or that awaits the pending operation.
-  [[nodiscard]] FrameLink* innermost() const { return innermost_; }
-  void set_innermost(FrameLink* frame) { innermost_ = frame; }
+  [[nodiscard]] runtime_detail::FrameLink* innermost() const { return innermost_; }
+  void set_innermost(runtime_detail::FrameLink* frame) { innermost_ = frame; }
   // The operation in which it is suspended, or whose result it has not taken yet.
-  [[nodiscard]] Leaf* pending() const { return pending_; }
+  [[nodiscard]] runtime_detail::Leaf* pending() const { return pending_; }
   // What the innermost WaitingFor says; nullptr without one.
   [[nodiscard]] const char* step() const { return step_; }
   // When it began to wait, to within the time that the loop worked then.
   [[nodiscard]] TimePoint waits_since() const { return waits_since_; }
   // The innermost group that this fiber has opened and not closed.
-  [[nodiscard]] FiberGroup* opened_group() const { return opened_group_; }
+  [[nodiscard]] runtime_detail::FiberGroup* opened_group() const { return opened_group_; }
   // The exception that ended it, unless that was an expected Canceled.
   [[nodiscard]] std::exception_ptr& failure() { return failure_; }
   // True if an expected Canceled ended it.
@@ -115,7 +124,7 @@ class Fiber {
     looks_first_ = false;
     return scope_->canceled();
   }
-  void suspend_in(Leaf& leaf) { pending_ = &leaf; }
+  void suspend_in(runtime_detail::Leaf& leaf) { pending_ = &leaf; }
   // `gives_way`: one that has run long lets the other ready fibers go first, unless it is canceled.
   void yield_turn(bool gives_way);
   // Called by the running fiber before it wakes itself: if the loop is busy, input and timers come
@@ -128,9 +137,9 @@ class Fiber {
 
  private:
   friend class Loop;
-  friend class Scope;
-  friend class FiberGroup;
-  friend class WaitingFor;
+  friend class runtime_detail::Scope;
+  friend class runtime_detail::FiberGroup;
+  friend class runtime_detail::WaitingFor;
   friend struct fiber_detail::Thrower;
 
   static constexpr std::uint8_t kTurn = 128;
@@ -142,20 +151,20 @@ class Fiber {
 
   // The members that each resumption uses come first, close together.
   Loop& loop_;
-  FrameLink* innermost_;
-  Leaf* pending_ = nullptr;
-  Scope* scope_ = nullptr;
+  runtime_detail::FrameLink* innermost_;
+  runtime_detail::Leaf* pending_ = nullptr;
+  runtime_detail::Scope* scope_ = nullptr;
   TimePoint waits_since_{};
-  FairOrder::Place place_;
+  runtime_detail::FairOrder::Place place_;
   std::uint8_t streak_ = 0;
   bool is_interrupted_ = false;  // its turn goes on when it is resumed
   bool looks_first_ = false;
   bool was_canceled_ = false;
   bool works_for_client_ = false;
-  Scope root_scope_;  // begins with `canceled_`
-  FiberGroup* group_;
-  FrameLink* root_;
-  FiberGroup* opened_group_ = nullptr;
+  runtime_detail::Scope root_scope_;  // begins with `canceled_`
+  runtime_detail::FiberGroup* group_;
+  runtime_detail::FrameLink* root_;
+  runtime_detail::FiberGroup* opened_group_ = nullptr;
   std::exception_ptr failure_;
   std::unique_ptr<fiber_detail::Thrower> thrower_;  // of the exception on its way up
   std::string name_;

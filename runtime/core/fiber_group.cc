@@ -4,7 +4,7 @@
 
 #include <coracle/runtime/check.h>
 
-namespace coracle {
+namespace coracle::runtime_detail {
 
 FiberGroup::FiberGroup()
     : opener_(Fiber::running()),
@@ -44,4 +44,4 @@ const FrameLink* FiberGroup::waiting_for(const FrameLink& frame) {
   return &frame.fiber->group_->frame_;
 }
 
-}  // namespace coracle
+}  // namespace coracle::runtime_detail

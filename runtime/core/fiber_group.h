@@ -7,7 +7,7 @@
 #include <coracle/runtime/core/leaf.h>
 #include <coracle/runtime/core/scope.h>
 
-namespace coracle {
+namespace coracle::runtime_detail {
 
 class FiberGroup {
  public:
@@ -76,4 +76,4 @@ class FiberGroup {
   Scope scope_;
 };
 
-}  // namespace coracle
+}  // namespace coracle::runtime_detail

@@ -7,6 +7,8 @@
 
 namespace coracle {
 
+using runtime_detail::FileResult;
+
 std::string_view to_string(FileAction action) {
   switch (action) {
     case FileAction::open: return "open";
@@ -43,7 +45,7 @@ bool FileOperation::try_complete() {
 }
 
 void FileOperation::start() {
-  BackEnd& back_end = fiber()->loop().back_end();
+  runtime_detail::BackEnd& back_end = fiber()->loop().back_end();
   if (back_end.file_observer()) back_end.file_observer()(call);
   try {
     back_end.perform_file(*this);
@@ -55,7 +57,7 @@ void FileOperation::start() {
 }
 
 void FileOperation::ended(bool ran) {
-  LoopStatistics& statistics = fiber()->loop().statistics();
+  runtime_detail::LoopStatistics& statistics = fiber()->loop().statistics();
   statistics.file_operations.subtract();
   if (!ran) return finish_canceled();
   const auto count = [](auto& tallies, FileAction action) {

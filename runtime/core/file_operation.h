@@ -8,14 +8,16 @@ namespace coracle {
 
 // The result, and the action that it belongs to: a write may have been followed by a datasync.
 struct FileOutcome {
-  FileResult result;
+  runtime_detail::FileResult result;
   FileAction action;
 };
 
 // Performs one file operation on the back end. Does not throw errors: they are part of the result.
-class [[nodiscard]] FileOperation final : public Leaf, private FileRequest {
+class [[nodiscard]] FileOperation final : public runtime_detail::Leaf,
+                                          private runtime_detail::FileRequest {
  public:
-  explicit FileOperation(const FileCall& asked) : FileRequest(asked), first_(asked.action) {}
+  explicit FileOperation(const FileCall& asked)
+      : runtime_detail::FileRequest(asked), first_(asked.action) {}
 
   // Refuses a path with a zero byte: the system would see only what is in front of it.
   bool try_complete();

@@ -99,6 +99,8 @@ struct FileCall {
   DiskSpace* space = nullptr;  // disk_use: is filled, if it is given
 };
 
+namespace runtime_detail {
+
 // The result of one operation.
 struct FileResult {
   int error = 0;  // an errno value, 0 if it succeeded
@@ -133,4 +135,5 @@ class FileRequest : public Request {
   ~FileRequest() = default;
 };
 
+}  // namespace runtime_detail
 }  // namespace coracle

@@ -25,6 +25,10 @@ namespace fork_detail {
 extern constinit thread_local int calls_with_other_threads;
 }  // namespace fork_detail
 
+namespace runtime_detail {
+
+class AllForkSafeMutexes;  // uv/forks.cc
+
 // A mutex that fork() locks too, so that in the new process it is unlocked, and what it protects is
 // consistent. For short critical sections that do not call fork().
 class ForkSafeMutex : public std::mutex {
@@ -41,4 +45,5 @@ class ForkSafeMutex : public std::mutex {
   ForkSafeMutex* next_ = nullptr;
 };
 
+}  // namespace runtime_detail
 }  // namespace coracle

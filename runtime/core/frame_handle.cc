@@ -4,7 +4,7 @@
 
 #include <coracle/runtime/core/frame_pool.h>
 
-namespace coracle {
+namespace coracle::runtime_detail {
 namespace {
 
 // Has the form that std::coroutine_handle expects of a frame: it begins with the functions that
@@ -25,7 +25,7 @@ void resume_displaced(void* handle) {
 
 void destroy_displaced(void* handle) {
   const Stand stand = *static_cast<Stand*>(handle);
-  FramePool::release(handle, sizeof(Stand));
+  frame_detail::FramePool::release(handle, sizeof(Stand));
   stand.functions[1](stand.frame);
 }
 
@@ -40,7 +40,7 @@ std::coroutine_handle<> NewestFrame::displaced(std::coroutine_handle<> expected,
   // The functions come right before the promise, or before the padding that aligns it.
   auto* functions = static_cast<Stand::Function*>(promise) - 2;
   while (functions[1] == nullptr) --functions;
-  void* memory = FramePool::allocate(sizeof(Stand));
+  void* memory = frame_detail::FramePool::allocate(sizeof(Stand));
   return std::coroutine_handle<>::from_address(
       ::new (memory) Stand{resume_displaced, destroy_displaced, begin, functions});
 }
@@ -50,4 +50,4 @@ const void* NewestFrame::begin_of(std::coroutine_handle<> handle) {
   return stand->resume == resume_displaced ? stand->frame : stand;
 }
 
-}  // namespace coracle
+}  // namespace coracle::runtime_detail

@@ -13,7 +13,7 @@
 #include <cstddef>
 #include <cstring>
 
-namespace coracle {
+namespace coracle::runtime_detail {
 
 // A user may compile with g++ 12 and link libraries that another compiler has built, and the linker
 // keeps only one copy of an inline function. So all functions that depend on this are always
@@ -65,4 +65,4 @@ class NewestFrame {
   static constinit thread_local Place newest_;
 };
 
-}  // namespace coracle
+}  // namespace coracle::runtime_detail

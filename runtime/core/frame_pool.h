@@ -16,6 +16,8 @@ inline constexpr bool kDebugChecks = true;
 inline constexpr bool kDebugChecks = false;
 #endif
 
+namespace frame_detail {
+
 class FramePool {
  public:
   // No pool in debug and sanitizer builds: they count frames, or must see every allocation.
@@ -94,4 +96,5 @@ class FramePool {
   static constinit thread_local Lists lists_;
 };
 
+}  // namespace frame_detail
 }  // namespace coracle::inline CORACLE_BUILD_MODE::inline CORACLE_LAYOUT_MODE

@@ -6,7 +6,7 @@
 
 #include <coracle/runtime/check.h>
 
-namespace coracle {
+namespace coracle::runtime_detail {
 namespace {
 
 // Identifies a thread: the address of something that each thread has.
@@ -54,4 +54,4 @@ void Home::look_closer(std::string_view kind, std::string_view name) const {
   if (const Loop* current = Loop::current_or_null()) loop_ = current;
 }
 
-}  // namespace coracle
+}  // namespace coracle::runtime_detail

@@ -5,7 +5,7 @@
 
 #include <coracle/runtime/core/loop.h>
 
-namespace coracle {
+namespace coracle::runtime_detail {
 
 // The loop that an object belongs to: the one that it was created for, or the first one that uses
 // it. After that loop has ended, the next one that uses it. Loops on one thread, as in a
@@ -32,4 +32,4 @@ class Home {
   mutable const Loop* loop_ = nullptr;
 };
 
-}  // namespace coracle
+}  // namespace coracle::runtime_detail

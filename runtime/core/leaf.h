@@ -17,6 +17,8 @@ namespace select_detail {
 class Choice;
 }
 
+namespace runtime_detail {
+
 // To be called when an await has ended, and its result is destroyed unseen. Fails a check unless an
 // exception or a simulated crash is the reason.
 [[gnu::cold]] void check_may_drop_result() noexcept;
@@ -82,7 +84,7 @@ class Leaf {
   template <class Op>
   friend struct LeafAwaiter;
   friend class select_detail::Choice;
-  friend class Fiber;
+  friend class coracle::Fiber;
 
   // `branch`: it waits as a branch of the select() in which its fiber is suspended.
   enum class Phase : std::uint8_t { idle, completed, canceled, waiting, branch };
@@ -181,4 +183,5 @@ struct LeafAwaiter {
   }
 };
 
+}  // namespace runtime_detail
 }  // namespace coracle

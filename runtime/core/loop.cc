@@ -13,6 +13,14 @@
 
 namespace coracle {
 
+using runtime_detail::CurrentLoop;
+using runtime_detail::FairOrder;
+using runtime_detail::Home;
+using runtime_detail::Mailbox;
+using runtime_detail::NoCurrentLoop;
+using runtime_detail::RingBuffer;
+using runtime_detail::TimeSlice;
+
 constinit thread_local Loop* current_loop_of_thread = nullptr;
 
 TimePoint Clock::now() { return Loop::current().back_end().now(); }
@@ -47,7 +55,8 @@ void Mailbox::close() {
   dropped.swap(posted_);
 }
 
-Loop::Loop(BackEnd& back_end, std::uint64_t seed, std::shared_ptr<spdlog::logger> logger)
+Loop::Loop(runtime_detail::BackEnd& back_end, std::uint64_t seed,
+           std::shared_ptr<spdlog::logger> logger)
     : back_end_(back_end),
       random_(seed),
       stalls_(back_end),
@@ -71,7 +80,7 @@ void Loop::end_extension() {
   extension_.reset();
 }
 
-void Loop::extend(std::unique_ptr<LoopExtension> extension) {
+void Loop::extend(std::unique_ptr<runtime_detail::LoopExtension> extension) {
   CORACLE_CHECK(extension_ == nullptr, "a loop must be extended only once");
   extension_ = std::move(extension);
 }

@@ -27,7 +27,10 @@ class logger;
 
 namespace coracle {
 
+namespace runtime_detail {
+
 class BackEnd;
+class CurrentLoop;
 
 // Per-loop state of a layer above the runtime, such as net's back end.
 class LoopExtension {
@@ -66,12 +69,15 @@ class Mailbox {
   std::vector<std::function<void()>> posted_;
 };
 
+}  // namespace runtime_detail
+
 class Loop {
  public:
   // How many resumptions there may be in a pass, if its time lasts. Tests can change it.
   static constexpr int kResumptionsPerPass = 256;
 
-  Loop(BackEnd& back_end, std::uint64_t seed, std::shared_ptr<spdlog::logger> logger);
+  Loop(runtime_detail::BackEnd& back_end, std::uint64_t seed,
+       std::shared_ptr<spdlog::logger> logger);
   Loop(const Loop&) = delete;
   Loop& operator=(const Loop&) = delete;
   ~Loop();
@@ -82,20 +88,20 @@ class Loop {
   // The same, nullptr outside a loop.
   static Loop* current_or_null();
 
-  [[nodiscard]] BackEnd& back_end() const { return back_end_; }
+  [[nodiscard]] runtime_detail::BackEnd& back_end() const { return back_end_; }
   [[nodiscard]] Random& random() { return random_; }
-  [[nodiscard]] TimerHeap& timers() { return timers_; }
+  [[nodiscard]] runtime_detail::TimerHeap& timers() { return timers_; }
   [[nodiscard]] spdlog::logger& logger() const { return *logger_; }
-  [[nodiscard]] const std::shared_ptr<Mailbox>& mailbox() const { return mailbox_; }
+  [[nodiscard]] const std::shared_ptr<runtime_detail::Mailbox>& mailbox() const { return mailbox_; }
   [[nodiscard]] Fiber* running_fiber() const { return running_; }
   // Counts the polls of the back end. Only for comparisons: begins again after 2^32.
   [[nodiscard]] std::uint32_t pass() const { return pass_; }
   // The time at which this pass began to work, after it had waited. Reads the clock at most once
   // per pass, so it is a cheap time of arrival for input.
   [[nodiscard]] TimePoint work_began();
-  [[nodiscard]] LoopStatistics& statistics() const { return *statistics_; }
+  [[nodiscard]] runtime_detail::LoopStatistics& statistics() const { return *statistics_; }
   // The same, for readers that may outlive the loop.
-  [[nodiscard]] std::shared_ptr<const LoopStatistics> shared_statistics() const {
+  [[nodiscard]] std::shared_ptr<const runtime_detail::LoopStatistics> shared_statistics() const {
     return statistics_;
   }
   // How many bytes of input this pass has read so far.
@@ -107,8 +113,8 @@ class Loop {
   [[nodiscard]] bool tearing_down() const { return tearing_down_; }
 
   // Installs `extension` (only once), for extension().
-  void extend(std::unique_ptr<LoopExtension> extension);
-  [[nodiscard]] LoopExtension* extension() const { return extension_.get(); }
+  void extend(std::unique_ptr<runtime_detail::LoopExtension> extension);
+  [[nodiscard]] runtime_detail::LoopExtension* extension() const { return extension_.get(); }
   // For a crash: destroys the extension before the loop, without waiting for it.
   void end_extension();
 
@@ -157,7 +163,7 @@ class Loop {
     timers_.expire(now);
   }
   // Reports fibers that run longer than `limit` without suspending; 0 turns it off.
-  void report_stalls_over(Duration limit, StallWatch::Report report) {
+  void report_stalls_over(Duration limit, runtime_detail::StallWatch::Report report) {
     stalls_.set_limit(limit, report);
   }
   // Calls the functions that other threads have posted.
@@ -176,7 +182,7 @@ class Loop {
 
  private:
   friend class Fiber;
-  friend class CurrentLoop;
+  friend class runtime_detail::CurrentLoop;
 
   // Always inlined, because g++ 12 drops the call of a function that only prefetches.
   [[gnu::always_inline]] void load_ahead();
@@ -192,15 +198,15 @@ class Loop {
   // Ends the pass. The running fiber keeps its place, unless it has to give way.
   void interrupt(Fiber& fiber);
 
-  BackEnd& back_end_;
+  runtime_detail::BackEnd& back_end_;
   Random random_;
-  TimerHeap timers_;
-  StallWatch stalls_;
-  TimeSlice slice_;
-  FairOrder order_;
-  RingBuffer<Fiber*> ready_;  // has room for all fibers
-  RingBuffer<Fiber*> busy_;   // both were ready, but have given way (fair_order.h)
-  RingBuffer<Fiber*> slow_;
+  runtime_detail::TimerHeap timers_;
+  runtime_detail::StallWatch stalls_;
+  runtime_detail::TimeSlice slice_;
+  runtime_detail::FairOrder order_;
+  runtime_detail::RingBuffer<Fiber*> ready_;  // has room for all fibers
+  runtime_detail::RingBuffer<Fiber*> busy_;   // both were ready, but have given way (fair_order.h)
+  runtime_detail::RingBuffer<Fiber*> slow_;
   Fiber* running_ = nullptr;
   Fiber* main_ = nullptr;
   std::uint32_t pass_ = 0;
@@ -224,11 +230,14 @@ class Loop {
   bool stopped_ = false;
   bool resuming_ = false;
   bool tearing_down_ = false;
-  const std::shared_ptr<LoopStatistics> statistics_ = std::make_shared<LoopStatistics>();
-  std::shared_ptr<Mailbox> mailbox_;
+  const std::shared_ptr<runtime_detail::LoopStatistics> statistics_ =
+      std::make_shared<runtime_detail::LoopStatistics>();
+  std::shared_ptr<runtime_detail::Mailbox> mailbox_;
   std::shared_ptr<spdlog::logger> logger_;
-  std::unique_ptr<LoopExtension> extension_;
+  std::unique_ptr<runtime_detail::LoopExtension> extension_;
 };
+
+namespace runtime_detail {
 
 // Makes a loop this thread's current loop while this object exists.
 class CurrentLoop {
@@ -254,6 +263,8 @@ class NoCurrentLoop {
  private:
   Loop* hidden_;
 };
+
+}  // namespace runtime_detail
 
 // Internal: the current loop of this thread, for the inline fast paths.
 extern constinit thread_local Loop* current_loop_of_thread;

@@ -13,6 +13,8 @@ namespace coracle {
 
 struct LimitStatistics;  // run/limit_reports.h
 
+namespace runtime_detail {
+
 // One loop changes these numbers; any thread may read them, even after the loop has ended.
 struct LoopStatistics {
   Tally runs;  // 1 until the loop ends; the numbers that are marked "now" mean nothing after that
@@ -33,4 +35,5 @@ struct LoopStatistics {
   std::shared_ptr<LimitStatistics> limits;  // once one is declared or reached
 };
 
+}  // namespace runtime_detail
 }  // namespace coracle

@@ -11,7 +11,7 @@
 
 #include <coracle/runtime/check.h>
 
-namespace coracle {
+namespace coracle::runtime_detail {
 
 // Set once, taken once.
 template <class T>
@@ -58,4 +58,4 @@ class Outcome {
   State state_ = State::open;
 };
 
-}  // namespace coracle
+}  // namespace coracle::runtime_detail

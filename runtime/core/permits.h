@@ -8,7 +8,7 @@
 
 #include <coracle/runtime/core/wait_list.h>
 
-namespace coracle {
+namespace coracle::runtime_detail {
 
 // `Kind` has the names of the object for messages. `Permit` holds one permit: it is made from these
 // Permits, and calls release() when it ends.
@@ -73,4 +73,4 @@ class Permits {
   std::size_t available_;      // 0 while a fiber is waiting
 };
 
-}  // namespace coracle
+}  // namespace coracle::runtime_detail

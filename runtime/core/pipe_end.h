@@ -11,7 +11,7 @@
 
 #include <coracle/runtime/core/home.h>
 
-namespace coracle {
+namespace coracle::runtime_detail {
 
 // The result of one attempt to read or write.
 struct PipeResult {
@@ -65,4 +65,4 @@ class PipeEnd {
   Home home_;
 };
 
-}  // namespace coracle
+}  // namespace coracle::runtime_detail

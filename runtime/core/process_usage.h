@@ -6,7 +6,7 @@
 #include <coracle/runtime/time.h>
 #include <coracle/runtime/wall_time.h>
 
-namespace coracle {
+namespace coracle::runtime_detail {
 
 struct ProcessUsage {
   Duration cpu_time{};  // in user and kernel mode
@@ -22,4 +22,4 @@ struct MemoryUse {
   std::uint64_t bytes_max = 0;  // of its container, or else of the machine
 };
 
-}  // namespace coracle
+}  // namespace coracle::runtime_detail

@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 
-namespace coracle {
+namespace coracle::runtime_detail {
 
 // One request. It must not be moved or destroyed, nor the memory that it refers to, until ended()
 // was called or BackEnd::abandon() has returned.
@@ -52,4 +52,4 @@ class BlockingRequest : public Request {
   ~BlockingRequest() = default;
 };
 
-}  // namespace coracle
+}  // namespace coracle::runtime_detail

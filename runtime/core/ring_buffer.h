@@ -5,7 +5,7 @@
 #include <memory>
 #include <utility>
 
-namespace coracle {
+namespace coracle::runtime_detail {
 
 // First in, first out. Grows by doubling, so that in steady state it allocates nothing.
 template <class T>
@@ -74,4 +74,4 @@ class RingBuffer {
   std::size_t end_ = 0;
 };
 
-}  // namespace coracle
+}  // namespace coracle::runtime_detail

@@ -13,6 +13,8 @@ namespace coracle {
 
 class Fiber;
 
+namespace runtime_detail {
+
 // A part of a fiber's execution that can be canceled. Scopes of a fiber are nested, and the scopes
 // of a child fiber lie below the scope of its group.
 class Scope {
@@ -117,4 +119,5 @@ class DeadlineScope final : private TimerNode, private Scope {
   const char* waited_for_ = "";
 };
 
+}  // namespace runtime_detail
 }  // namespace coracle

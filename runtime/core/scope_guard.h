@@ -7,7 +7,7 @@
 
 #include <utility>
 
-namespace coracle {
+namespace coracle::runtime_detail {
 
 // Requires   a function that does not throw.
 template <class Function>
@@ -22,4 +22,4 @@ class [[nodiscard]] ScopeGuard {
   Function function_;
 };
 
-}  // namespace coracle
+}  // namespace coracle::runtime_detail

@@ -3,7 +3,7 @@
 #include <coracle/runtime/core/back_end.h>
 #include <coracle/runtime/core/fiber.h>
 
-namespace coracle {
+namespace coracle::runtime_detail {
 
 void StallWatch::batch_begins() { began_ = back_end_.coarse_now(); }
 
@@ -19,4 +19,4 @@ void StallWatch::has_suspended(const Fiber& fiber) {
   began_ = back_end_.coarse_now();
 }
 
-}  // namespace coracle
+}  // namespace coracle::runtime_detail

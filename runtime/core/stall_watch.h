@@ -16,8 +16,11 @@
 
 namespace coracle {
 
-class BackEnd;
 class Fiber;
+
+namespace runtime_detail {
+
+class BackEnd;
 
 class StallWatch {
  public:
@@ -46,4 +49,5 @@ class StallWatch {
   std::source_location since_;  // the await after which the fiber resumed
 };
 
+}  // namespace runtime_detail
 }  // namespace coracle

@@ -6,7 +6,7 @@
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/core/leaf.h>
 
-namespace coracle {
+namespace coracle::runtime_detail {
 namespace {
 
 // A task may be a parameter of a task, and so on. Destroying them recursively would use stack space
@@ -52,4 +52,4 @@ void TaskHandle::drop_unbegun() noexcept {
   --drops.depth;
 }
 
-}  // namespace coracle
+}  // namespace coracle::runtime_detail

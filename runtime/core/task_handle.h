@@ -5,7 +5,7 @@
 
 #include <coracle/runtime/core/fiber.h>
 
-namespace coracle {
+namespace coracle::runtime_detail {
 
 // The part of a Task that does not depend on its type: it owns the frame.
 class TaskHandle {
@@ -42,4 +42,4 @@ class TaskHandle {
   FrameLink* frame_ = nullptr;
 };
 
-}  // namespace coracle
+}  // namespace coracle::runtime_detail

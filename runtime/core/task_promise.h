@@ -34,8 +34,6 @@ inline constexpr bool kSafeClosure = !kDestroysTwice || std::is_trivially_destru
 
 template <class T>
 class Task;
-template <class T>
-struct TaskPromise;
 
 // True for a coroutine parameter that would dangle or be miscompiled: an rvalue reference.
 template <class... Parameters>
@@ -52,6 +50,11 @@ struct EndOf {
   A* work;
 };
 }  // namespace task_detail
+
+namespace runtime_detail {
+
+template <class T>
+struct TaskPromise;
 
 // The common base of all task promises. Gets no promise from a handle (frame_handle.h says why), so
 // the links between frames are made where the promise is `this`.
@@ -105,15 +108,16 @@ struct TaskPromiseBase : FrameLink {
   // alignment of its locals. Always inlined, because a program may mix compilers.
   [[gnu::always_inline]] static std::size_t padded(std::size_t bytes) {
 #if defined(__clang__)
-    if constexpr (!FramePool::kPlain) return (bytes + 63) / 64 * 64;
+    if constexpr (!frame_detail::FramePool::kPlain) return (bytes + 63) / 64 * 64;
 #endif
     return bytes;
   }
   [[gnu::always_inline]] static void* operator new(std::size_t bytes) {
-    return NewestFrame::remember<alignof(FrameLink)>(FramePool::allocate(padded(bytes)), bytes);
+    return NewestFrame::remember<alignof(FrameLink)>(
+        frame_detail::FramePool::allocate(padded(bytes)), bytes);
   }
   [[gnu::always_inline]] static void operator delete(void* frame, std::size_t bytes) {
-    FramePool::release(frame, padded(bytes));
+    frame_detail::FramePool::release(frame, padded(bytes));
   }
 
   [[nodiscard]] std::suspend_always initial_suspend() const noexcept { return {}; }
@@ -154,16 +158,20 @@ struct TaskPromiseBase : FrameLink {
   void await_transform(Task<T>& task) = delete;  // a task is awaited once: co_await std::move(task)
 };
 
+}  // namespace runtime_detail
+
 namespace task_detail {
 template <class T>
 T result_of(Task<T>& ended) {
-  return TaskPromiseBase::take_from(ended);
+  return runtime_detail::TaskPromiseBase::take_from(ended);
 }
-template <LeafOperation Op>
+template <runtime_detail::LeafOperation Op>
 decltype(auto) result_of(Op& ended) {
   return ended.take();
 }
 }  // namespace task_detail
+
+namespace runtime_detail {
 
 template <class T>
 struct TaskPromise : TaskPromiseBase {
@@ -176,7 +184,8 @@ struct TaskPromise : TaskPromiseBase {
   }
 
   [[gnu::always_inline]] static void* operator new(std::size_t bytes) {
-    return NewestFrame::remember<alignof(TaskPromise)>(FramePool::allocate(padded(bytes)), bytes);
+    return NewestFrame::remember<alignof(TaskPromise)>(
+        frame_detail::FramePool::allocate(padded(bytes)), bytes);
   }
   [[gnu::always_inline]] Task<T> get_return_object();
 
@@ -239,4 +248,5 @@ struct TaskPromise<void> : TaskPromiseBase {
   std::exception_ptr failure;
 };
 
+}  // namespace runtime_detail
 }  // namespace coracle

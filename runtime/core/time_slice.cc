@@ -5,7 +5,7 @@
 
 #include <coracle/runtime/core/back_end.h>
 
-namespace coracle {
+namespace coracle::runtime_detail {
 
 [[gnu::hot]] bool TimeSlice::count_step(bool is_last) {
   if (--steps_left_ > 0 && (is_last || back_end_.coarse_now() == tick_)) [[likely]]
@@ -31,4 +31,4 @@ void TimeSlice::read_clock() {
   steps_left_ = stride_;
 }
 
-}  // namespace coracle
+}  // namespace coracle::runtime_detail

@@ -9,7 +9,7 @@
 
 #include <coracle/runtime/time.h>
 
-namespace coracle {
+namespace coracle::runtime_detail {
 
 class BackEnd;
 
@@ -46,4 +46,4 @@ class TimeSlice {
   int stride_ = 1;       // steps from one reading to the next
 };
 
-}  // namespace coracle
+}  // namespace coracle::runtime_detail

@@ -4,7 +4,7 @@
 
 #include <coracle/runtime/check.h>
 
-namespace coracle {
+namespace coracle::runtime_detail {
 namespace {
 
 constexpr std::size_t kArity = 4;
@@ -99,4 +99,4 @@ void TimerHeap::sift_down(std::size_t index, Entry entry) {
   place(index, entry);
 }
 
-}  // namespace coracle
+}  // namespace coracle::runtime_detail

@@ -10,7 +10,7 @@
 #include <coracle/runtime/core/build_mode.h>
 #include <coracle/runtime/time.h>
 
-namespace coracle {
+namespace coracle::runtime_detail {
 
 // One deadline. Lives in the frame or object that waits for it.
 class TimerNode {
@@ -85,4 +85,4 @@ class TimerHeap {
   std::uint64_t sequence_ = 0;
 };
 
-}  // namespace coracle
+}  // namespace coracle::runtime_detail

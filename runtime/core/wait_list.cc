@@ -6,7 +6,7 @@
 #include <coracle/runtime/core/describe_fiber.h>
 #include <coracle/runtime/core/loop.h>
 
-namespace coracle {
+namespace coracle::runtime_detail {
 
 void WaitListBase::abandon(const Fiber* waiting) {
   const Loop* loop = Loop::current_or_null();
@@ -19,4 +19,4 @@ void WaitListBase::abandon(const Fiber* waiting) {
   while (!empty()) head_.next_->unlink();
 }
 
-}  // namespace coracle
+}  // namespace coracle::runtime_detail

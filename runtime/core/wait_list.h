@@ -7,7 +7,7 @@
 #include <coracle/runtime/core/home.h>
 #include <coracle/runtime/core/leaf.h>
 
-namespace coracle {
+namespace coracle::runtime_detail {
 
 // The link of an operation in a wait list. It points only to its neighbors, so leaving does not
 // need the list itself.
@@ -123,4 +123,4 @@ class WaitList : public WaitListBase {
   Home home_;
 };
 
-}  // namespace coracle
+}  // namespace coracle::runtime_detail

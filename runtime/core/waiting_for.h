@@ -5,7 +5,7 @@
 
 #include <coracle/runtime/core/loop.h>
 
-namespace coracle {
+namespace coracle::runtime_detail {
 
 // While it exists, a timeout says "wait for the TLS handshake" instead of "wait for a condition".
 // The innermost one counts, so it must not be around a user's code.
@@ -23,4 +23,4 @@ class WaitingFor {
   const char* outer_;
 };
 
-}  // namespace coracle
+}  // namespace coracle::runtime_detail

@@ -7,17 +7,22 @@
 
 namespace coracle {
 
+namespace runtime_detail {
+
 class WatchedDescriptor;
 
 // Who closes a descriptor in the end.
 enum class DescriptorOwner : bool { us, somebody_else };
 
+}  // namespace runtime_detail
+
 // What Descriptor::readable() and writable() return; await it.
-class [[nodiscard]] DescriptorWait final : public Leaf {
+class [[nodiscard]] DescriptorWait final : public runtime_detail::Leaf {
  public:
   enum class For : bool { readable, writable };
 
-  DescriptorWait(WatchedDescriptor& descriptor, For what) : descriptor_(descriptor), what_(what) {}
+  DescriptorWait(runtime_detail::WatchedDescriptor& descriptor, For what)
+      : descriptor_(descriptor), what_(what) {}
 
   bool try_complete();
   void start();
@@ -27,11 +32,13 @@ class [[nodiscard]] DescriptorWait final : public Leaf {
   [[nodiscard]] const char* waits_for() const override;
 
  private:
-  friend class WatchedDescriptor;
+  friend class runtime_detail::WatchedDescriptor;
 
-  WatchedDescriptor& descriptor_;
+  runtime_detail::WatchedDescriptor& descriptor_;
   For what_;
 };
+
+namespace runtime_detail {
 
 // One descriptor that a loop can watch. Destroying it ends that.
 class WatchedDescriptor {
@@ -59,7 +66,7 @@ class WatchedDescriptor {
   [[nodiscard]] virtual bool is_still_open() const = 0;
 
  private:
-  friend class DescriptorWait;
+  friend class coracle::DescriptorWait;
 
   struct Way {
     DescriptorWait* waiter = nullptr;
@@ -78,4 +85,5 @@ class WatchedDescriptor {
   Way writing_;
 };
 
+}  // namespace runtime_detail
 }  // namespace coracle

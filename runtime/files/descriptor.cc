@@ -6,6 +6,10 @@
 #include <coracle/runtime/core/back_end.h>
 
 namespace coracle {
+
+using runtime_detail::DescriptorOwner;
+using runtime_detail::WatchedDescriptor;
+
 namespace {
 
 // Looking whether a descriptor is still open costs a system call.

@@ -12,7 +12,7 @@ namespace coracle {
 Task<DirectoryLock> DirectoryLock::acquire_path(std::string path, bool only_reads) {
   const FileCall call{
       .action = FileAction::lock, .path = &path, .offset = only_reads ? kNoOffset : 0};
-  const FileResult result = (co_await FileOperation(call)).result;
+  const runtime_detail::FileResult result = (co_await FileOperation(call)).result;
   if (result.error == 0) co_return DirectoryLock(static_cast<int>(result.value));
   if (only_reads && result.error == ENOENT) co_return DirectoryLock(-1);
   if (result.value < 0) path += " (held by a process that reads the directory)";

@@ -19,6 +19,9 @@
 #include <coracle/runtime/quote.h>
 
 namespace coracle {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 std::string subject_of(const FileCall& call) {
@@ -31,7 +34,7 @@ std::string subject_of(const FileCall& call) {
 //   Throws     Error with the action and the path.
 Task<std::int64_t> perform(FileCall call) {
   const FileOutcome outcome = co_await FileOperation(call);
-  const FileResult& result = outcome.result;
+  const runtime_detail::FileResult& result = outcome.result;
   if (result.error != 0) throw Error(result.error, to_string(outcome.action), subject_of(call));
   co_return result.value;
 }

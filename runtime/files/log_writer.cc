@@ -20,6 +20,9 @@
 #include <coracle/runtime/sleep.h>
 
 namespace coracle {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 // The buffer is used again up to this size, because the first access to new memory is slow.

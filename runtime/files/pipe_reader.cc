@@ -10,7 +10,7 @@
 namespace coracle {
 namespace {
 
-Task<std::string> read_rest(PipeEnd& end, std::size_t bytes_max) {
+Task<std::string> read_rest(runtime_detail::PipeEnd& end, std::size_t bytes_max) {
   std::string text;
   std::array<char, 16 * 1024> part;
   while (const std::size_t count =

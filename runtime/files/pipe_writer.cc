@@ -18,7 +18,7 @@ void PipeWriteOperation::start() {
 
 bool PipeWriteOperation::write_more() {
   while (!bytes_.empty() && error_ == 0) {
-    const PipeResult result = end_.write(bytes_);
+    const runtime_detail::PipeResult result = end_.write(bytes_);
     if (result.blocked) return false;
     bytes_ = bytes_.subspan(result.bytes);
     error_ = result.error;
@@ -36,7 +36,7 @@ void PipeWriteOperation::ready() {
 }
 
 void PipeWriteOperation::leave() {
-  std::list<PipeSink*>& writers = end_.writers();
+  std::list<runtime_detail::PipeSink*>& writers = end_.writers();
   if (writers.front() != this) {
     writers.remove(this);
     return;

@@ -12,7 +12,7 @@
 namespace coracle {
 
 // Keeps its address when the Process is moved.
-class Process::State final : public ChildSink {
+class Process::State final : public runtime_detail::ChildSink {
  public:
   State() = default;
   State(const State&) = delete;
@@ -26,7 +26,7 @@ class Process::State final : public ChildSink {
     if (waiter != nullptr) std::exchange(waiter, nullptr)->complete();
   }
 
-  std::unique_ptr<Child> child;
+  std::unique_ptr<runtime_detail::Child> child;
   std::optional<ExitStatus> status;
   WaitForExitOperation* waiter = nullptr;
 };
@@ -73,7 +73,7 @@ void refuse_zero_bytes(const ProcessOptions& options) {
 Process Process::spawn(const ProcessOptions& options) {
   refuse_zero_bytes(options);
   Process process(std::make_unique<State>());
-  ChildPipes pipes;
+  runtime_detail::ChildPipes pipes;
   process.state_->child = Loop::current().back_end().spawn_child(options, *process.state_, pipes);
   if (pipes.input != nullptr) process.input_.emplace(std::move(pipes.input));
   if (pipes.output != nullptr) process.output_.emplace(std::move(pipes.output));

@@ -22,6 +22,13 @@
 #include <coracle/runtime/tasks/spawned.h>
 
 namespace coracle {
+
+using runtime_detail::CurrentLoop;
+using runtime_detail::LoopExtension;
+using runtime_detail::SignalWatch;
+using runtime_detail::SpawnedTask;
+using runtime_detail::TimerNode;
+
 namespace {
 
 class FunctionSink final : public spdlog::sinks::base_sink<spdlog::details::null_mutex> {
@@ -51,7 +58,7 @@ std::shared_ptr<spdlog::logger> make_logger(const RunOptions& options, LogOutput
   return std::make_shared<spdlog::logger>("coracle", std::make_shared<FunctionSink>(write));
 }
 
-SpawnedTask main_root(const SpawnPlace& /*place: for the promise*/, Task<> task) {
+SpawnedTask main_root(const runtime_detail::SpawnPlace& /*place: for the promise*/, Task<> task) {
   co_await std::move(task);
 }
 
@@ -105,9 +112,9 @@ class LateNotice final : private TimerNode {
 }  // namespace
 
 // The first SIGINT or SIGTERM cancels main; SIGQUIT prints the tasks.
-class driver_detail::ProcessSignals final : public SignalSink, private TimerNode {
+class driver_detail::ProcessSignals final : public runtime_detail::SignalSink, private TimerNode {
  public:
-  ProcessSignals(BackEnd& back_end, const RunOptions& options, LoopDriver& driver,
+  ProcessSignals(runtime_detail::BackEnd& back_end, const RunOptions& options, LoopDriver& driver,
                  LogOutput& output)
       : driver_(driver), output_(output) {
     if (options.cancel_on_signals) {
@@ -165,8 +172,8 @@ class driver_detail::ProcessSignals final : public SignalSink, private TimerNode
 };
 
 struct LoopDriver::Parts {
-  Parts(std::unique_ptr<BackEnd> made, std::uint64_t seed, const RunOptions& options,
-        LoopDriver& driver)
+  Parts(std::unique_ptr<runtime_detail::BackEnd> made, std::uint64_t seed,
+        const RunOptions& options, LoopDriver& driver)
       : back_end(std::move(made)), loop(*back_end, seed, make_logger(options, log_output)) {
     CORACLE_CHECK(options.blocking_threads > 0, "RunOptions::blocking_threads must be at least 1");
     const CurrentLoop current(loop);
@@ -184,17 +191,17 @@ struct LoopDriver::Parts {
   Parts& operator=(const Parts&) = delete;
 
   LogOutput log_output;
-  std::unique_ptr<BackEnd> back_end;
+  std::unique_ptr<runtime_detail::BackEnd> back_end;
   Loop loop;
   std::optional<CurrentLoop> current_always;
   std::optional<driver_detail::ProcessSignals> signals;
   Fiber* main = nullptr;
-  FrameLink* main_root = nullptr;
+  runtime_detail::FrameLink* main_root = nullptr;
 };
 
 static thread_local int drivers_of_thread = 0;  // a simulation has many
 
-LoopDriver::LoopDriver(std::unique_ptr<BackEnd> back_end, std::uint64_t seed,
+LoopDriver::LoopDriver(std::unique_ptr<runtime_detail::BackEnd> back_end, std::uint64_t seed,
                        const RunOptions& options)
     : parts_(std::make_unique<Parts>(std::move(back_end), seed, options, *this)) {
   ++drivers_of_thread;
@@ -214,7 +221,7 @@ LoopDriver::~LoopDriver() {
   }
   drain();
   parts_.reset();
-  if (--drivers_of_thread <= 0) FramePool::trim();
+  if (--drivers_of_thread <= 0) frame_detail::FramePool::trim();
 }
 
 void LoopDriver::stay_current() { parts_->current_always.emplace(parts_->loop); }

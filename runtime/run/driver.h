@@ -22,7 +22,8 @@ class LoopDriver {
   explicit LoopDriver(const RunOptions& options);
   // Creates a loop with any back end. It is the current loop only while a function of the driver
   // runs.
-  LoopDriver(std::unique_ptr<BackEnd> back_end, std::uint64_t seed, const RunOptions& options);
+  LoopDriver(std::unique_ptr<runtime_detail::BackEnd> back_end, std::uint64_t seed,
+             const RunOptions& options);
   LoopDriver(const LoopDriver&) = delete;
   LoopDriver& operator=(const LoopDriver&) = delete;
   // Waits for background work (see busy()), and closes everything.

@@ -35,7 +35,7 @@ void report_refusal(std::string_view limit, std::string_view subject);
 void count_refusal(std::string_view limit);
 
 // Exists while something waits because of a limit, which is counted and logged after a second.
-class LimitWait final : private TimerNode {
+class LimitWait final : private runtime_detail::TimerNode {
  public:
   //   Borrows    both texts for its lifetime.
   LimitWait(std::string_view limit, std::string_view subject);
@@ -44,7 +44,7 @@ class LimitWait final : private TimerNode {
  private:
   void expired() override;
 
-  TimerHeap& timers_;
+  runtime_detail::TimerHeap& timers_;
   const std::string_view limit_;
   const std::string_view subject_;
 };

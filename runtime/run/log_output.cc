@@ -32,7 +32,7 @@ void LogOutput::finish() { write_kept(kPatienceAtTheEnd); }
 void LogOutput::write_kept(Duration patience) {
   kept_.erase(0, write_standard_error(kept_, patience));
   if (!kept_.empty()) {
-    TimerHeap& timers = Loop::current().timers();
+    runtime_detail::TimerHeap& timers = Loop::current().timers();
     if (!armed()) timers.arm(*this, deadline_after(now(), kBetweenTries));
   } else if (dropped_ > 0) {
     log_error(

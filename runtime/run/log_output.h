@@ -14,7 +14,7 @@ namespace coracle {
 // Writes each line immediately if standard error accepts it. If nothing reads standard error, it
 // buffers further lines; when the buffer is full, it drops and counts them. Once there is room
 // again, it continues and logs how many lines are missing. So the loop never waits.
-class LogOutput final : private TimerNode {
+class LogOutput final : private runtime_detail::TimerNode {
  public:
   static constexpr std::size_t kKeptBytesMax = std::size_t{1} << 20;
 

@@ -20,6 +20,9 @@
 
 namespace coracle::portal_detail {
 
+using runtime_detail::Scope;
+using runtime_detail::ScopeGuard;
+
 class Answer;
 
 // Counts a call while it exists, if its other side is another thread. After a fork(), that side
@@ -128,14 +131,14 @@ class Door : public std::enable_shared_from_this<Door> {
   const std::thread::id thread_ = fork_detail::current_thread();
   const unsigned forks_ = forks();
 
-  ForkSafeMutex mutex_;
+  runtime_detail::ForkSafeMutex mutex_;
   TaskGroup* group_;  // null once it is closed
   std::vector<std::shared_ptr<Visit>> waiting_;
 };
 
 // Waits on the caller's loop until a call has ended. Every ending arrives through that loop's
 // mailbox, so a cancellation that was posted earlier comes first.
-class [[nodiscard]] Answer final : public Leaf {
+class [[nodiscard]] Answer final : public runtime_detail::Leaf {
  public:
   Answer(Door* door, std::shared_ptr<Visit> visit) : door_(door), visit_(std::move(visit)) {}
 
@@ -257,7 +260,8 @@ Task<> Door::host(Reply reply) {
   const Unforkable counted(visit.thread);
   visit.fiber = &fiber;
   visit.ending = Visit::Ending::interrupted;
-  const DeadlineScope deadline(deadline_after(now(), visit.time_left), Scope::Kind::deadline);
+  const runtime_detail::DeadlineScope deadline(deadline_after(now(), visit.time_left),
+                                               Scope::Kind::deadline);
   try {
     co_await visit.make();
     visit.ending = Visit::Ending::finished;

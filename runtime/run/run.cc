@@ -14,15 +14,16 @@ namespace coracle {
 namespace {
 
 // Created before the loop, and destroyed after it.
-std::unique_ptr<BackEnd> make_real_back_end(const RunOptions& options) {
+std::unique_ptr<runtime_detail::BackEnd> make_real_back_end(const RunOptions& options) {
   CORACLE_CHECK(Loop::current_or_null() == nullptr, "run() must not be called inside a loop");
-  return std::make_unique<uv::UvBackEnd>(options.blocking_threads);
+  return std::make_unique<runtime_detail::uv::UvBackEnd>(options.blocking_threads);
 }
 
 }  // namespace
 
 LoopDriver::LoopDriver(const RunOptions& options)
-    : LoopDriver(make_real_back_end(options), uv::UvBackEnd::system_seed(), options) {
+    : LoopDriver(make_real_back_end(options), runtime_detail::uv::UvBackEnd::system_seed(),
+                 options) {
   stay_current();
 }
 

@@ -8,7 +8,7 @@
 namespace coracle {
 
 template <class F>
-BlockingOperation<F> run_aside(WorkerPool pool, F function) {
+BlockingOperation<F> run_aside(runtime_detail::WorkerPool pool, F function) {
   static_assert(kSafeClosure<F>, "see run_blocking()");
   return BlockingOperation<F>(std::move(function), pool);
 }

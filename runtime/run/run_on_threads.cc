@@ -105,7 +105,7 @@ class Cores {
 
 // Waits until every thread has reported its end. A join: when canceled, it cancels the loops and
 // keeps waiting.
-class [[nodiscard]] Cores::AllEnded final : public Leaf {
+class [[nodiscard]] Cores::AllEnded final : public runtime_detail::Leaf {
  public:
   static constexpr bool kJoin = true;
 

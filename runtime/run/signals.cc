@@ -9,7 +9,7 @@
 namespace coracle {
 
 Signals::Signals(std::initializer_list<int> numbers) {
-  BackEnd& back_end = Loop::current().back_end();
+  runtime_detail::BackEnd& back_end = Loop::current().back_end();
   for (const int number : numbers) watches_.push_back(back_end.watch_signal(number, *this));
 }
 

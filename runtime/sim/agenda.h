@@ -9,7 +9,7 @@ namespace coracle::sim {
 
 // One scheduled event. Lives in the object that waits for it; a derived class implements expired(),
 // which runs the event.
-using Happening = TimerNode;
+using Happening = runtime_detail::TimerNode;
 
 // The seed determines the order of events at the same instant, because in reality they have no
 // defined order. Anything that must stay in order, such as the bytes of a stream, needs its own
@@ -40,7 +40,7 @@ class Agenda {
 
  private:
   Random& random_;
-  TimerHeap heap_;
+  runtime_detail::TimerHeap heap_;
   TimePoint now_{};
 };
 

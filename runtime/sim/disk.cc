@@ -8,6 +8,9 @@
 #include <coracle/runtime/sim/disk_files.h>
 
 namespace coracle::sim {
+
+using runtime_detail::FileResult;
+
 namespace {
 
 std::string_view path_of(const FileCall& call) {

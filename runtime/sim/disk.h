@@ -182,7 +182,7 @@ class Disk {
 
   // Ends an operation: it takes effect for the process `pid`, or fails.
   //   Requires   !held(): while the disk hangs, operations that are due wait for release().
-  [[nodiscard]] FileResult perform(const FileCall& call, int pid);
+  [[nodiscard]] runtime_detail::FileResult perform(const FileCall& call, int pid);
 
   // Called instead of perform() if the process dies during the operation. None, part (the first
   // sectors of a write) or all of it takes effect. Nothing stays open, and the caller's buffers are

@@ -9,6 +9,9 @@
 #include <coracle/runtime/sim/disk_files.h>
 
 namespace coracle::sim {
+
+using runtime_detail::FileResult;
+
 namespace {
 
 constexpr std::uint64_t kOffsetMax = std::numeric_limits<std::int64_t>::max();

@@ -12,6 +12,9 @@
 #include <coracle/runtime/files/disk_space.h>
 
 namespace coracle::sim {
+
+using runtime_detail::FileResult;
+
 namespace {
 
 constexpr std::string_view kTemporaryNameCharacters =

@@ -21,7 +21,7 @@ class DiskFiles {
  public:
   explicit DiskFiles(Random& random) : random_(random) {}
 
-  FileResult perform(const FileCall& call, int pid);
+  runtime_detail::FileResult perform(const FileCall& call, int pid);
   // Returns    whether it is a datasync that stores a sector for the first time.
   [[nodiscard]] bool syncs_new_sectors(const FileCall& call, int pid);
   // Applies the partial effects of an operation that fails because of the disk.
@@ -52,34 +52,37 @@ class DiskFiles {
   };
 
   // ---- By path: disk_files.cc ----
-  FileResult open(const std::string& path, OpenMode mode, int pid);
-  FileResult open_below(const std::string& directory, const std::string& path, int pid);
-  FileResult lock(const std::string& path, bool only_reads, int pid);
-  FileResult rename(const std::string& from, const std::string& to);
-  FileResult remove(const std::string& path);
-  FileResult remove_tree(const std::string& path, std::uint64_t left);
-  FileResult make_directory(const std::string& path);
-  FileResult make_temporary_directory(const std::string& prefix, std::string& path);
-  FileResult list_directory(const std::string& path, std::vector<std::string>& names) const;
-  FileResult sync_directory(const std::string& path);
-  [[nodiscard]] FileResult exists(const std::string& path) const;
-  FileResult follow_links(const std::string& path, std::string& target) const;
-  [[nodiscard]] FileResult disk_use(const std::string& path, DiskSpace* space) const;
+  runtime_detail::FileResult open(const std::string& path, OpenMode mode, int pid);
+  runtime_detail::FileResult open_below(const std::string& directory, const std::string& path,
+                                        int pid);
+  runtime_detail::FileResult lock(const std::string& path, bool only_reads, int pid);
+  runtime_detail::FileResult rename(const std::string& from, const std::string& to);
+  runtime_detail::FileResult remove(const std::string& path);
+  runtime_detail::FileResult remove_tree(const std::string& path, std::uint64_t left);
+  runtime_detail::FileResult make_directory(const std::string& path);
+  runtime_detail::FileResult make_temporary_directory(const std::string& prefix, std::string& path);
+  runtime_detail::FileResult list_directory(const std::string& path,
+                                            std::vector<std::string>& names) const;
+  runtime_detail::FileResult sync_directory(const std::string& path);
+  [[nodiscard]] runtime_detail::FileResult exists(const std::string& path) const;
+  runtime_detail::FileResult follow_links(const std::string& path, std::string& target) const;
+  [[nodiscard]] runtime_detail::FileResult disk_use(const std::string& path,
+                                                    DiskSpace* space) const;
 
   // ---- By descriptor: disk_descriptors.cc ----
   // Returns    the open descriptor of that process; nullptr if it has no such descriptor.
   Descriptor* find(int descriptor, int pid);
-  FileResult read(const FileCall& call, int pid);
+  runtime_detail::FileResult read(const FileCall& call, int pid);
   // Returns    the same write, with the offset of the end of its file.
   FileCall at_end(FileCall call, int pid);
-  FileResult write(const FileCall& call, int pid);
+  runtime_detail::FileResult write(const FileCall& call, int pid);
   // Writes a random number of the first sectors, as far as there is space.
   void write_part(const FileCall& call, int pid);
-  FileResult size(int descriptor, int pid);
-  FileResult modified(int descriptor, int pid);
-  FileResult truncate(int descriptor, std::uint64_t bytes, int pid);
-  FileResult allocate(const FileCall& call, int pid);
-  FileResult datasync(const FileCall& call, int pid);
+  runtime_detail::FileResult size(int descriptor, int pid);
+  runtime_detail::FileResult modified(int descriptor, int pid);
+  runtime_detail::FileResult truncate(int descriptor, std::uint64_t bytes, int pid);
+  runtime_detail::FileResult allocate(const FileCall& call, int pid);
+  runtime_detail::FileResult datasync(const FileCall& call, int pid);
   // Return     how many sectors are free, and how many are used.
   [[nodiscard]] std::uint64_t free_sectors() const;
   [[nodiscard]] std::uint64_t used_sectors() const;

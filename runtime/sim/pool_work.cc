@@ -13,12 +13,12 @@ constexpr Delay kBlockingDelay{.min = std::chrono::microseconds(20),
 
 }  // namespace
 
-PoolWork::PoolWork(SimBackEnd& back_end, FileRequest& request)
+PoolWork::PoolWork(SimBackEnd& back_end, runtime_detail::FileRequest& request)
     : back_end_(back_end), request_(request), file_(&request) {
   request.ticket = this;
 }
 
-PoolWork::PoolWork(SimBackEnd& back_end, BlockingRequest& request)
+PoolWork::PoolWork(SimBackEnd& back_end, runtime_detail::BlockingRequest& request)
     : back_end_(back_end), request_(request), blocking_(&request) {
   request.ticket = this;
 }
@@ -81,7 +81,7 @@ void PoolWork::cancel() {
 void PoolWork::arrived() {
   const bool ran = phase_ == Phase::performed;
   if (ran && blocking_ != nullptr) {
-    const NoCurrentLoop none;  // in production, this runs on its own thread
+    const runtime_detail::NoCurrentLoop none;  // in production, this runs on its own thread
     blocking_->perform();
   }
   const std::unique_ptr<PoolWork> self = back_end_.take(*this);
@@ -100,7 +100,7 @@ bool PoolWork::abandon() {
   return false;
 }
 
-void PoolWork::trace_file(const FileResult& result) {
+void PoolWork::trace_file(const runtime_detail::FileResult& result) {
   const FileCall& call = file_->call;
   back_end_.host().trace("file", {{"action", to_string(call.action)},
                                   {"path", call.path == nullptr ? std::string_view() : *call.path},

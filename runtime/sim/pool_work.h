@@ -13,8 +13,8 @@ namespace coracle::sim {
 // Waits for a thread, takes some virtual time, takes effect, and is reported by the next poll.
 class PoolWork final : private Happening, private Notice {
  public:
-  PoolWork(SimBackEnd& back_end, FileRequest& request);
-  PoolWork(SimBackEnd& back_end, BlockingRequest& request);
+  PoolWork(SimBackEnd& back_end, runtime_detail::FileRequest& request);
+  PoolWork(SimBackEnd& back_end, runtime_detail::BlockingRequest& request);
   PoolWork(const PoolWork&) = delete;
   PoolWork& operator=(const PoolWork&) = delete;
   ~PoolWork();
@@ -23,7 +23,7 @@ class PoolWork final : private Happening, private Notice {
   [[nodiscard]] bool on_a_file() const { return file_ != nullptr; }
   // Returns    which threads it uses: its WorkerPool, or kWorkerPools for those of files.
   [[nodiscard]] std::size_t pool() const {
-    return on_a_file() ? kWorkerPools : static_cast<std::size_t>(blocking_->pool);
+    return on_a_file() ? runtime_detail::kWorkerPools : static_cast<std::size_t>(blocking_->pool);
   }
   [[nodiscard]] bool queued() const { return phase_ == Phase::queued; }
   // True if it occupies a thread: it has begun, but not ended.
@@ -46,12 +46,12 @@ class PoolWork final : private Happening, private Notice {
   void expired() override;
   void arrived() override;
   void perform();
-  void trace_file(const FileResult& result);
+  void trace_file(const runtime_detail::FileResult& result);
 
   SimBackEnd& back_end_;
-  Request& request_;
-  FileRequest* file_ = nullptr;  // one of these two is what `request_` is
-  BlockingRequest* blocking_ = nullptr;
+  runtime_detail::Request& request_;
+  runtime_detail::FileRequest* file_ = nullptr;  // one of these two is what `request_` is
+  runtime_detail::BlockingRequest* blocking_ = nullptr;
   Phase phase_ = Phase::queued;
   TimePoint began_;
   bool held_ = false;

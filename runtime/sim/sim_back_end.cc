@@ -19,6 +19,11 @@
 #include <coracle/runtime/sim/simulation.h>
 
 namespace coracle::sim {
+
+using runtime_detail::PipeEnd;
+using runtime_detail::SignalSink;
+using runtime_detail::SignalWatch;
+
 namespace {
 
 constexpr std::size_t kThreads = 4;  // for files, and for the library's pools, as in production
@@ -120,11 +125,11 @@ void SimBackEnd::deliver_signals() {
 
 // ---- The pool ----
 
-void SimBackEnd::perform_blocking(BlockingRequest& request) {
+void SimBackEnd::perform_blocking(runtime_detail::BlockingRequest& request) {
   queue(std::make_unique<PoolWork>(*this, request));
 }
 
-void SimBackEnd::perform_file(FileRequest& request) {
+void SimBackEnd::perform_file(runtime_detail::FileRequest& request) {
   queue(std::make_unique<PoolWork>(*this, request));
 }
 
@@ -140,11 +145,12 @@ void SimBackEnd::release_file_work() {
 }
 
 void SimBackEnd::begin_queued() {
-  std::array<std::size_t, kWorkerPools + 1> busy{};
+  std::array<std::size_t, runtime_detail::kWorkerPools + 1> busy{};
   for (const auto& work : pool_) busy[work->pool()] += work->in_progress() ? 1U : 0U;
   for (const auto& work : pool_) {
     std::size_t& threads = busy[work->pool()];
-    const bool is_the_programs = work->pool() == static_cast<std::size_t>(WorkerPool::program);
+    const bool is_the_programs =
+        work->pool() == static_cast<std::size_t>(runtime_detail::WorkerPool::program);
     const std::size_t threads_max = is_the_programs ? host().options().blocking_threads : kThreads;
     if (!work->queued() || threads >= threads_max) continue;
     if (!work->begin()) return;
@@ -159,12 +165,12 @@ std::unique_ptr<PoolWork> SimBackEnd::take(PoolWork& work) {
   return taken;
 }
 
-void SimBackEnd::cancel(Request& request) {
+void SimBackEnd::cancel(runtime_detail::Request& request) {
   auto* work = static_cast<PoolWork*>(request.ticket);
   if (work->queued()) work->cancel();
 }
 
-bool SimBackEnd::abandon(Request& request) {
+bool SimBackEnd::abandon(runtime_detail::Request& request) {
   return static_cast<PoolWork*>(request.ticket)->abandon();
 }
 
@@ -172,8 +178,9 @@ void SimBackEnd::close_file(int descriptor) noexcept { host().disk().close(descr
 
 // ---- Processes ----
 
-std::unique_ptr<Child> SimBackEnd::spawn_child(const ProcessOptions& options, ChildSink& sink,
-                                               ChildPipes& pipes) {
+std::unique_ptr<runtime_detail::Child> SimBackEnd::spawn_child(const ProcessOptions& options,
+                                                               runtime_detail::ChildSink& sink,
+                                                               runtime_detail::ChildPipes& pipes) {
   return start_child(*this, options, sink, pipes);
 }
 
@@ -181,8 +188,8 @@ std::unique_ptr<PipeEnd> SimBackEnd::standard_input() { return process_.take_sta
 
 std::unique_ptr<PipeEnd> SimBackEnd::standard_output() { return process_.standard_output(); }
 
-std::unique_ptr<WatchedDescriptor> SimBackEnd::watch_descriptor(int /*number*/,
-                                                                DescriptorOwner /*owner*/) {
+std::unique_ptr<runtime_detail::WatchedDescriptor> SimBackEnd::watch_descriptor(
+    int /*number*/, runtime_detail::DescriptorOwner /*owner*/) {
   fail_check(
       "a Descriptor belongs to a real loop",
       "the simulator has no file descriptors: use a stand-in for the library that needs one, "

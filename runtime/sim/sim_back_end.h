@@ -41,7 +41,7 @@ class Notice {
   bool posted_ = false;
 };
 
-class SimBackEnd final : public BackEnd {
+class SimBackEnd final : public runtime_detail::BackEnd {
  public:
   explicit SimBackEnd(SimProcess& process);
   ~SimBackEnd() override;
@@ -71,18 +71,20 @@ class SimBackEnd final : public BackEnd {
   [[nodiscard]] std::string time_for_log() override;
   [[nodiscard]] Duration coarse_now() override;
   void wake() override { post(mail_); }
-  [[nodiscard]] std::unique_ptr<SignalWatch> watch_signal(int number, SignalSink& sink) override;
-  void perform_blocking(BlockingRequest& request) override;
-  void perform_file(FileRequest& request) override;
-  void cancel(Request& request) override;
-  bool abandon(Request& request) override;
+  [[nodiscard]] std::unique_ptr<runtime_detail::SignalWatch> watch_signal(
+      int number, runtime_detail::SignalSink& sink) override;
+  void perform_blocking(runtime_detail::BlockingRequest& request) override;
+  void perform_file(runtime_detail::FileRequest& request) override;
+  void cancel(runtime_detail::Request& request) override;
+  bool abandon(runtime_detail::Request& request) override;
   void close_file(int descriptor) noexcept override;
-  [[nodiscard]] std::unique_ptr<Child> spawn_child(const ProcessOptions& options, ChildSink& sink,
-                                                   ChildPipes& pipes) override;
-  [[nodiscard]] std::unique_ptr<PipeEnd> standard_input() override;
-  [[nodiscard]] std::unique_ptr<PipeEnd> standard_output() override;
-  [[nodiscard]] std::unique_ptr<WatchedDescriptor> watch_descriptor(int number,
-                                                                    DescriptorOwner owner) override;
+  [[nodiscard]] std::unique_ptr<runtime_detail::Child> spawn_child(
+      const ProcessOptions& options, runtime_detail::ChildSink& sink,
+      runtime_detail::ChildPipes& pipes) override;
+  [[nodiscard]] std::unique_ptr<runtime_detail::PipeEnd> standard_input() override;
+  [[nodiscard]] std::unique_ptr<runtime_detail::PipeEnd> standard_output() override;
+  [[nodiscard]] std::unique_ptr<runtime_detail::WatchedDescriptor> watch_descriptor(
+      int number, runtime_detail::DescriptorOwner owner) override;
   [[nodiscard]] std::string program_path() override;
   void check_failed(std::string_view message) override;
 

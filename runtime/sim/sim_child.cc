@@ -10,9 +10,13 @@
 #include <coracle/runtime/sim/simulation.h>
 
 namespace coracle::sim {
+
+using runtime_detail::ChildSink;
+using runtime_detail::PipeEnd;
+
 namespace {
 
-class SimChild final : public Child, private Notice {
+class SimChild final : public runtime_detail::Child, private Notice {
  public:
   SimChild(SimBackEnd& parent, ChildSink& sink, bool dies_with_parent)
       : parent_(parent), sink_(sink), dies_with_parent_(dies_with_parent) {}
@@ -86,8 +90,9 @@ std::unique_ptr<PipeEnd> make_output(ChildStream stream, SimBackEnd& child, SimB
 
 }  // namespace
 
-std::unique_ptr<Child> start_child(SimBackEnd& parent, const ProcessOptions& options,
-                                   ChildSink& sink, ChildPipes& pipes) {
+std::unique_ptr<runtime_detail::Child> start_child(SimBackEnd& parent,
+                                                   const ProcessOptions& options, ChildSink& sink,
+                                                   runtime_detail::ChildPipes& pipes) {
   Host& host = parent.host();
   const Program& program = find_program(host.world(), options.program);
   SimProcess& process = host.add_process();

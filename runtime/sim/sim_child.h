@@ -10,7 +10,9 @@ namespace coracle::sim {
 class SimBackEnd;
 
 // Starts one of the world's programs, like BackEnd::spawn_child().
-[[nodiscard]] std::unique_ptr<Child> start_child(SimBackEnd& parent, const ProcessOptions& options,
-                                                 ChildSink& sink, ChildPipes& pipes);
+[[nodiscard]] std::unique_ptr<runtime_detail::Child> start_child(SimBackEnd& parent,
+                                                                 const ProcessOptions& options,
+                                                                 runtime_detail::ChildSink& sink,
+                                                                 runtime_detail::ChildPipes& pipes);
 
 }  // namespace coracle::sim

@@ -7,6 +7,11 @@
 #include <coracle/runtime/check.h>
 
 namespace coracle::sim {
+
+using runtime_detail::PipeEnd;
+using runtime_detail::PipeResult;
+using runtime_detail::PipeSink;
+
 namespace {
 
 constexpr std::size_t kPipeBytes = 64 * 1024;

@@ -9,6 +9,10 @@
 #include <coracle/runtime/sim/simulation.h>
 
 namespace coracle::sim {
+
+using runtime_detail::CurrentLoop;
+using runtime_detail::PipeEnd;
+
 namespace {
 
 constexpr std::uint64_t kLivelock = 1'000'000;  // resumptions at one instant

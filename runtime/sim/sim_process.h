@@ -62,12 +62,12 @@ class SimProcess final : private Happening {
   void tell_end(ExitStatus status);
 
   // Its standard streams, if it has any.
-  void set_standard_input(std::unique_ptr<PipeEnd> end) { input_ = std::move(end); }
-  [[nodiscard]] std::unique_ptr<PipeEnd> take_standard_input();
+  void set_standard_input(std::unique_ptr<runtime_detail::PipeEnd> end) { input_ = std::move(end); }
+  [[nodiscard]] std::unique_ptr<runtime_detail::PipeEnd> take_standard_input();
   // The program has it too, as ProgramStart::output; when it closes that, this has no effect.
-  void set_standard_output(std::weak_ptr<PipeEnd> end) { output_ = std::move(end); }
-  [[nodiscard]] std::unique_ptr<PipeEnd> standard_output() const;
-  void set_standard_error(std::unique_ptr<PipeEnd> end) { error_ = std::move(end); }
+  void set_standard_output(std::weak_ptr<runtime_detail::PipeEnd> end) { output_ = std::move(end); }
+  [[nodiscard]] std::unique_ptr<runtime_detail::PipeEnd> standard_output() const;
+  void set_standard_error(std::unique_ptr<runtime_detail::PipeEnd> end) { error_ = std::move(end); }
 
  private:
   void expired() override;  // makes one pass
@@ -77,9 +77,9 @@ class SimProcess final : private Happening {
 
   Host& host_;
   const int pid_;
-  std::unique_ptr<PipeEnd> input_;
-  std::weak_ptr<PipeEnd> output_;
-  std::unique_ptr<PipeEnd> error_;
+  std::unique_ptr<runtime_detail::PipeEnd> input_;
+  std::weak_ptr<runtime_detail::PipeEnd> output_;
+  std::unique_ptr<runtime_detail::PipeEnd> error_;
   SimBackEnd* back_end_ = nullptr;  // the driver's
   std::unique_ptr<LoopDriver> driver_;
   bool in_pass_ = false;

@@ -97,7 +97,7 @@ std::string Simulation::tasks() const {
 
 std::string Simulation::tasks_of(const Host& host) {
   if (!host.running()) return {};
-  const CurrentLoop current(host.process()->loop());
+  const runtime_detail::CurrentLoop current(host.process()->loop());
   std::ostringstream text;
   dump_tasks(text, Duration::max());
   return text.str();

@@ -17,27 +17,36 @@ inline constexpr bool kIsTask = false;
 template <class T>
 inline constexpr bool kIsTask<Task<T>> = true;
 template <class A>
-concept Awaitable = kIsTask<A> || LeafOperation<A>;
+concept Awaitable = kIsTask<A> || runtime_detail::LeafOperation<A>;
 
 // An awaitable, or a function that makes one: what with_timeout() and similar functions take.
 template <class W>
 concept Work = Awaitable<W> || (std::invocable<W&> && Awaitable<std::invoke_result_t<W&>>);
 
+namespace runtime_detail {
+
 template <class A>
 struct AwaitedResult {
   using type = decltype(std::declval<A&>().take());
 };
+
+}  // namespace runtime_detail
 template <class Make>
   requires std::invocable<Make&>
-struct AwaitedResult<Make> : AwaitedResult<std::invoke_result_t<Make&>> {};
+struct runtime_detail::AwaitedResult<Make>
+    : runtime_detail::AwaitedResult<std::invoke_result_t<Make&>> {};
+
+namespace runtime_detail {
 template <class T>
 struct AwaitedResult<Task<T>> {
   using type = T;
 };
 
+}  // namespace runtime_detail
+
 // The type of `co_await a`, or of `co_await a()`.
 template <Work A>
-using Awaited = typename AwaitedResult<A>::type;
+using Awaited = typename runtime_detail::AwaitedResult<A>::type;
 
 // The same, but with a value type instead of void, so that a tuple or an optional can hold it.
 template <Work A>

@@ -33,8 +33,9 @@ void finish_race(TaskGroup& group, bool has_winner);
 // the structs below: a lambda would be another type in each call of when_all() or when_any().
 template <Awaitable A, class AtEnd>
 struct Branch {
-  static SpawnedTask run(const SpawnPlace& /*place: for the promise*/, A* awaitable,
-                         std::optional<AwaitedValue<A>>* result, AtEnd at_end) {
+  static runtime_detail::SpawnedTask run(
+      const runtime_detail::SpawnPlace& /*place: for the promise*/, A* awaitable,
+      std::optional<AwaitedValue<A>>* result, AtEnd at_end) {
     const bool has_result = co_await task_detail::EndOf(*awaitable);
     if (!has_result) co_return Fiber::running().end_canceled();
     if constexpr (std::is_void_v<Awaited<A>>) {

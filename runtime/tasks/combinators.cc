@@ -10,7 +10,7 @@ void finish_branches(TaskGroup& group, bool complete) {
   group.rethrow_failure();
   if (complete) return;
   CORACLE_CHECK(group.canceled(), "a branch that was not canceled must return or throw");
-  Scope::throw_canceled(group.opener());
+  runtime_detail::Scope::throw_canceled(group.opener());
 }
 
 void finish_race(TaskGroup& group, bool has_winner) {

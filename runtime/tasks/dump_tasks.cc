@@ -13,6 +13,9 @@
 #include <coracle/runtime/task.h>
 
 namespace coracle {
+
+using runtime_detail::FiberGroup;
+
 namespace {
 
 // Appends the fiber and, indented below it, its children in the order in which they were spawned,

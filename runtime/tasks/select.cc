@@ -7,6 +7,8 @@
 
 namespace coracle {
 
+using runtime_detail::Leaf;
+
 void Leaf::complete_as_branch() {
   CORACLE_CHECK(phase_ == Phase::branch,
                 "an operation must be completed only once, while it waits");

@@ -22,7 +22,7 @@ class SpawnWhenSet final : private Event::Observer {
  private:
   void became_set() override {
     Loop& loop = group_.opener().loop();
-    const CurrentLoop current(loop);  // in a simulation, anybody may set the event
+    const runtime_detail::CurrentLoop current(loop);  // in a simulation, anybody may set the event
     if (!loop.tearing_down()) group_.spawn(name_, function, &owner_);
   }
 

@@ -11,7 +11,10 @@
 
 namespace coracle {
 
-void TaskGroup::adopt(SpawnedTask task) {
+using runtime_detail::FrameLink;
+using runtime_detail::Scope;
+
+void TaskGroup::adopt(runtime_detail::SpawnedTask task) {
   Fiber& child = task.fiber();
   CORACLE_CHECK(&child.loop() == Loop::current_or_null(),
                 "a group must spawn only on its own loop");
@@ -85,9 +88,9 @@ void TaskGroup::scan(std::string_view name, const void* stored, std::size_t byte
 
 bool TaskGroup::refers_to(const FrameLink& frame, const void* stored, std::size_t bytes) {
   const auto own = reinterpret_cast<std::uintptr_t>(stored);
-  const void* start = NewestFrame::begin_of(frame.handle);
+  const void* start = runtime_detail::NewestFrame::begin_of(frame.handle);
   const auto begin = reinterpret_cast<std::uintptr_t>(start);
-  const std::uintptr_t end = begin + FramePool::frame_bytes(start);
+  const std::uintptr_t end = begin + frame_detail::FramePool::frame_bytes(start);
   for (std::size_t at = 0; at + sizeof(std::uintptr_t) <= bytes; at += sizeof(std::uintptr_t)) {
     std::uintptr_t word = 0;
     std::memcpy(&word, static_cast<const std::byte*>(stored) + at, sizeof(word));

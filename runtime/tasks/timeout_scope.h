@@ -20,25 +20,26 @@ struct TryFor<void> {
   using type = bool;
 };
 
-[[noreturn]] void throw_timed_out(const DeadlineScope& scope);
+[[noreturn]] void throw_timed_out(const runtime_detail::DeadlineScope& scope);
 
 // Awaits `work` inside a scope.
 template <Work W>
 struct Scoped {
-  static Task<Awaited<W>> await_until(TimePoint deadline, Scope::Kind kind, W work) {
-    DeadlineScope scope(deadline, kind);
+  static Task<Awaited<W>> await_until(TimePoint deadline, runtime_detail::Scope::Kind kind,
+                                      W work) {
+    runtime_detail::DeadlineScope scope(deadline, kind);
     try {
       decltype(auto) begun = begin_work(work);
       const bool has_result = co_await task_detail::EndOf(begun);
       if (has_result) co_return task_detail::result_of(begun);
     } catch (const Canceled&) {  // NOLINT(bugprone-empty-catch): see below
     }
-    if (scope.settle() == Scope::Verdict::pass_on) Scope::pass_on();
+    if (scope.settle() == runtime_detail::Scope::Verdict::pass_on) runtime_detail::Scope::pass_on();
     throw_timed_out(scope);
   }
 
   static Task<typename TryFor<Awaited<W>>::type> await_within(TimePoint deadline, W work) {
-    DeadlineScope scope(deadline, Scope::Kind::deadline);
+    runtime_detail::DeadlineScope scope(deadline, runtime_detail::Scope::Kind::deadline);
     try {
       decltype(auto) begun = begin_work(work);
       const bool has_result = co_await task_detail::EndOf(begun);
@@ -50,7 +51,7 @@ struct Scoped {
       }
     } catch (const Canceled&) {  // NOLINT(bugprone-empty-catch): see below
     }
-    if (scope.settle() == Scope::Verdict::pass_on) Scope::pass_on();
+    if (scope.settle() == runtime_detail::Scope::Verdict::pass_on) runtime_detail::Scope::pass_on();
     co_return typename TryFor<Awaited<W>>::type();
   }
 };

@@ -13,6 +13,9 @@
 #include <coracle/runtime/core/standard_streams.h>
 
 namespace coracle::log_detail {
+
+using runtime_detail::ForkSafeMutex;
+
 namespace {
 
 constinit thread_local BlockingLog* log_of_thread = nullptr;
@@ -107,7 +110,7 @@ BlockingLog* BlockingLog::current() {
 
 void BlockingLog::write(LogLevel level, std::string_view text) {
   if (thread_of_loop_ == &current_loop_of_thread) {  // in a simulation
-    const CurrentLoop current(loop());
+    const runtime_detail::CurrentLoop current(loop());
     return write_to_sink(loop(), loop().back_end().time_for_log(), level, caller_, text);
   }
   if (lines_ == nullptr) lines_ = std::make_shared<Lines>();

@@ -3,7 +3,7 @@
 #include <mutex>
 #include <optional>
 
-namespace coracle::uv {
+namespace coracle::runtime_detail::uv {
 namespace {
 
 std::mutex limit_mutex;                   // several threads may start loops at once
@@ -32,4 +32,4 @@ rlimit descriptor_limit_of_children() {
   return limit;
 }
 
-}  // namespace coracle::uv
+}  // namespace coracle::runtime_detail::uv

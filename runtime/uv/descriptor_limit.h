@@ -3,7 +3,7 @@
 
 #include <sys/resource.h>
 
-namespace coracle::uv {
+namespace coracle::runtime_detail::uv {
 
 // Raises the soft limit to the hard one. The soft limit, usually 1,024, protects programs that call
 // select(), which nothing here does. A server would reach it long before it runs out of anything
@@ -14,4 +14,4 @@ void raise_descriptor_limit();
 //            raised, or the current one if that has been lowered since.
 [[nodiscard]] rlimit descriptor_limit_of_children();
 
-}  // namespace coracle::uv
+}  // namespace coracle::runtime_detail::uv

@@ -3,7 +3,7 @@
 #include <csignal>
 #include <initializer_list>
 
-namespace coracle::uv {
+namespace coracle::runtime_detail::uv {
 
 // A handler that does nothing, because exec() restores the default action only of signals that are
 // caught, not of ignored ones.
@@ -20,4 +20,4 @@ void let_writes_fail() {
   }
 }
 
-}  // namespace coracle::uv
+}  // namespace coracle::runtime_detail::uv

@@ -13,11 +13,15 @@
 
 namespace coracle {
 
+namespace uv = runtime_detail::uv;
+
+using runtime_detail::ForkSafeMutex;
+
 constinit std::atomic<unsigned> fork_count = 0;
 constinit thread_local int fork_detail::calls_with_other_threads = 0;
 
 // A list, because they are created and destroyed with loops.
-class AllForkSafeMutexes {
+class runtime_detail::AllForkSafeMutexes {
  public:
   void add(ForkSafeMutex& mutex) {
     const std::lock_guard lock(list_);
@@ -60,7 +64,7 @@ class AllForkSafeMutexes {
 
 namespace {
 
-constinit AllForkSafeMutexes all_mutexes;
+constinit runtime_detail::AllForkSafeMutexes all_mutexes;
 thread_local sigset_t signals_before;
 thread_local pid_t session_before = 0;
 constinit std::atomic<unsigned> lineage_count = 0;

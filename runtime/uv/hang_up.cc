@@ -15,7 +15,7 @@
 #include <string_view>
 #include <utility>
 
-namespace coracle::uv {
+namespace coracle::runtime_detail::uv {
 namespace {
 
 int socket_option(int descriptor, int option) {
@@ -67,4 +67,4 @@ void HangUp::carry_out() const {
   }
 }
 
-}  // namespace coracle::uv
+}  // namespace coracle::runtime_detail::uv

@@ -6,7 +6,7 @@
 #include <span>
 #include <vector>
 
-namespace coracle::uv {
+namespace coracle::runtime_detail::uv {
 
 class HangUp {
  public:
@@ -25,4 +25,4 @@ class HangUp {
   int descriptors_;  // their folder, because a dying process may have no descriptor left
 };
 
-}  // namespace coracle::uv
+}  // namespace coracle::runtime_detail::uv

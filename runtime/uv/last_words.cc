@@ -25,6 +25,9 @@
 #include <coracle/runtime/uv/signal_stack.h>
 
 namespace coracle {
+
+namespace uv = runtime_detail::uv;
+
 namespace {
 
 constexpr int kTick = SIGURG;  // does nothing if it arrives late

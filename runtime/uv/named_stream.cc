@@ -15,6 +15,11 @@
 #include <coracle/runtime/uv/uv_pipe_end.h>
 
 namespace coracle {
+
+namespace uv = runtime_detail::uv;
+
+using runtime_detail::PipeEnd;
+
 namespace {
 
 // These are not opened again, which fails for a socket, and for the pipe of another user.

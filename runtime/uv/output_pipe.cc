@@ -18,7 +18,7 @@
 #include <coracle/runtime/core/thread_name.h>
 #include <coracle/runtime/wall_time.h>
 
-namespace coracle::uv {
+namespace coracle::runtime_detail::uv {
 namespace {
 
 #if defined(__linux__)
@@ -100,4 +100,4 @@ void OutputPipe::look_at_pipe() {}
 
 #endif
 
-}  // namespace coracle::uv
+}  // namespace coracle::runtime_detail::uv

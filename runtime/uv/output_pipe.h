@@ -5,7 +5,7 @@
 
 #include <coracle/runtime/time.h>
 
-namespace coracle::uv {
+namespace coracle::runtime_detail::uv {
 
 // Printing to a full pipe blocks the loop. This makes the pipe larger, so that it happens later and
 // everything still arrives, in order. If nobody reads a full pipe for some seconds, a line on
@@ -36,4 +36,4 @@ class OutputPipe {
   TimePoint looked_{};
 };
 
-}  // namespace coracle::uv
+}  // namespace coracle::runtime_detail::uv

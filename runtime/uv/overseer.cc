@@ -45,7 +45,7 @@ Overseer::Overseer(std::function<void(bool)> look) : thread_(std::make_unique<Th
     while (!own.changed.wait_for(lock, std::chrono::seconds(1), [&own] { return own.ends; }))
       look(has_stop_signal);
   });
-  uv::EarlierAction::count_as_ours(on_stop_signal);
+  runtime_detail::uv::EarlierAction::count_as_ours(on_stop_signal);
   for (const int number : {SIGTERM, SIGINT}) {
     struct sigaction action{};
     sigaction(number, nullptr, &action);

@@ -20,7 +20,7 @@
 
 #include <coracle/runtime/files/disk_space.h>
 
-namespace coracle::uv {
+namespace coracle::runtime_detail::uv {
 namespace {
 
 // Only this user may access the files, whatever the umask allows, because they hold clients' data.
@@ -391,4 +391,4 @@ FileResult perform_file(const FileCall& call) noexcept {
   return {.error = ENOSYS, .value = 0};
 }
 
-}  // namespace coracle::uv
+}  // namespace coracle::runtime_detail::uv

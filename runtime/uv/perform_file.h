@@ -3,9 +3,9 @@
 
 #include <coracle/runtime/core/file_request.h>
 
-namespace coracle::uv {
+namespace coracle::runtime_detail::uv {
 
 // Performs `call`, blocking this thread. Errors are in the result.
 [[nodiscard]] FileResult perform_file(const FileCall& call) noexcept;
 
-}  // namespace coracle::uv
+}  // namespace coracle::runtime_detail::uv

@@ -10,7 +10,7 @@
 
 #include <coracle/runtime/check.h>
 
-namespace coracle::uv {
+namespace coracle::runtime_detail::uv {
 
 // Those versions put the removal off until the callback has ended (libuv#4323). By then the
 // descriptor is closed. If a duplicate or another process keeps its file open, epoll would report
@@ -134,4 +134,4 @@ void Poll::close_later() {
   close();
 }
 
-}  // namespace coracle::uv
+}  // namespace coracle::runtime_detail::uv

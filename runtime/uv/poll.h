@@ -12,7 +12,7 @@
 #include <coracle/runtime/core/forks.h>
 #include <coracle/runtime/core/loop.h>
 
-namespace coracle::uv {
+namespace coracle::runtime_detail::uv {
 
 // Makes sure that libuv no longer waits for a descriptor whose handle was stopped or closed. Must
 // be called before the descriptor is closed.
@@ -129,4 +129,4 @@ class Poll {
   PollHandle* handle_ = nullptr;
 };
 
-}  // namespace coracle::uv
+}  // namespace coracle::runtime_detail::uv

@@ -16,7 +16,7 @@
 #include <string>
 #include <vector>
 
-namespace coracle::uv {
+namespace coracle::runtime_detail::uv {
 namespace {
 
 std::string proc_folder(pid_t pid) { return "/proc/" + std::to_string(pid); }
@@ -109,6 +109,6 @@ KilledDescendants kill_process_tree(const RunningProcess& root) {
   return killed;
 }
 
-}  // namespace coracle::uv
+}  // namespace coracle::runtime_detail::uv
 
 #endif

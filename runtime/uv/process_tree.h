@@ -6,7 +6,7 @@
 #include <memory>
 #include <vector>
 
-namespace coracle::uv {
+namespace coracle::runtime_detail::uv {
 
 // A child of this process that has not been waited for, so its pid cannot belong to another one.
 struct RunningProcess {
@@ -42,4 +42,4 @@ struct KilledDescendants {
 // that `root` leads. Takes a fraction of a millisecond.
 [[nodiscard]] KilledDescendants kill_process_tree(const RunningProcess& root);
 
-}  // namespace coracle::uv
+}  // namespace coracle::runtime_detail::uv

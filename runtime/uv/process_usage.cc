@@ -14,7 +14,7 @@
 #include <coracle/runtime/core/memory_limit.h>
 #include <coracle/runtime/uv/uv_back_end.h>
 
-namespace coracle::uv {
+namespace coracle::runtime_detail::uv {
 
 #if defined(__linux__)
 
@@ -76,4 +76,4 @@ std::optional<ProcessUsage> UvBackEnd::process_usage() { return std::nullopt; }
 
 #endif
 
-}  // namespace coracle::uv
+}  // namespace coracle::runtime_detail::uv

@@ -9,7 +9,7 @@
 
 #include <coracle/runtime/core/forks.h>
 
-namespace coracle::uv {
+namespace coracle::runtime_detail::uv {
 namespace {
 
 using Action = struct sigaction;
@@ -120,4 +120,4 @@ void keep_exit_statuses() {
   if (Action present = action_of(SIGCHLD); mend(present)) ::sigaction(SIGCHLD, &present, nullptr);
 }
 
-}  // namespace coracle::uv
+}  // namespace coracle::runtime_detail::uv

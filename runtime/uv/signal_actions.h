@@ -3,7 +3,7 @@
 
 #include <uv.h>
 
-namespace coracle::uv {
+namespace coracle::runtime_detail::uv {
 
 // When the last of these objects for a signal is destroyed, in any thread, the signal gets back the
 // action that it had before the first. An action that the program has set meanwhile wins.
@@ -31,4 +31,4 @@ class EarlierAction {
 // `trap '' CHLD` ignores it, and then the system forgets how children have ended.
 void keep_exit_statuses();
 
-}  // namespace coracle::uv
+}  // namespace coracle::runtime_detail::uv

@@ -3,7 +3,7 @@
 #include <coracle/runtime/uv/signal_actions.h>
 #include <coracle/runtime/uv/uv_back_end.h>
 
-namespace coracle::uv {
+namespace coracle::runtime_detail::uv {
 namespace {
 
 // Outlives the watch until libuv has closed the handle.
@@ -62,4 +62,4 @@ std::unique_ptr<SignalWatch> UvBackEnd::watch_signal(int number, SignalSink& sin
   return watch;
 }
 
-}  // namespace coracle::uv
+}  // namespace coracle::runtime_detail::uv

@@ -3,7 +3,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-namespace coracle::uv {
+namespace coracle::runtime_detail::uv {
 
 Descriptor& Descriptor::operator=(Descriptor&& other) noexcept {
   std::swap(number_, other.number_);
@@ -22,7 +22,7 @@ thread_local bool is_starting = false;
 
 bool becomes_program() { return is_starting; }
 
-}  // namespace coracle::uv
+}  // namespace coracle::runtime_detail::uv
 
 #if defined(__linux__)
 
@@ -47,7 +47,7 @@ bool becomes_program() { return is_starting; }
 #include <coracle/runtime/uv/descriptor_limit.h>
 #include <coracle/runtime/uv/signal_actions.h>
 
-namespace coracle::uv {
+namespace coracle::runtime_detail::uv {
 namespace {
 
 constexpr int kExecFailed = 127;  // the same exit code as in shells
@@ -327,6 +327,6 @@ StartedProcess start_process(const ProcessOptions& options) {
   return started;
 }
 
-}  // namespace coracle::uv
+}  // namespace coracle::runtime_detail::uv
 
 #endif

@@ -6,7 +6,7 @@
 
 #include <coracle/runtime/core/child.h>
 
-namespace coracle::uv {
+namespace coracle::runtime_detail::uv {
 
 // Owns a descriptor, and closes it when destroyed.
 class Descriptor {
@@ -40,4 +40,4 @@ struct StartedProcess {
 //            after which the new process only loads its program.
 [[nodiscard]] bool becomes_program();
 
-}  // namespace coracle::uv
+}  // namespace coracle::runtime_detail::uv

@@ -20,7 +20,7 @@
 #include <coracle/runtime/uv/failed_writes.h>
 #include <coracle/runtime/uv/perform_file.h>
 
-namespace coracle::uv {
+namespace coracle::runtime_detail::uv {
 namespace {
 
 #if defined(__linux__)
@@ -286,6 +286,6 @@ void UvBackEnd::set_timer(TimePoint earliest) {
 
 #endif
 
-}  // namespace coracle::uv
+}  // namespace coracle::runtime_detail::uv
 
 std::size_t coracle::available_processors() { return uv_available_parallelism(); }

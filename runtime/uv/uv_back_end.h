@@ -17,7 +17,7 @@
 #include <coracle/runtime/uv/worker_threads.h>
 #include <coracle/runtime/uv/write_ring.h>
 
-namespace coracle::uv {
+namespace coracle::runtime_detail::uv {
 
 class UvBackEnd final : public BackEnd {
  public:
@@ -101,4 +101,4 @@ class UvBackEnd final : public BackEnd {
 // Throws Error if a libuv call returned a negative code.
 void throw_on_error(int code, std::string_view operation, std::string_view subject = {});
 
-}  // namespace coracle::uv
+}  // namespace coracle::runtime_detail::uv

@@ -17,7 +17,7 @@
 #include <unistd.h>
 #endif
 
-namespace coracle::uv {
+namespace coracle::runtime_detail::uv {
 
 #if defined(__linux__)
 namespace {
@@ -174,4 +174,4 @@ std::string UvBackEnd::program_path() {
   return path;
 }
 
-}  // namespace coracle::uv
+}  // namespace coracle::runtime_detail::uv

@@ -14,7 +14,7 @@
 #include <coracle/runtime/uv/poll.h>
 #include <coracle/runtime/uv/uv_back_end.h>
 
-namespace coracle::uv {
+namespace coracle::runtime_detail::uv {
 namespace {
 
 // What identifies an open file, as long as somebody has it open.
@@ -97,4 +97,4 @@ std::unique_ptr<WatchedDescriptor> UvBackEnd::watch_descriptor(int number, Descr
   return std::make_unique<UvDescriptor>(number, owner, std::move(poll), descriptors_);
 }
 
-}  // namespace coracle::uv
+}  // namespace coracle::runtime_detail::uv

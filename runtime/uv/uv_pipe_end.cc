@@ -13,7 +13,7 @@
 #include <coracle/runtime/uv/poll.h>
 #include <coracle/runtime/uv/uv_back_end.h>
 
-namespace coracle::uv {
+namespace coracle::runtime_detail::uv {
 namespace {
 
 class UvPipeEnd final : public PipeEnd, private PollSink {
@@ -147,4 +147,4 @@ std::unique_ptr<PipeEnd> UvBackEnd::standard_output() {
   return share_stream(polls_, STDOUT_FILENO, PipeDirection::writing, "standard output");
 }
 
-}  // namespace coracle::uv
+}  // namespace coracle::runtime_detail::uv

@@ -7,7 +7,7 @@
 #include <coracle/runtime/core/pipe_end.h>
 #include <coracle/runtime/uv/poll.h>
 
-namespace coracle::uv {
+namespace coracle::runtime_detail::uv {
 
 enum class PipeDirection : unsigned char { reading, writing };
 
@@ -16,4 +16,4 @@ enum class PipeDirection : unsigned char { reading, writing };
 std::unique_ptr<PipeEnd> own_pipe_end(Polls& polls, int descriptor, PipeDirection direction,
                                       std::string_view name);
 
-}  // namespace coracle::uv
+}  // namespace coracle::runtime_detail::uv

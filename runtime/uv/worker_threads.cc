@@ -11,7 +11,7 @@
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/uv/signal_stack.h>
 
-namespace coracle::uv {
+namespace coracle::runtime_detail::uv {
 
 WorkerThreads::WorkerThreads(BackEnd& back_end, void (*function)(Request&), const char* name,
                              std::size_t threads_max)
@@ -142,4 +142,4 @@ std::size_t WorkerThreads::forked() {
   return std::exchange(begun_, {}).size();
 }
 
-}  // namespace coracle::uv
+}  // namespace coracle::runtime_detail::uv

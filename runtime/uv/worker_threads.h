@@ -12,11 +12,11 @@
 #include <coracle/runtime/core/forks.h>
 #include <coracle/runtime/core/request.h>
 
-namespace coracle {
+namespace coracle::runtime_detail {
 class BackEnd;
 }
 
-namespace coracle::uv {
+namespace coracle::runtime_detail::uv {
 
 // Threads that perform the requests of one loop, first come, first served. Each starts when it is
 // first needed. A loop has separate threads for files, and for each WorkerPool.
@@ -77,4 +77,4 @@ class WorkerThreads {
   ForkSafeMutex waking_;  // after a fork() in the middle of a wake-up, libuv would wait for its end
 };
 
-}  // namespace coracle::uv
+}  // namespace coracle::runtime_detail::uv

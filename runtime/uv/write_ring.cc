@@ -18,7 +18,7 @@
 
 #include <coracle/runtime/log.h>
 
-namespace coracle::uv {
+namespace coracle::runtime_detail::uv {
 namespace {
 
 // Loaded at run time, so that programs link and start without it. As with a linked library, a
@@ -202,13 +202,13 @@ std::unique_ptr<WriteRing> WriteRing::open(Polls& polls, WorkerThreads& threads,
   return obstacle.empty() ? std::move(ring) : nullptr;
 }
 
-}  // namespace coracle::uv
+}  // namespace coracle::runtime_detail::uv
 
 #else
 
-std::unique_ptr<coracle::uv::WriteRing> coracle::uv::WriteRing::open(Polls& /*polls*/,
-                                                                     WorkerThreads& /*threads*/,
-                                                                     std::string& obstacle) {
+std::unique_ptr<coracle::runtime_detail::uv::WriteRing>
+coracle::runtime_detail::uv::WriteRing::open(Polls& /*polls*/, WorkerThreads& /*threads*/,
+                                             std::string& obstacle) {
   obstacle = "this program was built without liburing";
   return nullptr;
 }

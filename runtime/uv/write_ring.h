@@ -9,7 +9,7 @@
 #include <coracle/runtime/uv/poll.h>
 #include <coracle/runtime/uv/worker_threads.h>
 
-namespace coracle::uv {
+namespace coracle::runtime_detail::uv {
 
 class WriteRing {
  public:
@@ -33,4 +33,4 @@ class WriteRing {
   virtual std::size_t lose_all() = 0;
 };
 
-}  // namespace coracle::uv
+}  // namespace coracle::runtime_detail::uv

@@ -229,14 +229,14 @@ std::size_t run_simulated(std::uint64_t seed) {
 }
 
 TEST(RelayChaos, OnSimulatedHostsBytesArriveUnharmed) {
-  const std::size_t frames = FramePool::live_frames();
+  const std::size_t frames = frame_detail::FramePool::live_frames();
   constexpr std::uint64_t kSeeds = kSanitized ? 20 : 100;  // each with ten exchanges
   std::size_t whole = 0;
   for (std::uint64_t seed = 1; seed <= kSeeds && !testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     whole += run_simulated(seed);
   }
-  EXPECT_EQ(FramePool::live_frames(), frames);
+  EXPECT_EQ(frame_detail::FramePool::live_frames(), frames);
   EXPECT_GT(whole, 4 * kSeeds) << "many connections must end in order";
   EXPECT_LT(whole, 10 * kSeeds - kSeeds / 2) << "and some must not";
 }

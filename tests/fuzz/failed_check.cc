@@ -17,6 +17,8 @@ void fail_check(const char* condition, std::string_view message, std::source_loc
   std::abort();
 }
 
-void Leaf::complete_as_branch() { CORACLE_CHECK(waiting(), "without a loop, no operation waits"); }
+void runtime_detail::Leaf::complete_as_branch() {
+  CORACLE_CHECK(waiting(), "without a loop, no operation waits");
+}
 
 }  // namespace coracle

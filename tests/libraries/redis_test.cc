@@ -26,6 +26,9 @@
 #include "tests/runtime/sweep.h"
 
 namespace coracle::net {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 using namespace std::chrono_literals;

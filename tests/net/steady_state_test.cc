@@ -123,12 +123,12 @@ TEST(Allocations, AreCounted) {
 TEST_P(SteadyState, AnEchoAllocatesNothing) { EXPECT_EQ(allocations_of(echo), 0); }
 
 TEST_P(SteadyState, ATimeoutAllocatesNothing) {
-  if (FramePool::kPlain) GTEST_SKIP() << "this build does not pool frames";
+  if (frame_detail::FramePool::kPlain) GTEST_SKIP() << "this build does not pool frames";
   EXPECT_EQ(allocations_of(echo_with_timeout), 0);
 }
 
 TEST_P(SteadyState, BufferedLinesAllocateNothing) {
-  if (FramePool::kPlain) GTEST_SKIP() << "this build does not pool frames";
+  if (frame_detail::FramePool::kPlain) GTEST_SKIP() << "this build does not pool frames";
   EXPECT_EQ(allocations_of(echo_lines), 0);
 }
 
@@ -153,7 +153,7 @@ Task<> ask_by_datagrams(const Address& server, long& count) {
 }
 
 TEST(SteadyState, DatagramsAllocateNothing) {
-  if (FramePool::kPlain) GTEST_SKIP() << "this build does not pool frames";
+  if (frame_detail::FramePool::kPlain) GTEST_SKIP() << "this build does not pool frames";
   long count = 0;
   in_steady_loop([&]() -> Task<> {
     UdpSocket server = UdpSocket::bind(Address::loopback(0));
@@ -176,7 +176,7 @@ Task<> call_often(RpcClient& client, long& count) {
 }
 
 TEST_P(SteadyState, ARpcCallAllocatesNothing) {
-  if (FramePool::kPlain) GTEST_SKIP() << "this build does not pool frames";
+  if (frame_detail::FramePool::kPlain) GTEST_SKIP() << "this build does not pool frames";
   long count = 0;
   in_steady_loop([&]() -> Task<> {
     RpcServer server;
@@ -195,7 +195,7 @@ TEST_P(SteadyState, ARpcCallAllocatesNothing) {
 }
 
 TEST(SteadyState, ARpcCallByDatagramAllocatesNothing) {
-  if (FramePool::kPlain) GTEST_SKIP() << "this build does not pool frames";
+  if (frame_detail::FramePool::kPlain) GTEST_SKIP() << "this build does not pool frames";
   long count = 0;
   in_steady_loop([&]() -> Task<> {
     RpcServer server;

@@ -16,7 +16,7 @@
 namespace coracle {
 
 // Each poll takes an hour, unless `on_poll` says what it does.
-class StandingClock final : public BackEnd {
+class StandingClock final : public runtime_detail::BackEnd {
  public:
   explicit StandingClock(Duration& time) : time_(time) {}
 
@@ -29,23 +29,25 @@ class StandingClock final : public BackEnd {
   [[nodiscard]] WallTime wall_time() override { return {}; }
   [[nodiscard]] Duration coarse_now() override { return time_ - time_ % tick; }
   void wake() override {}
-  [[nodiscard]] std::unique_ptr<SignalWatch> watch_signal(int /*number*/,
-                                                          SignalSink& /*sink*/) override {
+  [[nodiscard]] std::unique_ptr<runtime_detail::SignalWatch> watch_signal(
+      int /*number*/, runtime_detail::SignalSink& /*sink*/) override {
     return nullptr;
   }
-  void perform_blocking(BlockingRequest& /*request*/) override {}
-  void perform_file(FileRequest& /*request*/) override {}
-  void cancel(Request& /*request*/) override {}
-  bool abandon(Request& /*request*/) override { return false; }
+  void perform_blocking(runtime_detail::BlockingRequest& /*request*/) override {}
+  void perform_file(runtime_detail::FileRequest& /*request*/) override {}
+  void cancel(runtime_detail::Request& /*request*/) override {}
+  bool abandon(runtime_detail::Request& /*request*/) override { return false; }
   void close_file(int /*descriptor*/) noexcept override {}
-  [[nodiscard]] std::unique_ptr<Child> spawn_child(const ProcessOptions& /*options*/,
-                                                   ChildSink& /*sink*/,
-                                                   ChildPipes& /*pipes*/) override {
+  [[nodiscard]] std::unique_ptr<runtime_detail::Child> spawn_child(
+      const ProcessOptions& /*options*/, runtime_detail::ChildSink& /*sink*/,
+      runtime_detail::ChildPipes& /*pipes*/) override {
     return nullptr;
   }
-  [[nodiscard]] std::unique_ptr<PipeEnd> standard_input() override { return nullptr; }
-  [[nodiscard]] std::unique_ptr<WatchedDescriptor> watch_descriptor(
-      int /*number*/, DescriptorOwner /*owner*/) override {
+  [[nodiscard]] std::unique_ptr<runtime_detail::PipeEnd> standard_input() override {
+    return nullptr;
+  }
+  [[nodiscard]] std::unique_ptr<runtime_detail::WatchedDescriptor> watch_descriptor(
+      int /*number*/, runtime_detail::DescriptorOwner /*owner*/) override {
     return nullptr;
   }
   [[nodiscard]] std::string program_path() override { return {}; }

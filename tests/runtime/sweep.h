@@ -50,7 +50,7 @@ struct Resources {
 
   static Resources now() {
     wait_for_other_threads();
-    return {FramePool::live_frames(), open_descriptors()};
+    return {frame_detail::FramePool::live_frames(), open_descriptors()};
   }
 
   // Each open descriptor and its kind, such as `7 socket:[1234]`.
@@ -72,7 +72,7 @@ inline void expect_same(const Resources& before, const Resources& after) {
 }
 
 // Ends the process and prints the tree of tasks if a run does not finish.
-class Watchdog final : private TimerNode {
+class Watchdog final : private runtime_detail::TimerNode {
  public:
   explicit Watchdog(Loop& loop) : loop_(loop) {
     loop_.timers().arm(*this, deadline_after(coracle::now(), std::chrono::seconds(20)));

@@ -20,6 +20,9 @@
 #include <coracle/runtime/file.h>
 
 namespace coracle::service_detail {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 using raft::LogRecord;

@@ -29,6 +29,10 @@
 #include <coracle/runtime/wall_time.h>
 
 namespace coracle::service_detail {
+
+using runtime_detail::ScopeGuard;
+using runtime_detail::YieldPoint;
+
 namespace {
 
 struct ReplayFlags {

@@ -17,6 +17,9 @@
 #include <coracle/runtime/sleep.h>
 
 namespace coracle::service_detail {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 using namespace std::chrono_literals;

@@ -31,7 +31,7 @@ std::string state_of(const raft::sim::RaftCluster& cluster, ServerId id) {
 
 ServerPicture picture_of(const raft::sim::RaftCluster& cluster, ServerId id) {
   const coracle::sim::Host& host = cluster.host(id);
-  const CurrentLoop current(host.process()->loop());
+  const runtime_detail::CurrentLoop current(host.process()->loop());
   const raft::NodeInternals& internals = raft::NodeInternals::of(cluster.node(id));
   ServerPicture picture{.id = id,
                         .name = host.name(),

@@ -37,6 +37,9 @@
 #include <coracle/runtime/task_group.h>
 
 namespace coracle::service_detail {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 // Resolves this server's own entry in --members.
@@ -150,7 +153,8 @@ void check_can_enforce_rules(const Definition& service, const raft::ServerSetup&
 // The other descriptors are for members, probes, the operator and the disk.
 std::size_t api_connections_max(const raft::ServerSetup& setup) {
   const std::uint64_t given = setup.connections_max > 0 ? setup.connections_max : SIZE_MAX;
-  const std::optional<ProcessUsage> usage = Loop::current().back_end().process_usage();
+  const std::optional<runtime_detail::ProcessUsage> usage =
+      Loop::current().back_end().process_usage();
   if (!usage || usage->descriptors_max == 0) return given;
   const std::uint64_t all = usage->descriptors_max;
   return std::min(given, all - std::min(all / 2, std::max<std::uint64_t>(all / 8, 256)));

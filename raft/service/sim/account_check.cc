@@ -150,7 +150,7 @@ void AccountCheck::check_all() {
   for (const auto& [id, life] : lives_) {
     if (life.observer == nullptr || !is_serving(*life.server) || life.server->host.paused())
       continue;
-    const CurrentLoop current(life.server->host.process()->loop());
+    const runtime_detail::CurrentLoop current(life.server->host.process()->loop());
     const Observation seen = life.observer->observation(0);
     const Duration world = life.server->host.world().now().time_since_epoch();
     testimonies.take(seen, world / std::chrono::microseconds(1) - seen.now);

@@ -19,6 +19,8 @@
 
 namespace coracle::service_detail {
 
+using runtime_detail::ScopeGuard;
+
 static_assert(raft::sim::kApiDrain == kApiDrain,
               "random scripts must wait for a server that stops");
 

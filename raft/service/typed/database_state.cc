@@ -72,7 +72,7 @@ Task<> RestoredFields::read(SnapshotReader& in) const {
   };
   service_detail::PieceReader reader(net::json_detail::shape_of<net::Packed>(), sink_of);
   co_await reader.read(in, /*sinks_block=*/true);
-  co_await run_aside(WorkerPool::state, [&] {
+  co_await run_aside(runtime_detail::WorkerPool::state, [&] {
     reader.finish([this](net::Unpacker& rest) { return unpack_values(rest); });
   });
 }

@@ -10,6 +10,9 @@
 #include <coracle/runtime/run/run_aside.h>
 
 namespace coracle::service_detail {
+
+using runtime_detail::WorkerPool;
+
 namespace {
 
 using raft::Refused;

@@ -16,6 +16,9 @@
 #include <coracle/runtime/sleep.h>
 
 namespace coracle::service_detail {
+
+using runtime_detail::WorkerPool;
+
 namespace {
 
 using raft::Refused;
@@ -141,7 +144,7 @@ Task<std::vector<SharedBytes>> StructMachine::apply(std::span<const raft::Comman
     const TimePoint began = now() - busy_for_;
     // The exact clock costs as much as a short command. One that is long all of a sudden shows in
     // the coarse clock, at the kernel's next tick.
-    BackEnd& clocks = Loop::current().back_end();
+    runtime_detail::BackEnd& clocks = Loop::current().back_end();
     const Duration tick = clocks.coarse_now();
     do {
       apply_next();

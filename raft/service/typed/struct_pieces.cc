@@ -11,6 +11,9 @@
 #include <coracle/runtime/run/run_aside.h>
 
 namespace coracle::service_detail {
+
+using runtime_detail::WorkerPool;
+
 namespace {
 
 constexpr std::size_t kPieceBytes = raft::SnapshotWriter::kBlockBytes;
@@ -100,7 +103,7 @@ Task<> PieceReader::read(raft::SnapshotReader& in, bool sinks_block) {
     }
     for (std::size_t at = 0; at < piece->size(); at += kSliceBytes) {
       take(std::span(*piece).subspan(at, std::min(kSliceBytes, piece->size() - at)));
-      co_await YieldPoint();
+      co_await runtime_detail::YieldPoint();
     }
   }
   if (!is_complete_) fail("it is incomplete");

@@ -7,6 +7,9 @@
 #include "tests/net/http2/frames.h"
 
 namespace coracle::net {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 using namespace std::literals;

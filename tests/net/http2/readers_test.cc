@@ -5,6 +5,9 @@
 #include "tests/net/http/http_world.h"
 
 namespace coracle::net {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 using namespace std::literals;

@@ -6,6 +6,9 @@
 #include "tests/net/sim/hosts.h"
 
 namespace coracle::net {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 struct WaitingRpcServer : TwoHosts {

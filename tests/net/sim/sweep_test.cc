@@ -115,7 +115,7 @@ void reboot(Host& host) {
 //   Returns    false if the scenario ended earlier.
 bool run_with_fault(ServerMain server, ClientMain client, Fault fault, bool hits_server,
                     int steps) {
-  const std::size_t frames = FramePool::live_frames();
+  const std::size_t frames = frame_detail::FramePool::live_frames();
   bool reached = true;
   {
     TwoHosts hosts;
@@ -132,7 +132,7 @@ bool run_with_fault(ServerMain server, ClientMain client, Fault fault, bool hits
     EXPECT_EQ(hosts.network.sockets_of(hosts.a), 0U);
     EXPECT_EQ(hosts.network.sockets_of(hosts.b), 0U);
   }
-  EXPECT_EQ(FramePool::live_frames(), frames);
+  EXPECT_EQ(frame_detail::FramePool::live_frames(), frames);
   return reached;
 }
 
@@ -157,7 +157,7 @@ TEST(SimSweep, Linger) { sweep_two_hosts(read_late, write_and_leave); }
 
 TEST(SimSweep, AWorldMayEndInTheMiddleOfEverything) {
   for (int steps = 0; steps < 300; ++steps) {
-    const std::size_t frames = FramePool::live_frames();
+    const std::size_t frames = frame_detail::FramePool::live_frames();
     {
       TwoHosts hosts;
       hosts.b.start(serve_echo_for_a_second, hosts.at_b);
@@ -165,7 +165,7 @@ TEST(SimSweep, AWorldMayEndInTheMiddleOfEverything) {
       hosts.a.start(ask_both, std::uint16_t{7000});
       for (int step = 0; step < steps; ++step) hosts.world.step();
     }
-    ASSERT_EQ(FramePool::live_frames(), frames);
+    ASSERT_EQ(frame_detail::FramePool::live_frames(), frames);
   }
 }
 

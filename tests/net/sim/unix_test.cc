@@ -284,7 +284,7 @@ enum class Victim : std::uint8_t { server, client, machine };
 
 // Returns    false if the scenario ended before that many steps.
 bool run_with_death(Task<> (*server)(), Task<> (*client)(), Victim victim, int steps) {
-  const std::size_t frames = FramePool::live_frames();
+  const std::size_t frames = frame_detail::FramePool::live_frames();
   bool reached = true;
   {
     OneHost one;
@@ -303,7 +303,7 @@ bool run_with_death(Task<> (*server)(), Task<> (*client)(), Victim victim, int s
     EXPECT_EQ(one.network.connections(), 0U);
     EXPECT_EQ(one.network.sockets_of(one.host), 0U);
   }
-  EXPECT_EQ(FramePool::live_frames(), frames);
+  EXPECT_EQ(frame_detail::FramePool::live_frames(), frames);
   return reached;
 }
 

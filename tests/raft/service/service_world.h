@@ -122,7 +122,7 @@ class ServiceWorld {
   }
   coracle::sim::Host& host(ServerId id) { return *servers_.at(id).host; }
   Status status(ServerId id) {
-    const CurrentLoop current(host(id).process()->loop());
+    const runtime_detail::CurrentLoop current(host(id).process()->loop());
     return servers_.at(id).node->status();
   }
   ScriptedMachine& machine(ServerId id) { return *servers_.at(id).machine; }

@@ -3,6 +3,9 @@
 #include "tests/raft/service/service_world.h"
 
 namespace coracle::raft {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 TEST(WhileLeading, RunsInEachTermOfThisServerAndIsCanceledAtItsEnd) {

@@ -14,6 +14,9 @@
 #include <coracle/runtime/task_group.h>
 
 namespace coracle {
+
+using runtime_detail::Leaf;
+
 namespace {
 
 // The script of the operation, and a record of the calls that the runtime makes.

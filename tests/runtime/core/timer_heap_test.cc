@@ -12,6 +12,9 @@
 #include <vector>
 
 namespace coracle {
+
+using runtime_detail::TimerHeap;
+
 namespace {
 
 TimePoint at(int nanoseconds) { return TimePoint(Duration(nanoseconds)); }
@@ -19,7 +22,7 @@ TimePoint at(int nanoseconds) { return TimePoint(Duration(nanoseconds)); }
 using Expired = std::vector<std::size_t>;
 
 // A timer that records its number, and arms itself again if requested.
-class Timer final : public TimerNode {
+class Timer final : public runtime_detail::TimerNode {
  public:
   Timer(TimerHeap& heap, Expired& expired, std::size_t id)
       : heap_(heap), expired_(expired), id_(id) {}

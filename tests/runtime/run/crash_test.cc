@@ -122,7 +122,7 @@ TEST(Crash, SpawningDoesNothing) {
 // A permit that one waiter at a time can have.
 class Permit {
  public:
-  class Take final : public Leaf {
+  class Take final : public runtime_detail::Leaf {
    public:
     explicit Take(Permit& permit) : permit_(&permit) {}
     Take(Take&& other) noexcept : permit_(other.permit_) {}

@@ -23,6 +23,9 @@
 #include "tests/runtime/sweep.h"
 
 namespace coracle {
+
+using runtime_detail::WatchedDescriptor;
+
 namespace {
 
 using namespace std::chrono_literals;

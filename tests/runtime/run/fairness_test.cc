@@ -19,7 +19,7 @@ namespace {
 using namespace std::chrono_literals;
 
 // An operation that never waits, such as a read of a socket that always has data.
-class AtOnce final : public Leaf {
+class AtOnce final : public runtime_detail::Leaf {
  public:
   explicit AtOnce(int& done) : done_(&done) {}
   AtOnce(AtOnce&& other) noexcept : done_(other.done_) {}

@@ -30,6 +30,7 @@
 #include "tests/sanitized.h"
 
 namespace coracle::guest {
+
 namespace {
 
 using namespace std::chrono_literals;

@@ -17,6 +17,9 @@
 #include <coracle/runtime/task_group.h>
 
 namespace coracle {
+
+using runtime_detail::Home;
+
 namespace {
 
 // Runs `misuse` on another thread while the loop exists. Ends normally if nobody notices.

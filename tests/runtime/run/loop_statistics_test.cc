@@ -20,6 +20,9 @@
 #include "tests/runtime/standing_clock.h"
 
 namespace coracle {
+
+using runtime_detail::LoopStatistics;
+
 namespace {
 
 using namespace std::chrono_literals;

@@ -21,6 +21,9 @@
 #include "tests/runtime/sweep.h"
 
 namespace coracle {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 using namespace std::chrono_literals;

@@ -22,6 +22,9 @@
 #include "tests/runtime/failures.h"
 
 namespace coracle {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 using namespace std::chrono_literals;

@@ -19,6 +19,10 @@
 #include "tests/runtime/standing_clock.h"
 
 namespace coracle {
+
+using runtime_detail::TimeSlice;
+using runtime_detail::YieldPoint;
+
 namespace {
 
 using namespace std::chrono_literals;

@@ -292,7 +292,7 @@ std::string run_of(const std::vector<Action>& actions, std::uint64_t seed) {
   disk.fail_by_chance(0.1);
   for (const Action& action : actions) {
     const std::string path = "/" + std::to_string(action.length % 4);
-    const FileResult opened = user.try_open(path, OpenMode::create);
+    const runtime_detail::FileResult opened = user.try_open(path, OpenMode::create);
     const std::string text = seen;
     const FileCall write =
         DiskUser::write_call(static_cast<int>(opened.value), text, action.offset);

@@ -7,6 +7,9 @@
 #include "tests/runtime/sim/disk_user.h"
 
 namespace coracle::sim {
+
+using runtime_detail::FileResult;
+
 namespace {
 
 TEST(DiskProcess, OnesDescriptorsAreNotAnothers) {

@@ -15,7 +15,7 @@ class DiskUser {
  public:
   explicit DiskUser(Disk& disk, int pid = 1) : disk_(disk), pid_(pid) {}
 
-  FileResult perform(const FileCall& call) {
+  runtime_detail::FileResult perform(const FileCall& call) {
     static_cast<void>(disk_.begin(call));
     return disk_.perform(call, pid_);
   }
@@ -52,28 +52,30 @@ class DiskUser {
     return perform({.action = FileAction::rename, .path = &from, .to = &to}).error;
   }
 
-  FileResult try_open(const std::string& path, OpenMode mode) {
+  runtime_detail::FileResult try_open(const std::string& path, OpenMode mode) {
     return perform({.action = FileAction::open, .path = &path, .mode = mode});
   }
-  FileResult try_lock(const std::string& path) {
+  runtime_detail::FileResult try_lock(const std::string& path) {
     return perform({.action = FileAction::lock, .path = &path});
   }
   int open(const std::string& path, OpenMode mode = OpenMode::create) {
-    const FileResult result = try_open(path, mode);
+    const runtime_detail::FileResult result = try_open(path, mode);
     EXPECT_EQ(result.error, 0) << path;
     return static_cast<int>(result.value);
   }
   std::uint64_t size(int file) {
-    const FileResult result = perform({.action = FileAction::size, .descriptor = file});
+    const runtime_detail::FileResult result =
+        perform({.action = FileAction::size, .descriptor = file});
     EXPECT_EQ(result.error, 0);
     return static_cast<std::uint64_t>(result.value);
   }
   std::string read(int file, std::size_t count, std::uint64_t offset = 0) {
     std::string text(count, '?');
-    const FileResult result = perform({.action = FileAction::read,
-                                       .descriptor = file,
-                                       .into = std::as_writable_bytes(std::span(text)),
-                                       .offset = offset});
+    const runtime_detail::FileResult result =
+        perform({.action = FileAction::read,
+                 .descriptor = file,
+                 .into = std::as_writable_bytes(std::span(text)),
+                 .offset = offset});
     EXPECT_EQ(result.error, 0);
     text.resize(static_cast<std::size_t>(result.value));
     return text;

@@ -117,7 +117,7 @@ Task<> busy_program(Witness& witness, const bool& crashed) {
 TEST(Host, CanCrashAtEveryStep) {
   for (const bool machine : {false, true}) {
     for (int k = 0;; ++k) {
-      const std::size_t frames = FramePool::live_frames();
+      const std::size_t frames = frame_detail::FramePool::live_frames();
       Witness witness;
       bool crashed = false;
       sim::Simulation world(1);
@@ -131,7 +131,7 @@ TEST(Host, CanCrashAtEveryStep) {
       EXPECT_EQ(witness.entered, witness.left) << "at step " << k;
       world.run_for(1h);
       EXPECT_EQ(witness.after_crash, 0) << "at step " << k;
-      EXPECT_EQ(FramePool::live_frames(), frames) << "at step " << k;
+      EXPECT_EQ(frame_detail::FramePool::live_frames(), frames) << "at step " << k;
       if (!was_running) break;
     }
   }

@@ -375,7 +375,7 @@ TEST(NeedlessOperandDeathTest, IsNotAwaitedUnnoticed) {
   const auto main = []() -> Task<> {
     Channel<int> jobs(1);
     auto send = jobs.send(1);
-    static_cast<void>(LeafAwaiter(send, Fiber::running()).await_ready());
+    static_cast<void>(runtime_detail::LeafAwaiter(send, Fiber::running()).await_ready());
     co_return;
   };
   EXPECT_DEATH(run(main()), "not needed must not be awaited");

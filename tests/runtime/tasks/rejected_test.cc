@@ -19,7 +19,7 @@ namespace {
 // --- Checked by a requires-expression -----------------------------------------------------------
 
 template <class A>
-concept MayBeAwaited = requires(TaskPromiseBase& promise, A&& awaitable) {
+concept MayBeAwaited = requires(runtime_detail::TaskPromiseBase& promise, A&& awaitable) {
   promise.await_transform(std::forward<A>(awaitable));
 };
 

@@ -15,6 +15,9 @@
 #include "tests/runtime/in_simulation.h"
 
 namespace coracle::scope_ends_test {
+
+using runtime_detail::ScopeGuard;
+
 namespace {
 
 using namespace std::chrono_literals;
@@ -56,7 +59,7 @@ Task<> expect_aligned_local() {
 }
 
 TEST(FramePools, AlignLocalsUpTo64Bytes) {
-  if (FramePool::kPlain) GTEST_SKIP() << "this build has no pool";
+  if (frame_detail::FramePool::kPlain) GTEST_SKIP() << "this build has no pool";
   in_simulation([]() -> Task<> {
     std::vector<Task<>> all;
     for (int i = 0; i < 8; ++i) {

@@ -155,10 +155,10 @@ TEST(Conditions, AreAwaitedInEveryFormOfCoroutine) {
     SCOPED_TRACE(testing::PrintToString(form));
     seen.clear();
     rounds = 0;
-    const std::size_t frames = FramePool::live_frames();
+    const std::size_t frames = frame_detail::FramePool::live_frames();
     run(form.start());
     EXPECT_EQ(seen, form.expected);
-    EXPECT_EQ(FramePool::live_frames(), frames);
+    EXPECT_EQ(frame_detail::FramePool::live_frames(), frames);
   }
 }
 
@@ -220,7 +220,7 @@ Task<> ask_in_a_condition(Nosy /*parameter*/) {
 TEST(ConditionsDeathTest, AreNeverSkippedInSilence) {
   const Nosy nosy;
   seen.clear();
-  if (kMisplacesFrames) {
+  if (runtime_detail::kMisplacesFrames) {
     // In a new process. In memory that other tests have used, the frame can begin with an address
     // that is not valid any more, and the process ends by SIGSEGV.
     GTEST_FLAG_SET(death_test_style, "threadsafe");

@@ -58,7 +58,7 @@ TEST(TaskDepth, IsResumedAtTheBottom) {
 TEST(TaskDepth, IsThrownThrough) {
   const auto main = []() -> Task<> { co_await descend(kDepth, AtTheBottom::throws); };
   EXPECT_THROW(run(main()), std::runtime_error);
-  EXPECT_EQ(FramePool::live_frames(), 0U);
+  EXPECT_EQ(frame_detail::FramePool::live_frames(), 0U);
 }
 
 // Stops a main task that has suspended at the deepest level.
@@ -76,7 +76,7 @@ void stop_at_the_bottom(Task<> (*main)(), const Stop& stop) {
     while (driver.loop().main_runs()) driver.step();
     driver.finish();
   }
-  EXPECT_EQ(FramePool::live_frames(), 0U);
+  EXPECT_EQ(frame_detail::FramePool::live_frames(), 0U);
 }
 
 const auto cancel = [](LoopDriver& driver) { driver.cancel_main(); };
@@ -124,7 +124,7 @@ TEST(TaskDepth, WrappedTasksAreDestroyedBeforeTheyBegin) {
     EXPECT_FALSE(dropped);
   }
   EXPECT_TRUE(dropped);
-  EXPECT_EQ(FramePool::live_frames(), 0U);
+  EXPECT_EQ(frame_detail::FramePool::live_frames(), 0U);
 }
 
 // Nested scopes and groups. Fewer levels, because each needs several frames.
@@ -195,7 +195,7 @@ void stop_nested_fibers(const Stop& stop) {
     while (driver.loop().main_runs()) driver.step();
     driver.finish();
   }
-  EXPECT_EQ(FramePool::live_frames(), 0U);
+  EXPECT_EQ(frame_detail::FramePool::live_frames(), 0U);
 }
 
 TEST(TaskDepth, NestedFibersAreCanceled) { stop_nested_fibers(cancel); }

@@ -153,7 +153,7 @@ TEST(Task, DestroyedBeforeItBeganDestroysItsParameters) {
   }
   EXPECT_FALSE(ran);
   EXPECT_EQ(ended, std::vector<std::string>{"parameter"});
-  EXPECT_EQ(FramePool::live_frames(), 0U);
+  EXPECT_EQ(frame_detail::FramePool::live_frames(), 0U);
 }
 
 TEST(Task, KeepsItsParametersUntilItsCallerGoesOn) {
@@ -195,7 +195,7 @@ TEST(Task, IsNotMadeWhenAParameterCannotBeCopied) {
   const ThrowsWhenCopied original;
   auto call = [&] { return take_by_value(std::make_unique<int>(1), original); };
   EXPECT_THROW(static_cast<void>(call()), std::runtime_error);
-  EXPECT_EQ(FramePool::live_frames(), 0U);
+  EXPECT_EQ(frame_detail::FramePool::live_frames(), 0U);
 }
 
 Task<std::string> fail_after_the_result() {
