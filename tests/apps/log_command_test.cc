@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include <coracle/raft/disk/hard_state_file.h>
 #include <coracle/raft/disk_storage.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/file.h>

@@ -1,4 +1,5 @@
 // New clusters from a backup, and from the directory of an old server, on a simulated disk.
+#include <coracle/raft/disk/snapshot_folder.h>
 #include <coracle/raft/restore.h>
 
 #include <gtest/gtest.h>

@@ -11,6 +11,7 @@
 
 #include <coracle/raft/disk_storage.h>
 #include <coracle/raft/node.h>
+#include <coracle/raft/node/internals.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
 #include <coracle/runtime/run_blocking.h>
@@ -154,7 +155,8 @@ Task<> with_numbers(std::string directory, Body& body) {
   Node node(storage, {}, transport, machine, with_snapshots());
   co_await task_group([&](TaskGroup& group) -> Task<> {
     group.spawn("node", run_node, std::ref(node));
-    while (node.state().role() != Role::leader) co_await sleep_for(std::chrono::milliseconds(1));
+    while (NodeInternals::of(node).role() != Role::leader)
+      co_await sleep_for(std::chrono::milliseconds(1));
     co_await body(node, machine);
     group.cancel();
   });

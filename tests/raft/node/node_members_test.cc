@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <coracle/raft/disk/snapshot_folder.h>
+#include <coracle/raft/node/internals.h>
 #include <coracle/raft/transport/wire.h>
 #include "tests/raft/node/lone_node.h"
 
@@ -18,11 +19,11 @@ TEST(NodeMembersTest, ASnapshotHasTheConfigurationOfItsPosition) {
     request.entries.back().kind = EntryKind::configuration;
     request.entries.back().data = encode(members_of({1, 2, 3}).without(3));
     co_await service->answer(request);
-    EXPECT_EQ(server.node->state().members().version, 1U);
+    EXPECT_EQ(NodeInternals::of(*server.node).members().version, 1U);
     while (server.node->status().applied_index == 0) co_await sleep_for(1ms);
     const Snapshot taken = co_await server.node->take_snapshot();
     EXPECT_EQ(taken.header.position.index, 1U);
-    const std::string path = server.node->snapshots()->path_of(taken);
+    const std::string path = NodeInternals::of(*server.node).snapshots()->path_of(taken);
     SnapshotFileReader file = co_await SnapshotFileReader::open(path);
     SnapshotReader in(file);
     const auto begin = co_await in.read<SharedBytes, std::uint64_t>();

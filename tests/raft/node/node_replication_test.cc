@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include <coracle/raft/node/internals.h>
 #include <coracle/raft/proposal_errors.h>
 #include <coracle/runtime/timeout.h>
 #include "tests/raft/node/lone_node.h"
@@ -105,7 +106,7 @@ TEST(NodeReplicationTest, FollowersDoNotWaitForTheLeadersDisk) {
     co_await hand_over(server, 2, 1);
     co_await server.transport.until([&] { return !server.transport.appends.empty(); });
     while (server.node->status().commit_index < 1) co_await sleep_for(1ms);
-    while (server.node->state().log().durable().index < 1) co_await sleep_for(1ms);
+    while (NodeInternals::of(*server.node).log().durable().index < 1) co_await sleep_for(1ms);
     {
       const Planned planned(kFirstSyncHangs);
       group.spawn(
@@ -114,7 +115,7 @@ TEST(NodeReplicationTest, FollowersDoNotWaitForTheLeadersDisk) {
           std::ref(*server.node));
       co_await until_it_hangs();
       while (server.node->status().applied_index < 2) co_await sleep_for(1ms);
-      EXPECT_EQ(server.node->state().log().durable(), (LogPosition{2, 1}));
+      EXPECT_EQ(NodeInternals::of(*server.node).log().durable(), (LogPosition{2, 1}));
     }
   });
 }

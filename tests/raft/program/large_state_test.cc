@@ -5,6 +5,10 @@
 #include <coracle/net/sim/network.h>
 #include <coracle/raft/client_codec.h>
 #include <coracle/raft/database_state.h>
+#include <coracle/raft/identity/cluster_version.h>
+#include <coracle/raft/node/internals.h>
+#include <coracle/raft/peers/leading.h>
+#include <coracle/raft/peers/peers.h>
 #include <coracle/raft/replicated_map.h>
 #include <coracle/raft/service/server/interfaces.h>
 #include <coracle/raft/service/sim/replica.h>
@@ -348,7 +352,7 @@ class LargeState : public testing::Test {
   Membership configuration() {
     Membership found;
     on(1, [&](ServiceServer& server) -> Task<> {
-      co_return void(found = server.node().state().members());
+      co_return void(found = NodeInternals::of(server.node()).members());
     });
     return found;
   }
@@ -479,7 +483,9 @@ TEST_F(LargeState, ALongReadKeepsItsViewAndDoesNotHoldUpCommands) {
   start(struct_);
   call(Put{1, "a"});
   on(1, [&](ServiceServer& server) -> Task<> {
-    during_call = [&] { EXPECT_EQ(MachineCall::of(server.node()).function(), ""); };
+    during_call = [&] {
+      EXPECT_EQ(NodeInternals::of(server.node()).machine_call().function(), "");
+    };
     co_await server.call<std::size_t>(Count());
     during_call = nullptr;
     const service_detail::Definition& service = struct_.definition();
@@ -612,7 +618,7 @@ TEST(KindOfStateMachine, KeepsNewcomersOutAndIsAddedWhereItLacks) {
   Membership members = founded_by({{1, "a:1"}});
   members.state_machine = "shelf";
   EXPECT_TRUE(typed.is_ahead_of(members));
-  const Membership next = typed.finalized(members, Peers(members, 1, {}), {}).value();
+  const Membership next = typed.finalized(members, Peers(members, 1, {}), Leading(), {}).value();
   EXPECT_EQ(decode_membership(encode(next)).value().state_machine_kind, StateMachineKind::typed);
   EXPECT_FALSE(typed.is_ahead_of(next));
 }

@@ -5,6 +5,10 @@
 #include <coracle/net/http_client.h>
 #include <coracle/net/sim/network.h>
 #include <coracle/raft/client_codec.h>
+#include <coracle/raft/disk/snapshot_file.h>
+#include <coracle/raft/disk/snapshot_folder.h>
+#include <coracle/raft/machine/applier.h>
+#include <coracle/raft/node/internals.h>
 #include <coracle/raft/service/typed/definition.h>
 #include <coracle/raft/service_server.h>
 #include <coracle/runtime/combinators.h>
@@ -478,7 +482,7 @@ TEST_F(Overload, StreamsABackupFromAFullDisk) {
     co_await applier.restore(in);
     EXPECT_EQ(restored.done, 3);
   });
-  EXPECT_TRUE(servers_[1]->node().snapshots()->kept().empty());
+  EXPECT_TRUE(NodeInternals::of(servers_[1]->node()).snapshots()->kept().empty());
 }
 
 TEST_F(Overload, GivesUpABackupRatherThanLetTheLogGrow) {
@@ -490,7 +494,7 @@ TEST_F(Overload, GivesUpABackupRatherThanLetTheLogGrow) {
     const Work large{.padding = std::string(30'000, 'x')};
     co_await post(http, 1, "/work", net::print_json(large));
     co_await sleep_for(1s);
-    EXPECT_FALSE(servers_[1]->node().snapshots()->kept().empty());
+    EXPECT_FALSE(NodeInternals::of(servers_[1]->node()).snapshots()->kept().empty());
   });
 }
 

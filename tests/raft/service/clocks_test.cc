@@ -1,4 +1,5 @@
 // The steady clock and the date of commands. (R7, R8)
+#include <coracle/raft/log/log_clock.h>
 #include <coracle/runtime/random.h>
 #include "tests/raft/service/service_world.h"
 

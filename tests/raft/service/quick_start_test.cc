@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include <coracle/raft/disk/log_segment.h>
 #include <coracle/raft/disk_storage.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/sim/simulation.h>

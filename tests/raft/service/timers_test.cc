@@ -1,4 +1,5 @@
 // Replicated timers and fencing tokens. (R9, R11)
+#include <coracle/raft/disk/snapshot_folder.h>
 #include <coracle/raft/restore.h>
 #include <coracle/runtime/combinators.h>
 #include "tests/raft/service/service_world.h"

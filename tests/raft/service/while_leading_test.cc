@@ -1,4 +1,6 @@
 // Leadership as a scope. (R6)
+#include <coracle/raft/node/internals.h>
+#include <coracle/raft/state/state.h>
 #include <coracle/runtime/core/scope_guard.h>
 #include "tests/raft/service/service_world.h"
 
@@ -53,7 +55,7 @@ TEST(WhileLeading, ForwardsNothingAfterAHandOver) {
     bool has_proposed = false;
     service.spawn(1, [&](Node& node) {
       return node.while_leading([&](Leadership leadership) -> Task<> {
-        while (!node.state().is_transferring()) co_await sleep_for(10us);
+        while (!NodeInternals::of(node).state().is_transferring()) co_await sleep_for(10us);
         has_proposed = true;
         if (uses_node) co_await node.propose(SharedBytes("late"));
         co_await leadership.propose(SharedBytes("late"));

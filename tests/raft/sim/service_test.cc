@@ -12,7 +12,10 @@
 #include <coracle/raft/client_backup.h>
 #include <coracle/raft/client_codec.h>
 #include <coracle/raft/client_service.h>
+#include <coracle/raft/disk/log_segment.h>
 #include <coracle/raft/disk_storage.h>
+#include <coracle/raft/machine/sessions.h>
+#include <coracle/raft/node/internals.h>
 #include <coracle/raft/restore.h>
 #include <coracle/raft/rpc_transport.h>
 #include <coracle/runtime/error.h>
@@ -213,7 +216,8 @@ TEST(ClientOfACluster, UsesNoLearnedAddressOfAnotherCluster) {
   at.world.run_for(20s);
   ASSERT_NE(at.hosts.back()->failure(), nullptr);
   const std::string failure = describe_exception(at.hosts.back()->failure());
-  EXPECT_EQ(at.last_started->state().log().last().index, 1U) << "only the entry of its leader";
+  EXPECT_EQ(NodeInternals::of(*at.last_started).log().last().index, 1U)
+      << "only the entry of its leader";
   EXPECT_NE(failure.find("does not belong to this cluster"), failure.npos) << failure;
 }
 
@@ -246,7 +250,8 @@ TEST(ClientOfACluster, OpensAnotherSessionAfterARestore) {
   });
   at.world.run_for(5s);
   EXPECT_EQ(count, 2);
-  EXPECT_EQ(at.last_started->sessions().save().size(), 2U) << "that of the backup, and a new one";
+  EXPECT_EQ(NodeInternals::of(*at.last_started).sessions().save().size(), 2U)
+      << "that of the backup, and a new one";
 }
 
 }  // namespace

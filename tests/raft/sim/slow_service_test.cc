@@ -13,10 +13,13 @@
 #include <coracle/raft/client.h>
 #include <coracle/raft/client_codec.h>
 #include <coracle/raft/client_service.h>
+#include <coracle/raft/disk/snapshot_folder.h>
 #include <coracle/raft/disk_storage.h>
+#include <coracle/raft/node/internals.h>
 #include <coracle/raft/policy/succession.h>
 #include <coracle/raft/proposal_errors.h>
 #include <coracle/raft/rpc_transport.h>
+#include <coracle/raft/state/state.h>
 #include <coracle/raft/transport/wire.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/sim/simulation.h>
@@ -107,7 +110,7 @@ struct SlowWorld {
     EXPECT_EQ(run([](Client& operators) -> Task<> { co_await operators.transfer_leadership(1); }),
               "");
     world.run_for(200ms);
-    EXPECT_EQ(at(1).node->state().role(), Role::leader);
+    EXPECT_EQ(NodeInternals::of(*at(1).node).role(), Role::leader);
   }
 
   // Runs a client that asks `first` first.
@@ -227,9 +230,10 @@ TEST(SlowService, NothingIsSentTwiceToALeaderThatIsOnlySlow) {
   SlowWorld at;
   at.start();
   for (SlowWorld::Server& server : at.servers) server.host->disk().slow_down(1s);
-  const LogIndex before = at.at(1).node->state().log().last().index;
+  const LogIndex before = NodeInternals::of(*at.at(1).node).log().last().index;
   EXPECT_EQ(at.run(write_once), "");
-  EXPECT_EQ(at.at(1).node->state().log().last().index, before + 2);  // its session, and the write
+  EXPECT_EQ(NodeInternals::of(*at.at(1).node).log().last().index,
+            before + 2);  // its session, and the write
   EXPECT_EQ(at.run(write_once, 2), "");
   EXPECT_EQ(at.count("event=slow_disk"), 3) << at.warnings;
   EXPECT_EQ(at.count("--election-timeout"), 3);
@@ -262,9 +266,9 @@ TEST(SlowService, NothingIsSentTwiceWhenManyWritesHoldUpThePing) {
   at.client_options.timeout = 60s;
   at.start();
   for (SlowWorld::Server& server : at.servers) server.host->disk().slow_down(1s);
-  const LogIndex before = at.at(1).node->state().log().last().index;
+  const LogIndex before = NodeInternals::of(*at.at(1).node).log().last().index;
   EXPECT_EQ(at.run([](Client& service) { return write_at_once(service, 200); }), "");
-  EXPECT_EQ(at.at(1).node->state().log().last().index, before + 201);
+  EXPECT_EQ(NodeInternals::of(*at.at(1).node).log().last().index, before + 201);
 }
 
 TEST(SlowService, AWriteWaitsForALeaderAsLongAsThatAnswersPings) {
@@ -272,9 +276,9 @@ TEST(SlowService, AWriteWaitsForALeaderAsLongAsThatAnswersPings) {
   at.client_options.timeout = 60s;
   at.start();
   at.at(1).machine.each = 30s;
-  const LogIndex before = at.at(1).node->state().log().last().index;
+  const LogIndex before = NodeInternals::of(*at.at(1).node).log().last().index;
   EXPECT_EQ(at.run(write_once), "");
-  EXPECT_EQ(at.at(1).node->state().log().last().index, before + 2);
+  EXPECT_EQ(NodeInternals::of(*at.at(1).node).log().last().index, before + 2);
 }
 
 TEST(SlowService, WritesGoOnDuringATransferToAServerThatIsFarBehind) {
@@ -327,11 +331,11 @@ TEST(SlowService, ASlowTransferWithoutATargetIsNotRepeated) {
   for (SlowWorld::Server& server : at.servers) server.host->disk().slow_down(1s);
   EXPECT_EQ(at.run(write_once), "");
   at.world.run_for(200ms);  // until the leader knows how slow they are
-  const Term before = at.at(1).node->state().term();
+  const Term before = NodeInternals::of(*at.at(1).node).term();
   EXPECT_EQ(at.run([](Client& operators) -> Task<> { co_await operators.transfer_leadership(); }),
             "");
   at.world.run_for(20s);
-  EXPECT_EQ(at.at(1).node->state().term(), before + 1);
+  EXPECT_EQ(NodeInternals::of(*at.at(1).node).term(), before + 1);
 }
 
 TEST(SlowService, AReadLeavesALeaderWhoseApplyHangs) {
@@ -349,12 +353,12 @@ TEST(SlowService, AClientIsPatientWhileItsLargeWriteMakesProgress) {
   at.start();
   at.network.link_one_way(*at.client, *at.at(2).host, {.bytes_per_second = 100'000});
   at.client_options.timeout = 20s;
-  const LogIndex before = at.at(1).node->state().log().last().index;
+  const LogIndex before = NodeInternals::of(*at.at(1).node).log().last().index;
   const auto write = [](Client& service) { return service.write("do", std::string(900'000, 'x')); };
   const TimePoint began = at.world.now();
   EXPECT_EQ(at.run(write, 2), "");
   EXPECT_GT(at.world.now() - began, 4s);
-  EXPECT_EQ(at.at(1).node->state().log().last().index, before + 2);
+  EXPECT_EQ(NodeInternals::of(*at.at(1).node).log().last().index, before + 2);
 }
 
 TEST(SlowService, QuestionsAboutTheLeaderDoNotUseUpAConnection) {
@@ -390,7 +394,7 @@ TEST(SlowService, AProxyThatHangsUpConfirmsThatTheLeaderHasEnded) {  // H8
   coracle::sim::Host& leader = *at.at(1).host;
   leader.crash();
   leader.start(hang_up_on_all, net::sim::Network::address_of(leader, 7000));
-  const auto has_leader = [&] { return at.at(2).node->state().leader() > 1; };
+  const auto has_leader = [&] { return NodeInternals::of(*at.at(2).node).leader() > 1; };
   EXPECT_TRUE(at.world.run_until(has_leader, 30ms));
 }
 
@@ -498,7 +502,8 @@ TEST(SlowService, ABackupOfAnIdleServerIsNeverItsDamagedSnapshot) {  // S8
   EXPECT_EQ(at.run_on(1, take), "");
   EXPECT_EQ(at.run_on(1, take), "");
   ASSERT_EQ(taken.size(), 2U);
-  at.at(1).host->disk().flip_bit(at.at(1).node->snapshots()->path_of(taken[0]), 4110, 0);
+  at.at(1).host->disk().flip_bit(NodeInternals::of(*at.at(1).node).snapshots()->path_of(taken[0]),
+                                 4110, 0);
   EXPECT_EQ(at.run_on(1, take), "");
   ASSERT_EQ(taken.size(), 3U);
   EXPECT_EQ(taken[1].header.id, taken[0].header.id);
@@ -568,19 +573,24 @@ TEST(SlowService, APreferredServerThatKeepsHangingWaitsLongerEachTime) {  // L10
   SlowWorld at;
   at.at(1).options.priority = 2;
   at.start();
-  const Term before = at.at(2).node->state().term();
+  const Term before = NodeInternals::of(*at.at(2).node).term();
   for (int i = 0; i < 10; ++i) {
     at.at(1).host->pause();
     at.world.run_for(1s);
     at.at(1).host->resume();
     at.world.run_for(7s);
   }
-  EXPECT_EQ(at.at(2).node->state().term(), before + 3);
+  EXPECT_EQ(NodeInternals::of(*at.at(2).node).term(), before + 3);
   EXPECT_GE(at.count("event=preferred_server_is_unsteady follower=1 waits=10s"), 1) << at.warnings;
   at.world.run_for(4s);
-  EXPECT_EQ(at.at(2).node->state().leader(), 1U);
-  EXPECT_EQ(at.at(2).node->state().succession().probation_of(1, at.world.now()), 10s);
-  EXPECT_EQ(at.at(2).node->state().succession().probation_of(1, at.world.now() + 30min), 5s);
+  EXPECT_EQ(NodeInternals::of(*at.at(2).node).leader(), 1U);
+  EXPECT_EQ(NodeInternals::of(*at.at(2).node).state().succession().probation_of(1, at.world.now()),
+            10s);
+  EXPECT_EQ(NodeInternals::of(*at.at(2).node)
+                .state()
+                .succession()
+                .probation_of(1, at.world.now() + 30min),
+            5s);
 }
 
 TEST(SlowService, WarnsWhileASnapshotIsNotWritten) {
@@ -638,7 +648,7 @@ TEST(PausedService, WarnsOfNoDiskNoApplyAndNoPeer) {
     }
   }
   EXPECT_EQ(service.count("advice="), 0) << service.warnings;
-  EXPECT_EQ(service.at(1).node->state().role(), Role::leader);
+  EXPECT_EQ(NodeInternals::of(*service.at(1).node).role(), Role::leader);
 }
 
 // (L11)

@@ -1,4 +1,5 @@
 // The transport over real sockets on loopback: N1, N3, N4, D8, and the cost of a dead peer.
+#include <coracle/raft/node/internals.h>
 #include <coracle/raft/rpc_transport.h>
 
 #include <gtest/gtest.h>
@@ -546,7 +547,7 @@ TEST(RpcTransportTest, NodesElectOverIt) {
       const std::string nowhere = net::unused_address().to_string();
       const std::string why = co_await why_not_moved(leader, other, nowhere);
       EXPECT_NE(why.find("its address remains " + members[other]), std::string::npos) << why;
-      EXPECT_EQ(leader.state().members().find(other)->address, members[other]);
+      EXPECT_EQ(NodeInternals::of(leader).members().find(other)->address, members[other]);
       group.cancel();
     });
   });
