@@ -4,7 +4,6 @@ coracle_test(apps_tests
     duration_text_test.cc
     elections_test.cc
     flags_test.cc
-    leader_gaps_test.cc
     live_view_test.cc
     backup_test.cc
     map_client_test.cc
@@ -13,7 +12,6 @@ coracle_test(apps_tests
     random_script_test.cc
     recorder_test.cc
     replies_test.cc
-    server_history_test.cc
   USES commands load json
   PROPERTIES ENVIRONMENT "APPS=$<TARGET_FILE_DIR:coracle>")
 add_dependencies(apps_tests coracle)

@@ -1,7 +1,7 @@
 coracle_test(raft_tests
   SOURCES
+    client/client_codec_test.cc
     client/known_servers_test.cc
-    client_codec_test.cc
     disk/disk_faults.cc
     disk/disk_log_read_test.cc
     disk/disk_log_test.cc
@@ -20,52 +20,52 @@ coracle_test(raft_tests
     identity/incarnations_test.cc
     identity/verdict_test.cc
     limits_test.cc
+    log/log_model_test.cc
+    log/log_test.cc
+    machine/applier_model_test.cc
+    machine/applier_test.cc
+    machine/result_sums_test.cc
+    machine/sessions_test.cc
     map/copy_on_write_map_test.cc
     map/replicated_map_test.cc
-    node/applier_model_test.cc
-    node/applier_test.cc
-    node/events_test.cc
     node/forwarding_test.cc
     node/full_disk_test.cc
-    node/metrics_test.cc
     node/node_disk_space_test.cc
     node/node_gating_test.cc
     node/node_members_test.cc
     node/node_release_test.cc
     node/node_replication_test.cc
     node/node_test.cc
-    node/proposal_failure_test.cc
     node/paused_node_test.cc
-    node/result_sums_test.cc
+    peers/liveness_test.cc
+    peers/progress_model_test.cc
+    peers/progress_test.cc
+    peers/read_rounds_test.cc
+    policy/election_timer_test.cc
+    policy/patience_test.cc
+    report/events_test.cc
+    report/metrics_test.cc
+    report/proposal_failure_test.cc
     state/any_peers_test.cc
     state/append_test.cc
     state/candidate_test.cc
-    state/election_timer_test.cc
     state/heartbeat_test.cc
     state/hints_test.cc
     state/identity_test.cc
     state/install_snapshot_test.cc
     state/leadership_test.cc
-    state/liveness_test.cc
     state/log_beginning_test.cc
-    state/log_model_test.cc
-    state/log_test.cc
     state/members_test.cc
     state/membership_test.cc
     state/options_test.cc
-    state/patience_test.cc
     state/pre_vote_test.cc
-    state/progress_model_test.cc
-    state/progress_test.cc
     state/proposals_test.cc
     state/propose_test.cc
-    state/read_rounds_test.cc
     state/reads_test.cc
     state/release_test.cc
     state/replication_options_test.cc
     state/replication_test.cc
     state/request_vote_test.cc
-    state/sessions_test.cc
     state/terms_test.cc
     state/transfer_test.cc
     transport/rpc_transport_test.cc
@@ -77,7 +77,7 @@ target_compile_definitions(raft_tests PRIVATE
   RAFT_OPERATIONS="${PROJECT_SOURCE_DIR}/docs/reference/limits.md")
 
 # Without the whole library, so that it builds quickly with ThreadSanitizer.
-coracle_test(table_tests SOURCES map/table_test.cc ${PROJECT_SOURCE_DIR}/raft/table/table_tree.cc
+coracle_test(table_tests SOURCES table/table_test.cc ${PROJECT_SOURCE_DIR}/raft/table/table_tree.cc
   USES runtime rapidcheck)
 coracle_test(raft_sqlite_test PART long:system SOURCES map/sqlite_test.cc USES raft sqlite)
 
@@ -86,7 +86,8 @@ coracle_test(raft_sim_tests
     sim/cluster_test.cc
     sim/commit_path_test.cc
     sim/determinism_test.cc
-    sim/history_test.cc sim/large_packets_test.cc
+    sim/history_test.cc
+    sim/large_packets_test.cc
     sim/linearizability_property_test.cc
     sim/linearizability_test.cc
     sim/log_invariants_test.cc
@@ -103,24 +104,38 @@ coracle_test(raft_sim_tests
 target_compile_definitions(raft_sim_tests PRIVATE
   SCENARIOS="${CMAKE_CURRENT_SOURCE_DIR}/scenarios" LESSONS="${PROJECT_SOURCE_DIR}/raft/lessons")
 
-coracle_test(raft_service_tests
+coracle_test(raft_node_tests
   SOURCES
-    service/clocks_test.cc
-    service/abandoned_restore_test.cc
-    service/database_test.cc
-    service/local_waits_test.cc
-    service/map_events_test.cc
-    service/quick_start_test.cc
-    service/timer_store_test.cc
-    service/timers_test.cc
-    service/watches_test.cc
-    service/while_leading_test.cc
+    machine/timer_store_test.cc
+    map/map_events_test.cc
+    node/abandoned_restore_test.cc
+    node/clocks_test.cc
+    node/database_test.cc
+    node/local_waits_test.cc
+    node/quick_start_test.cc
+    node/timers_test.cc
+    node/watches_test.cc
+    node/while_leading_test.cc
   USES raft net_sim)
 
-coracle_test(raft_program_tests SOURCES program/api_test.cc program/apply_turns_test.cc
-  program/bugs_test.cc program/callers_test.cc program/large_state_test.cc program/mistakes_test.cc
-  program/overload_test.cc program/replicas_test.cc USES service)
-coracle_test(raft_modeling_tests SOURCES program/layout_test.cc
-    program/migrations_test.cc
-  program/modeling_mistakes_test.cc program/newer_clients_test.cc USES service)
-coracle_test(whole_server_tests PART apps SOURCES program/whole_server_test.cc USES service)
+coracle_test(raft_service_tests
+  SOURCES
+    service/api_test.cc
+    service/apply_turns_test.cc
+    service/bugs_test.cc
+    service/callers_test.cc
+    service/large_state_test.cc
+    service/leader_gaps_test.cc
+    service/mistakes_test.cc
+    service/overload_test.cc
+    service/replicas_test.cc
+    service/server_history_test.cc
+  USES service)
+coracle_test(raft_modeling_tests
+  SOURCES
+    service/layout_test.cc
+    service/migrations_test.cc
+    service/modeling_mistakes_test.cc
+    service/newer_clients_test.cc
+  USES service)
+coracle_test(whole_server_tests PART apps SOURCES service/whole_server_test.cc USES service)

@@ -7,8 +7,8 @@
 #include <coracle/raft/service/sim/simulated_service.h>
 #include <coracle/raft/service_simulation.h>
 
-#include "tests/raft/program/typed_world.h"
-#include "tests/raft/program/verdicts.h"
+#include "tests/raft/service/typed_world.h"
+#include "tests/raft/service/verdicts.h"
 
 namespace coracle::raft::modeling {
 

@@ -2,7 +2,7 @@
 #include <coracle/raft/durable_state_machine.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/file.h>
-#include "tests/raft/service/service_world.h"
+#include "tests/raft/node/service_world.h"
 
 namespace coracle::raft {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/timeout.h>
-#include "tests/raft/service/service_world.h"
+#include "tests/raft/node/service_world.h"
 
 namespace coracle::raft {
 namespace {

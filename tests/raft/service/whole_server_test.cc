@@ -9,7 +9,7 @@
 #include <coracle/raft/sim/script/scenario.h>
 #include <coracle/runtime/sleep.h>
 
-#include "tests/raft/program/verdicts.h"
+#include "tests/raft/service/verdicts.h"
 
 namespace coracle::raft {
 namespace {

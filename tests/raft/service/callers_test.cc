@@ -12,7 +12,7 @@
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task_local.h>
 #include <coracle/runtime/timeout.h>
-#include "tests/raft/program/verdicts.h"
+#include "tests/raft/service/verdicts.h"
 
 namespace coracle::raft::callers {
 namespace {

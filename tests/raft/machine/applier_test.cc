@@ -9,7 +9,7 @@
 
 #include <coracle/runtime/error.h>
 #include "tests/raft/disk/memory_blocks.h"
-#include "tests/raft/node/recording_machine.h"
+#include "tests/raft/machine/recording_machine.h"
 #include "tests/raft/state/server.h"
 
 namespace coracle::raft {

@@ -6,7 +6,7 @@
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/core/loop.h>
 
-#include "tests/raft/program/typed_world.h"
+#include "tests/raft/service/typed_world.h"
 
 namespace coracle::raft::newer_clients {
 namespace {

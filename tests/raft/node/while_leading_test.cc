@@ -2,7 +2,7 @@
 #include <coracle/raft/node/internals.h>
 #include <coracle/raft/state/state.h>
 #include <coracle/runtime/core/scope_guard.h>
-#include "tests/raft/service/service_world.h"
+#include "tests/raft/node/service_world.h"
 
 namespace coracle::raft {
 

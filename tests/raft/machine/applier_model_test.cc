@@ -11,7 +11,7 @@
 #include <vector>
 
 #include <coracle/raft/machine/applier.h>
-#include "tests/raft/node/recording_machine.h"
+#include "tests/raft/machine/recording_machine.h"
 
 namespace coracle::raft {
 namespace {

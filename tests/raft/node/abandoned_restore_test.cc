@@ -1,7 +1,7 @@
 // A follower that is still loading its own snapshot when the leader sends a newer one. (S9)
 #include <gtest/gtest.h>
 
-#include "tests/raft/service/service_world.h"
+#include "tests/raft/node/service_world.h"
 
 namespace coracle::raft {
 namespace {

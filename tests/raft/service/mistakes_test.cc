@@ -11,7 +11,7 @@
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/wall_time.h>
 
-#include "tests/raft/program/verdicts.h"
+#include "tests/raft/service/verdicts.h"
 
 namespace coracle::raft {
 namespace {

@@ -2,7 +2,7 @@
 #include <coracle/raft/disk/snapshot_folder.h>
 #include <coracle/raft/restore.h>
 #include <coracle/runtime/combinators.h>
-#include "tests/raft/service/service_world.h"
+#include "tests/raft/node/service_world.h"
 
 namespace coracle::raft {
 namespace {

@@ -7,9 +7,9 @@
 #include <coracle/raft/service/sim/simulated_service.h>
 #include <coracle/raft/sim/rehearsal.h>
 
-#include "tests/raft/program/prices.h"
-#include "tests/raft/program/typed_world.h"
-#include "tests/raft/program/verdicts.h"
+#include "tests/raft/service/prices.h"
+#include "tests/raft/service/typed_world.h"
+#include "tests/raft/service/verdicts.h"
 
 namespace coracle::raft::prices {
 namespace {

@@ -1,5 +1,5 @@
 // What a service can wait for on its own server, without asking another.
-#include "tests/raft/service/service_world.h"
+#include "tests/raft/node/service_world.h"
 
 namespace coracle::raft {
 namespace {

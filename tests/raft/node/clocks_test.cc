@@ -1,7 +1,7 @@
 // The steady clock and the date of commands. (R7, R8)
 #include <coracle/raft/log/log_clock.h>
 #include <coracle/runtime/random.h>
-#include "tests/raft/service/service_world.h"
+#include "tests/raft/node/service_world.h"
 
 namespace coracle::raft {
 namespace {

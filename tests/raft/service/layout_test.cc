@@ -3,8 +3,8 @@
 
 #include <gtest/gtest.h>
 
-#include "tests/raft/program/typed_world.h"
-#include "tests/raft/program/verdicts.h"
+#include "tests/raft/service/typed_world.h"
+#include "tests/raft/service/verdicts.h"
 
 namespace coracle::raft::layout_test {
 namespace {
