@@ -13,7 +13,7 @@
 #include <coracle/raft/timing_flags.h>
 #include <coracle/runtime/task_group.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 class DemoCluster;
 }
 

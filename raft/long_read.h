@@ -13,14 +13,14 @@
 #include <type_traits>
 #include <utility>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 template <class T>
 inline constexpr bool kOnlyRefers =
     std::is_pointer_v<T> || std::input_or_output_iterator<T> ||
     std::ranges::enable_borrowed_range<T> || !std::is_same_v<std::unwrap_reference_t<T>, T>;
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail
 
 namespace coracle::raft {
 

@@ -20,7 +20,7 @@ namespace coracle {
 class Flags;  // runtime/flags.h
 }
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 struct SimulationPlan;  // service_simulation.h
 }
 

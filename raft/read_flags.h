@@ -35,9 +35,9 @@ class ReadFlags {
 
 // ---- Mechanism ----
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // Returns    "120ms", rounded up, or "unknown".
 [[nodiscard]] std::string print_age(std::optional<Duration> age);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

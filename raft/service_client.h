@@ -13,13 +13,13 @@
 #include <coracle/raft/local_read.h>
 #include <coracle/raft/service.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 struct Deduced;
 
 template <class Reply, class State, class Request>
 constexpr bool may_be_reply() {
-  if constexpr (std::is_base_of_v<raft::StateMachine, State> || std::is_void_v<Reply> ||
+  if constexpr (std::is_base_of_v<StateMachine, State> || std::is_void_v<Reply> ||
                 std::is_same_v<Reply, std::monostate>) {
     return true;
   } else if constexpr (HasApply<State, Request> || HasQuery<State, Request>) {
@@ -54,16 +54,13 @@ const Method& method_for(const Definition& service) {
 }
 
 // Returns    the packed reply.
-[[nodiscard]] Task<raft::SharedBytes> call_packed(raft::Client& client, const Method& method,
-                                                  raft::SharedBytes request,
-                                                  raft::WatchPosition* position = nullptr);
-[[nodiscard]] Task<raft::SharedBytes> call_packed_locally(raft::Client& client,
-                                                          const Method& method,
-                                                          raft::SharedBytes request,
-                                                          raft::ReadBounds bounds,
-                                                          raft::Freshness* freshness);
+[[nodiscard]] Task<SharedBytes> call_packed(Client& client, const Method& method,
+                                            SharedBytes request, WatchPosition* position = nullptr);
+[[nodiscard]] Task<SharedBytes> call_packed_locally(Client& client, const Method& method,
+                                                    SharedBytes request, ReadBounds bounds,
+                                                    Freshness* freshness);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail
 
 namespace coracle::raft {
 

@@ -22,7 +22,7 @@
 #include <coracle/runtime/semaphore.h>
 #include <coracle/runtime/task_group.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 class AccessControl;
 }
 

@@ -20,17 +20,17 @@
 #include <coracle/net/http_client.h>
 #include <coracle/raft/service.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // Mechanism: what a ServiceSimulation has been told.
 struct SimulationPlan {
   struct RouteRequests {
-    std::function<net::HttpClientRequest(const raft::StateMachine&, Random&)> draw;
+    std::function<net::HttpClientRequest(const StateMachine&, Random&)> draw;
     std::function<bool(const net::HttpClientRequest&, const net::HttpResponse&)> is_expected;
   };
   struct FinalCheck {
     std::string rule;
-    std::function<bool(const raft::StateMachine&)> holds;
+    std::function<bool(const StateMachine&)> holds;
     Duration within;
   };
 
@@ -45,7 +45,7 @@ struct SimulationPlan {
   std::vector<std::string> tokens;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail
 
 namespace coracle::raft {
 

@@ -12,7 +12,7 @@
 
 namespace coracle::app {
 
-using namespace service_detail;
+using namespace raft::service_detail;
 
 namespace {
 
@@ -107,7 +107,7 @@ TEST(Status, SaysWhetherReadsAreAnswered) {
   MapWorld world;
   world.elect();
   const net::Address leader = world.address(world.leader());
-  ServerStatus status;
+  raft::ServerStatus status;
   world.run([&]() -> Task<> {
     co_await write_keys(world, 1, 3);
     co_await ask_if_ready(leader, 1s);

@@ -21,7 +21,7 @@ TEST(CommandLine, TellsItsVersion) {
 }
 
 Task<> find_address(std::string& address) {
-  address = service_detail::free_members(1).at(1).to_string();
+  address = raft::service_detail::free_members(1).at(1).to_string();
   co_return;
 }
 

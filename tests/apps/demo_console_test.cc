@@ -9,7 +9,7 @@
 
 namespace coracle::app {
 
-using namespace service_detail;
+using namespace raft::service_detail;
 
 namespace {
 

@@ -272,7 +272,7 @@ struct WithSettings : AllKinds {
     const TemporaryDirectory directory;
     const std::string path = directory / "file";
     std::ofstream(path) << text;
-    flags_detail::Settings::add_to(flags, "--file", "Settings", service_detail::read_settings,
+    flags_detail::Settings::add_to(flags, "--file", "Settings", raft::service_detail::read_settings,
                                    unknown);
     for (const auto& [variable, value] : variables) setenv(variable, value, 1);
     arguments.insert(arguments.begin(), {"here", "--file", path.c_str()});

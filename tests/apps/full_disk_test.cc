@@ -17,7 +17,7 @@
 
 namespace coracle::app {
 
-using namespace service_detail;
+using namespace raft::service_detail;
 
 namespace {
 

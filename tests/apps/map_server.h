@@ -7,7 +7,7 @@
 
 namespace coracle::app {
 
-using namespace service_detail;
+using namespace raft::service_detail;
 
 inline Task<> run_map_server(raft::ServerSetup setup) {
   const raft::Program store = make_store();

@@ -16,7 +16,7 @@
 
 namespace coracle::app {
 
-using namespace service_detail;
+using namespace raft::service_detail;
 
 namespace {
 
@@ -53,7 +53,7 @@ void expect_readable(const char* name, std::size_t fields) {
 }
 
 TEST(Replies, OfThePreviousReleaseCanBeRead) {
-  expect_readable<ServerStatus>("status", 25);
+  expect_readable<raft::ServerStatus>("status", 25);
   expect_readable<MapAnswer>("command", 2);
   expect_readable<MapPage>("dump", 3);
   expect_readable<raft::MemberStatus>("members of status", 4);
@@ -69,23 +69,23 @@ TEST(Replies, OfThePreviousReleaseCanBeRead) {
 // So `status` can show which server is too old. What that server does not report must not be shown
 // as something else.
 TEST(Replies, AStatusWithoutLaterFieldsIsThatOfAWholeLog) {
-  const ServerStatus sent{.id = 1, .role = "leader", .term = 2, .leader = 1, .last_index = 9};
+  const raft::ServerStatus sent{.id = 1, .role = "leader", .term = 2, .leader = 1, .last_index = 9};
   const std::vector<std::byte> bytes = first_fields(sent, 8);
   net::Unpacker in(bytes);
-  ServerStatus status;
+  raft::ServerStatus status;
   ASSERT_TRUE(net::unpack_value(in, status));
   EXPECT_EQ(describe_log(status), "log=1..9 snapshot=none\nrelease=1 knows=1\n");
 }
 
 TEST(Replies, ALeaderSaysWhatTheMembersKnow) {
-  const ServerStatus status{
+  const raft::ServerStatus status{
       .id = 1, .role = "leader", .members = {{.id = 2, .knows = {.number = 4}}}};
   EXPECT_NE(describe_log(status).find("member=2 matched=0 silent_for=0ms knows=4\n"),
             std::string::npos);
 }
 
 TEST(Replies, AStatusNamesTheMembersThatANewClusterWaitsFor) {
-  const ServerStatus status{.id = 1, .role = "follower", .awaited_members = {2, 3}};
+  const raft::ServerStatus status{.id = 1, .role = "follower", .awaited_members = {2, 3}};
   EXPECT_NE(describe_log(status).find("awaits_members=2,3 "), std::string::npos);
   EXPECT_NE(to_json(status).find("awaited_members"), std::string::npos);
 }

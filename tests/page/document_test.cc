@@ -4,7 +4,7 @@
 
 namespace coracle::app {
 
-using namespace service_detail;
+using namespace raft::service_detail;
 
 namespace {
 

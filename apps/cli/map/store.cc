@@ -87,7 +87,7 @@ std::optional<std::string> json_of_written(const raft::SharedBytes& result) {
   const std::optional<raft::MapResult> written = raft::decode_map_result(result);
   if (!written) return std::nullopt;
   return fmt::format(R"({{"done":{},"previous":{}}})", written->done,
-                     written->found ? service_detail::json_string(*written->found) : "null");
+                     written->found ? raft::service_detail::json_string(*written->found) : "null");
 }
 
 void extend_server(raft::ServiceServer& server, std::uint64_t quota) {

@@ -18,7 +18,7 @@
 #include <coracle/runtime/task_group.h>
 #include <coracle/runtime/timeout.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 Task<std::string> ask_for_tasks(net::HostPort server, const net::Encryption* encryption) {
@@ -45,21 +45,21 @@ Task<> ask_to_read(net::HostPort server, const net::Encryption* encryption) {
   try {
     co_await client.call_reserved("read_barrier");
   } catch (const net::RpcError& refusal) {
-    if (refusal.fault().code != raft::kNotLeader || !refusal.fault().text.empty()) throw;
+    if (refusal.fault().code != kNotLeader || !refusal.fault().text.empty()) throw;
     throw net::RpcError(
         {.code = refusal.fault().code, .text = "it knows of no leader: does a majority run?"},
         server.to_string());
   }
 }
 
-std::string_view verdict_of(const raft::ReplicaComparison& found) {
+std::string_view verdict_of(const ReplicaComparison& found) {
   if (found.results_differ) return "differ";
   return found.not_compared.empty() ? "same" : "not_compared";
 }
 
-std::string line_of(const raft::ReplicaComparison& found) {
+std::string line_of(const ReplicaComparison& found) {
   std::string text = fmt::format("peer={} results={} ", found.peer, verdict_of(found));
-  text += found.not_compared.empty() ? "entry=" + raft::print_entries(found.first, found.last)
+  text += found.not_compared.empty() ? "entry=" + print_entries(found.first, found.last)
                                      : "reason=" + quote(found.not_compared);
   if (found.states_differ_at != 0)
     text += fmt::format(" states_differ_at={}", found.states_differ_at);
@@ -67,7 +67,7 @@ std::string line_of(const raft::ReplicaComparison& found) {
 }
 
 std::string_view state_of_migration(const ServerStatus& status) {
-  const raft::MigrationStatus& migration = status.migration.value();
+  const MigrationStatus& migration = status.migration.value();
   if (migration.next == 0) return "finished";
   if (migration.has_failed) return "failed";
   const bool waits =
@@ -113,23 +113,23 @@ std::string describe_log(const ServerStatus& status) {
   text += status.snapshot_index == 0
               ? "none\n"
               : fmt::format("{} snapshot_bytes={}\n", status.snapshot_index, status.snapshot_bytes);
-  for (const raft::MemberStatus& member : status.members) {
+  for (const MemberStatus& member : status.members) {
     text += fmt::format(
         "member={} matched={} silent_for={}ms knows={}\n", member.id, member.matched_index,
         std::chrono::duration_cast<std::chrono::milliseconds>(member.silent).count(),
         member.knows.number);
   }
-  for (const raft::ReplicaComparison& found : status.comparisons) text += line_of(found);
+  for (const ReplicaComparison& found : status.comparisons) text += line_of(found);
   if (!status.awaited_members.empty()) {
     text += fmt::format("awaits_members={} (a new cluster starts when all are there)\n",
-                        raft::print_ids(status.awaited_members));
+                        print_ids(status.awaited_members));
   }
   if (!status.founding_problem.empty()) {
     text += fmt::format("problem=\"{}\"\n", status.founding_problem);
   }
   if (!status.objection.empty()) text += fmt::format("objection=\"{}\"\n", status.objection);
   if (!status.read_replicas.empty())
-    text += fmt::format("read_replicas={}\n", raft::print_ids(status.read_replicas));
+    text += fmt::format("read_replicas={}\n", print_ids(status.read_replicas));
   text += line_of_migration(status);
   if (status.cluster != 0) text += fmt::format("cluster={}\n", status.cluster);
   text += fmt::format("release={} knows={}", status.release.number, status.known_release.number);
@@ -141,7 +141,7 @@ std::string describe_log(const ServerStatus& status) {
     text += fmt::format(
         " waits_for={} (to be up, know {}, and have no --keep-release{}; all need the same state "
         "machine)",
-        raft::print_ids(status.release_waits_for), raft::to_string(status.known_release),
+        print_ids(status.release_waits_for), raft::to_string(status.known_release),
         status.known_release.behaviour > std::max<std::uint64_t>(status.release.behaviour, 1)
             ? " or --keep-behaviour"
             : "");
@@ -157,7 +157,7 @@ std::string to_json(const ServerStatus& status) {
   const auto known = [](std::uint64_t id) { return id == 0 ? Json(nullptr) : Json(id); };
   std::vector<Json> members;
   members.reserve(status.members.size());
-  for (const raft::MemberStatus& member : status.members) {
+  for (const MemberStatus& member : status.members) {
     members.push_back({{"id", member.id},
                        {"matched_index", member.matched_index},
                        {"silent_seconds", std::chrono::duration<double>(member.silent).count()},
@@ -166,7 +166,7 @@ std::string to_json(const ServerStatus& status) {
   }
   std::vector<Json> comparisons;
   comparisons.reserve(status.comparisons.size());
-  for (const raft::ReplicaComparison& found : status.comparisons) {
+  for (const ReplicaComparison& found : status.comparisons) {
     comparisons.push_back({{"peer", found.peer},
                            {"results", verdict_of(found)},
                            {"first", known(found.first)},
@@ -220,10 +220,9 @@ std::string without_addresses(std::string_view tasks) {
   return text;
 }
 
-std::vector<raft::ServerId> ids_with_role(const std::vector<raft::MemberInfo>& members,
-                                          std::string_view role) {
-  std::vector<raft::ServerId> ids;
-  for (const raft::MemberInfo& member : members) {
+std::vector<ServerId> ids_with_role(const std::vector<MemberInfo>& members, std::string_view role) {
+  std::vector<ServerId> ids;
+  for (const MemberInfo& member : members) {
     if (member.role == role) ids.push_back(member.id);
   }
   return ids;
@@ -260,12 +259,11 @@ Task<ServerStatuses> ask_all(std::span<const net::HostPort> servers, Duration ti
   co_return answers;
 }
 
-raft::ClusterId check_one_cluster(std::span<const net::HostPort> servers,
-                                  const ServerStatuses& answers) {
-  std::vector<raft::ClusterId> clusters;
+ClusterId check_one_cluster(std::span<const net::HostPort> servers, const ServerStatuses& answers) {
+  std::vector<ClusterId> clusters;
   for (const std::optional<ServerStatus>& answer : answers)
     clusters.push_back(answer ? answer->cluster : 0);
-  return raft::only_cluster(servers, clusters);
+  return only_cluster(servers, clusters);
 }
 
 Task<> demand_one_cluster(std::vector<net::HostPort> servers, Duration timeout,
@@ -280,4 +278,4 @@ Task<std::string> ask_tasks(net::HostPort server, Duration timeout,
   co_return co_await with_timeout(timeout, ask_for_tasks(server, encryption));
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

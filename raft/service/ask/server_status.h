@@ -16,11 +16,9 @@
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/task.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
-using raft::ServerStatus;
-using raft::status_of;
-using raft::client_detail::kStatusTimeout;
+using client_detail::kStatusTimeout;
 
 // Returns    all fields under their own names, as JSON; null for a leader or a vote if there is
 //            none.
@@ -42,8 +40,8 @@ using raft::client_detail::kStatusTimeout;
 //            releases.
 [[nodiscard]] std::string describe_log(const ServerStatus& status);
 
-[[nodiscard]] std::vector<raft::ServerId> ids_with_role(
-    const std::vector<raft::MemberInfo>& members, std::string_view role);
+[[nodiscard]] std::vector<ServerId> ids_with_role(const std::vector<MemberInfo>& members,
+                                                  std::string_view role);
 
 [[nodiscard]] Task<net::RpcClient> connect_to(net::HostPort server,
                                               const net::Encryption* encryption);
@@ -65,8 +63,7 @@ using ServerStatuses = std::vector<std::optional<ServerStatus>>;
 
 // Returns    the cluster of those that have answered; 0 if they have none.
 //   Throws     Error if they belong to different clusters.
-raft::ClusterId check_one_cluster(std::span<const net::HostPort> servers,
-                                  const ServerStatuses& answers);
+ClusterId check_one_cluster(std::span<const net::HostPort> servers, const ServerStatuses& answers);
 // Both together, if there are several servers.
 [[nodiscard]] Task<> demand_one_cluster(std::vector<net::HostPort> servers, Duration timeout,
                                         const net::Encryption* encryption);
@@ -81,4 +78,4 @@ raft::ClusterId check_one_cluster(std::span<const net::HostPort> servers,
 [[nodiscard]] Task<std::string> ask_tasks(net::HostPort server, Duration timeout,
                                           const net::Encryption* encryption = nullptr);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

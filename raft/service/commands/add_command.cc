@@ -10,7 +10,7 @@
 #include <coracle/raft/service/flags/program_name.h>
 #include <coracle/runtime/error.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 struct AddFlags : MemberFlags {
@@ -20,9 +20,9 @@ struct AddFlags : MemberFlags {
 Task<> add_server(const AddFlags& parsed) {
   const MemberFlags flags = co_await parsed.with_cluster();
   const ServerStatus status = co_await meet_server(flags, flags.address);
-  raft::Client client = flags.client();
-  const std::vector<raft::MemberInfo> members = co_await client.members();
-  for (const raft::MemberInfo& member : members) {
+  Client client = flags.client();
+  const std::vector<MemberInfo> members = co_await client.members();
+  for (const MemberInfo& member : members) {
     if (member.id != flags.id || member.role == "joining" || !is_new(status)) continue;
     throw Error(
         EEXIST, "add",
@@ -59,4 +59,4 @@ void add_add(Flags& program) {
       "The command may be repeated."));
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -21,14 +21,14 @@
 #include <coracle/runtime/files/named_stream.h>
 #include <coracle/runtime/quote.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 struct BackupFlags {
   std::string file;
-  raft::ServerListFlags servers{"--server"};
+  ServerListFlags servers{"--server"};
   Duration timeout = std::chrono::seconds(10);
-  raft::TlsFlag tls;
+  TlsFlag tls;
   const Definition* service = nullptr;
 };
 
@@ -66,7 +66,7 @@ Task<bool> is_ready_for_backup(const BackupFlags& flags, const net::HostPort& se
 Task<> demand_own_service(const BackupFlags& flags, const net::HostPort& server) {
   if (flags.service->handles_any_data) co_return;
   const ServerStatus status = co_await ask_status(server, flags.timeout, flags.tls.encryption());
-  raft::Membership cluster{.release = status.release};
+  Membership cluster{.release = status.release};
   cluster.state_machine = status.state_machine;
   cluster.state_machine_kind = status.state_machine_kind;
   if (!binary_of(*flags.service).objection_to_machine(cluster)) co_return;
@@ -77,17 +77,16 @@ Task<> demand_own_service(const BackupFlags& flags, const net::HostPort& server)
 
 Task<> back_up_from(const BackupFlags& flags, const net::HostPort& server, BackupPipe& pipe) {
   co_await demand_own_service(flags, server);
-  raft::BackupInfo backup;
+  BackupInfo backup;
   if (pipe.writer) {
     PipeWriter& writer = *pipe.writer;
-    const raft::WriteBackup write = [&](std::span<const std::byte> piece) -> Task<> {
+    const WriteBackup write = [&](std::span<const std::byte> piece) -> Task<> {
       pipe.has_begun = true;
       co_await writer.write(piece);
     };
-    backup = co_await raft::stream_backup(server, write, flags.timeout, flags.tls.encryption());
+    backup = co_await stream_backup(server, write, flags.timeout, flags.tls.encryption());
   } else {
-    backup =
-        co_await raft::download_backup(server, flags.file, flags.timeout, flags.tls.encryption());
+    backup = co_await download_backup(server, flags.file, flags.timeout, flags.tls.encryption());
   }
   fmt::print(pipe.writer ? stderr : stdout, "{}: {} bytes, with all entries up to {}\n",
              flags.file == "-" ? "standard output" : flags.file, backup.bytes, backup.last_index);
@@ -173,4 +172,4 @@ void add_backup(Flags& program, const Definition& service) {
   run_when_chosen(command, flags, back_up);
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

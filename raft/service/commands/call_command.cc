@@ -15,16 +15,16 @@
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/shielded.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 constexpr int kOutcomeIsUnknown = 2;
 constexpr int kWasRefused = 3;
 
-struct CallFlags : raft::ServersFlags {
+struct CallFlags : ServersFlags {
   std::string method;
   std::string request = "{}";
-  raft::ReadFlags read;
+  ReadFlags read;
 };
 
 // Returns    a line for each, with the defaults of its fields.
@@ -32,43 +32,42 @@ std::string list_methods(const Definition& service) {
   std::string text;
   for (const Method& method : service.methods) {
     if (!method.is_for_clients()) continue;
-    const raft::SharedBytes defaults =
-        Value(method.request, make_object(method.request).get()).packed();
+    const SharedBytes defaults = Value(method.request, make_object(method.request).get()).packed();
     text += fmt::format("\n  {} {}", method.name, to_text(defaults, method.request.shape()));
     if (!method.about.empty()) text += "\n      " + method.about;
   }
   return text;
 }
 
-Task<> call_and_print(const Definition& service, raft::Client& client, const CallFlags& flags) {
+Task<> call_and_print(const Definition& service, Client& client, const CallFlags& flags) {
   const ParsedCall call = parse_call(service, flags.method, flags.request);
   const Method& method = *call.method;
-  raft::Freshness seen;
-  raft::SharedBytes reply;
-  if (const std::optional<raft::ReadBounds> bounds = flags.read.bounds()) {
+  Freshness seen;
+  SharedBytes reply;
+  if (const std::optional<ReadBounds> bounds = flags.read.bounds()) {
     if (method.kind != Method::Kind::query)
       throw FlagError("--local", method.name + " is a command: only a query can be a local read");
     reply = co_await call_packed_locally(client, method, call.request, *bounds, &seen);
   } else {
-    raft::WatchPosition* const position = flags.read.shows_position() ? &seen.position : nullptr;
+    WatchPosition* const position = flags.read.shows_position() ? &seen.position : nullptr;
     reply = co_await call_packed(client, method, call.request, position);
   }
   fmt::print("{}\n{}", to_text(reply, method.reply.shape()), flags.read.position_line(seen));
 }
 
 Task<int> call_once(const Definition& service, const CallFlags& flags) {
-  raft::ClientOptions options = flags.options();
+  ClientOptions options = flags.options();
   options.limits.message_bytes_max = std::size_t{1} << 30;  // the servers' limits decide
-  raft::Client client(flags.addresses(), options);
+  Client client(flags.addresses(), options);
   int exit_code = 0;
   try {
     co_await call_and_print(service, client, flags);
-  } catch (const raft::Refused& refused) {
+  } catch (const Refused& refused) {
     std::string why;
     append_printable(why, refused.what(), 2000);
     fmt::print(stderr, "{}: refused: {}\n", program_name(), why);
     exit_code = kWasRefused;
-  } catch (const raft::OutcomeUnknown& unknown) {
+  } catch (const OutcomeUnknown& unknown) {
     fmt::print(stderr, "{}: {}\n", program_name(), unknown.what());
     co_return kOutcomeIsUnknown;
   } catch (const Canceled&) {
@@ -90,22 +89,22 @@ ParsedCall parse_call(const Definition& service, const std::string& name, const 
     throw FlagError(name_flag,
                     "there is no " + quote(name) + ". There are:" + list_methods(service));
   }
-  raft::SharedBytes request;
+  SharedBytes request;
   try {
     request = to_packed(json, method->request.shape());
     static_cast<void>(checked_request(request, *method));
   } catch (const net::JsonError& error) {
     throw FlagError(json_flag, error.what());
-  } catch (const raft::Refused& refused) {
+  } catch (const Refused& refused) {
     throw FlagError(json_flag, refused.message());
   }
   return {.method = method, .request = request};
 }
 
-Task<std::string> call_with_json(const Definition& service, raft::Client& client, std::string name,
+Task<std::string> call_with_json(const Definition& service, Client& client, std::string name,
                                  std::string json) {
   const ParsedCall call = parse_call(service, name, json);
-  const raft::SharedBytes reply = co_await call_packed(client, *call.method, call.request);
+  const SharedBytes reply = co_await call_packed(client, *call.method, call.request);
   co_return to_text(reply, call.method->reply.shape());
 }
 
@@ -128,4 +127,4 @@ void add_call(Flags& program, const Definition& service) {
       "refused it.");
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -23,7 +23,7 @@
 #include <coracle/runtime/shielded.h>
 #include <coracle/runtime/wall_time.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 using Days = std::chrono::duration<std::int64_t, std::ratio<86400>>;
@@ -175,8 +175,7 @@ Task<> make_certificates(const CertificatesFlags& flags) {
   request.from = first_moment();
   request.until =
       std::min(wall_time_now() + Days(static_cast<std::int64_t>(flags.days)), authority.expires());
-  request.names = {std::string(raft::RpcTransportOptions().member_name), "localhost", "127.0.0.1",
-                   "::1"};
+  request.names = {std::string(RpcTransportOptions().member_name), "localhost", "127.0.0.1", "::1"};
   request.names.insert(request.names.end(), flags.names.begin(), flags.names.end());
   for (const std::string& server : flags.servers) {
     request.subject = server;
@@ -218,4 +217,4 @@ void add_certificates(Flags& program) {
   });
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -15,7 +15,7 @@
 #include <coracle/runtime/standard_output.h>
 #include <coracle/runtime/version.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 void report_last_error(const std::string& what) {
@@ -33,14 +33,13 @@ std::string hint_for(const std::exception& error) {
   return ". If that server is too old for this binary, use the binary of its own release";
 }
 
-int parse_and_run(const raft::Program& whole, int argc, char** argv,
-                  AddCommands add_simulations) try {
+int parse_and_run(const Program& whole, int argc, char** argv, AddCommands add_simulations) try {
   const Definition& service = whole.definition();
   Flags own(service.about);
   const std::string its_version =
       service.state == nullptr ? "" : " " + std::to_string(service.version);
-  const std::string ours = " (Coracle " + std::string(version()) + ", release " +
-                           std::to_string(raft::kNewestRelease) + ")";
+  const std::string ours =
+      " (Coracle " + std::string(version()) + ", release " + std::to_string(kNewestRelease) + ")";
   own.add_version(service.version_line.empty() ? service.name + its_version + ours
                                                : service.version_line);
   for (const auto& add : service.add_commands) add(own);
@@ -71,7 +70,7 @@ int parse_and_run(const raft::Program& whole, int argc, char** argv,
       "reports as 130 or 143; `serve` and `demo` then end with 0.");
   renamed_words() = program.renamed();
   return program.parse(argc, argv).value_or(0);
-} catch (const raft::MustNotRun& error) {
+} catch (const MustNotRun& error) {
   report_last_error("cannot " + std::string(error.operation()) + ' ' + named(error.subject()));
   return EX_CONFIG;  // tells a supervisor not to restart it
 } catch (const std::exception& error) {
@@ -82,22 +81,22 @@ int parse_and_run(const raft::Program& whole, int argc, char** argv,
 
 }  // namespace
 
-raft::ClusterVersion binary_of(const Definition& service) {
-  if (service.state == nullptr) return {{}, raft::traits_of(*service.make_machine(""))};
+ClusterVersion binary_of(const Definition& service) {
+  if (service.state == nullptr) return {{}, traits_of(*service.make_machine(""))};
   return {{},
           {.newest_behaviour = service.version,
            .name = service.name,
-           .kind = raft::StateMachineKind::typed,
+           .kind = StateMachineKind::typed,
            .layout = layout_rules_of(service)}};
 }
 
-int run_program(const raft::Program& service, int argc, char** argv, AddCommands add_simulations) {
+int run_program(const Program& service, int argc, char** argv, AddCommands add_simulations) {
   program_name() = service.definition().name;
   fill_closed_standard_streams();  // before a file gets the descriptor of one
   return finish_output(parse_and_run(service, argc, argv, add_simulations));
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail
 
 int coracle::raft::Program::main_without_simulator(int argc, char** argv) const {
   return service_detail::run_program(*this, argc, argv, nullptr);

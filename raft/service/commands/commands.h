@@ -11,15 +11,15 @@
 #include <coracle/raft/service/typed/definition.h>
 #include <coracle/runtime/run_command.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // Program::main(). `add_simulations` adds the commands that need the simulator.
 //   Returns    the exit code.
 using AddCommands = void (*)(Flags& program, const Definition& service);
-int run_program(const raft::Program& service, int argc, char** argv, AddCommands add_simulations);
+int run_program(const Program& service, int argc, char** argv, AddCommands add_simulations);
 
 // Each adds one command to `program`: its flags, its help, and what it does.
-void add_serve(Flags& program, const raft::Program& service);
+void add_serve(Flags& program, const Program& service);
 void add_demo(Flags& program, const Definition& service);
 void add_call(Flags& program, const Definition& service);
 void add_members(Flags& program);
@@ -42,7 +42,7 @@ void add_promote(Flags& program);
 
 // Returns    what decides which data the program can serve. For that, it makes a StateMachine, but
 //            opens no DatabaseState.
-[[nodiscard]] raft::ClusterVersion binary_of(const Definition& service);
+[[nodiscard]] ClusterVersion binary_of(const Definition& service);
 
 // For `log` and `replay`.
 //   Throws     FlagError if it is a file; Error if it cannot be listed.
@@ -50,7 +50,7 @@ void add_promote(Flags& program);
 
 struct ParsedCall {
   const Method* method = nullptr;
-  raft::SharedBytes request{};  // packed
+  SharedBytes request{};  // packed
 };
 //   Throws     FlagError for a wrong name or request, about these flags.
 [[nodiscard]] ParsedCall parse_call(const Definition& service, const std::string& name,
@@ -60,7 +60,7 @@ struct ParsedCall {
 // Calls a command or query, as `call` does.
 //   Returns    the reply as JSON.
 //   Throws     FlagError for a wrong name or request; what ServiceClient::call() throws.
-[[nodiscard]] Task<std::string> call_with_json(const Definition& service, raft::Client& client,
+[[nodiscard]] Task<std::string> call_with_json(const Definition& service, Client& client,
                                                std::string name, std::string json);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -7,11 +7,11 @@
 #include <coracle/raft/service/elections/account_page.h>
 #include <coracle/raft/service/elections/account_text.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 struct ElectionsFlags {
-  raft::ServersFlags cluster;
+  ServersFlags cluster;
   ResultFiles files;
 };
 
@@ -55,4 +55,4 @@ void add_elections(Flags& program) {
   run_when_chosen(command, flags, explain_elections);
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -11,27 +11,27 @@
 #include <coracle/raft/service/typed/struct_machine.h>
 #include <coracle/runtime/wall_time.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 std::string json_of(std::span<const std::byte> packed, const Shape& shape) try {
   return to_text(or_nil(packed), shape);
 } catch (const std::runtime_error&) {
-  return json_string(raft::SharedBytes(packed).text());
+  return json_string(SharedBytes(packed).text());
 }
 
-std::string json_of(const raft::Refused& refused) {
+std::string json_of(const Refused& refused) {
   return Json{{"error", refused.code()}, {"message", refused.message()}}.print();
 }
 
-EntryJson::EntryJson(const Definition& service, raft::LogIndex index, const raft::Entry& entry)
+EntryJson::EntryJson(const Definition& service, LogIndex index, const Entry& entry)
     : service_(service) {
   add("index", std::to_string(index));
   add("term", std::to_string(entry.term));
   add("time", json_string(print_wall_time(WallTime(Duration(entry.log_time)))));
   add("kind", json_string(to_string(entry.kind)));
-  const raft::Entry original = original_of(entry).value_or(entry);
-  if (original.kind == raft::EntryKind::keyed_command) {
-    const std::string key = decode_keyed(original.data).value_or(raft::KeyedCommand()).key;
+  const Entry original = original_of(entry).value_or(entry);
+  if (original.kind == EntryKind::keyed_command) {
+    const std::string key = decode_keyed(original.data).value_or(KeyedCommand()).key;
     const std::size_t own = key.rfind('\n') + 1;  // HTTP puts the client's subject before it
     if (own > 1) add("client", json_string(key.substr(0, own - 1)));
     add("key", json_string(key.substr(own)));
@@ -44,7 +44,7 @@ void EntryJson::add(std::string_view name, std::string_view json) {
 }
 
 void EntryJson::add_command(std::span<const std::byte> command) {
-  const raft::SharedBytes bytes(command);
+  const SharedBytes bytes(command);
   method_ = take_request(service_, command);
   if (service_.describe_command && service_.state == nullptr) {
     try {
@@ -55,8 +55,8 @@ void EntryJson::add_command(std::span<const std::byte> command) {
   if (method_ == nullptr) return add("bytes", json_string(bytes.text()));
   add("command", json_string(method_->name));
   add("request", json_of(command, method_->request.shape()));
-  const raft::Caller caller = service_.state == nullptr ? raft::Caller() : recorded_caller(bytes);
-  if (caller != raft::Caller()) add("caller", json_string(caller.to_string()));
+  const Caller caller = service_.state == nullptr ? Caller() : recorded_caller(bytes);
+  if (caller != Caller()) add("caller", json_string(caller.to_string()));
 }
 
 void EntryJson::add_timer(std::string_view key, std::span<const std::byte> command) {
@@ -64,7 +64,7 @@ void EntryJson::add_timer(std::string_view key, std::span<const std::byte> comma
   add_command(command);
 }
 
-void EntryJson::add_outcome(const raft::SharedBytes& result, const raft::CommandEffects& effects) {
+void EntryJson::add_outcome(const SharedBytes& result, const CommandEffects& effects) {
   try {
     if (method_ != nullptr) {
       add("reply", json_of(reply_for(*method_, result), method_->reply.shape()));
@@ -74,7 +74,7 @@ void EntryJson::add_outcome(const raft::SharedBytes& result, const raft::Command
     } else {
       add("reply", json_string(result.text()));
     }
-  } catch (const raft::Refused& refused) {
+  } catch (const Refused& refused) {
     add("refused", json_of(refused));
   }
   std::string events;
@@ -94,4 +94,4 @@ void EntryJson::add_outcome(const raft::SharedBytes& result, const raft::Command
 
 void EntryJson::print() const { fmt::print("{{{}}}\n", fields_); }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

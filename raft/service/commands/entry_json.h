@@ -8,20 +8,20 @@
 #include <coracle/raft/log/messages.h>
 #include <coracle/raft/service/typed/definition.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // Returns    a packed value as JSON; as a string, if it cannot be read.
 [[nodiscard]] std::string json_of(std::span<const std::byte> packed, const Shape& shape);
-[[nodiscard]] std::string json_of(const raft::Refused& refused);
+[[nodiscard]] std::string json_of(const Refused& refused);
 
 class EntryJson {
  public:
   // Begins with the entry's position, time, kind and command.
-  EntryJson(const Definition& service, raft::LogIndex index, const raft::Entry& entry);
+  EntryJson(const Definition& service, LogIndex index, const Entry& entry);
 
   // Adds the timer that the entry has fired.
   void add_timer(std::string_view key, std::span<const std::byte> command);
-  void add_outcome(const raft::SharedBytes& result, const raft::CommandEffects& effects);
+  void add_outcome(const SharedBytes& result, const CommandEffects& effects);
   void add(std::string_view name, std::string_view json);
 
   // Prints the line.
@@ -35,4 +35,4 @@ class EntryJson {
   std::string fields_;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -19,14 +19,11 @@
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 using runtime_detail::ScopeGuard;
 
 namespace {
-
-using raft::LogRecord;
-using raft::RecordKind;
 
 struct LogFlags {
   std::string directory;
@@ -42,13 +39,12 @@ std::string describe(const LogRecord& record) {
     return fmt::format("truncation keeps=..{} term={}", index, term);
   }
   if (record.kind != RecordKind::entry) {
-    const raft::Membership members =
-        raft::decode_membership(record.data).value_or(raft::Membership());
+    const Membership members = decode_membership(record.data).value_or(Membership());
     std::string text = fmt::format(
         "{} cluster={}", record.kind == RecordKind::beginning ? "beginning" : "installation",
         members.cluster);
     if (index > 0) text += fmt::format(" after={} term={}", index, term);
-    for (const raft::Member& member : members.members) {
+    for (const Member& member : members.members) {
       text += fmt::format(" member={} directory={} address={}", member.id, member.directory,
                           member.address);
     }
@@ -62,11 +58,11 @@ std::string describe(const LogRecord& record) {
 void describe_segment(const std::string& name, std::span<const std::byte> file, bool records,
                       std::string& text) {
   std::string why;
-  const auto header = raft::read_segment_header(file, why);
+  const auto header = read_segment_header(file, why);
   if (!header) return;  // the scan of all segments reports what is wrong
   std::size_t entries = 0;
   std::size_t truncations = 0;
-  const auto tail = raft::scan_segment(file, *header, [&](const LogRecord& record, std::size_t at) {
+  const auto tail = scan_segment(file, *header, [&](const LogRecord& record, std::size_t at) {
     if (record.kind == RecordKind::entry) ++entries;
     if (record.kind == RecordKind::truncation) ++truncations;
     if (records)
@@ -76,11 +72,11 @@ void describe_segment(const std::string& name, std::span<const std::byte> file, 
                       tail.end, entries, truncations);
 }
 
-void show_end(const raft::HardStateRecord& server, const raft::LogScan& scan) {
+void show_end(const HardStateRecord& server, const LogScan& scan) {
   fmt::print("hard_state term={} vote={} start={} change={}\n", server.hard_state.term,
              server.hard_state.vote, server.incarnation.start, server.change);
-  const raft::Membership& members = scan.members();
-  const raft::TermRuns& log = scan.terms();
+  const Membership& members = scan.members();
+  const TermRuns& log = scan.terms();
   fmt::print("cluster={} server={} entries={}..{} last_term={} change={}\n",
              members.empty() ? "none" : std::to_string(members.cluster), server.server,
              log.beginning().index + 1, log.last_index(), log.last().term, scan.change());
@@ -91,7 +87,7 @@ Task<> describe_snapshots(std::string folder, std::string& text) {
   if (!exists) co_return;
   const std::vector<std::string> names = co_await list_directory(folder);
   for (const std::string& name : names) {
-    const std::string damage = co_await raft::find_damage(folder + "/" + name);
+    const std::string damage = co_await find_damage(folder + "/" + name);
     if (damage.empty()) text += fmt::format("{} is complete\n", name);
     if (!damage.empty()) text += fmt::format("{} is damaged, or being written: {}\n", name, damage);
   }
@@ -106,17 +102,17 @@ std::invoke_result_t<Read, std::string&> show_last_attempt(std::string directory
     text.clear();
     return read(text);
   };
-  co_return co_await raft::read_beside_server(directory, attempt);
+  co_return co_await read_beside_server(directory, attempt);
 }
 
 Task<> show_log(const LogFlags& flags) {
-  const auto segments = [&](std::string& text) -> Task<raft::StoredLog> {
-    const raft::StoredLog::VisitSegment visit = [&](const std::string& name, auto file) {
+  const auto segments = [&](std::string& text) -> Task<StoredLog> {
+    const StoredLog::VisitSegment visit = [&](const std::string& name, auto file) {
       describe_segment(name, file, flags.records, text);
     };
-    co_return co_await raft::StoredLog::open(flags.directory, &visit);
+    co_return co_await StoredLog::open(flags.directory, &visit);
   };
-  const raft::StoredLog log = co_await show_last_attempt(flags.directory, segments);
+  const StoredLog log = co_await show_last_attempt(flags.directory, segments);
   const std::vector<std::string> torn = co_await log.torn_writes();
   for (const std::string& write : torn) fmt::print("torn: {}\n", write);
   if (!log.corrected().empty())
@@ -129,16 +125,16 @@ Task<> show_log(const LogFlags& flags) {
 }
 
 Task<> show_commands(const Definition& service, const LogFlags& flags) {
-  const auto open = [&] { return raft::StoredLog::open(flags.directory); };
-  raft::StoredLog log = co_await raft::read_beside_server(flags.directory, open);
-  const raft::LogIndex first = log.scan().terms().beginning().index + 1;
-  const raft::LogIndex last = log.scan().terms().last_index();
-  const raft::LogIndex from = flags.from.value_or(first);
-  const raft::LogIndex until = flags.until.value_or(last);
+  const auto open = [&] { return StoredLog::open(flags.directory); };
+  StoredLog log = co_await read_beside_server(flags.directory, open);
+  const LogIndex first = log.scan().terms().beginning().index + 1;
+  const LogIndex last = log.scan().terms().last_index();
+  const LogIndex from = flags.from.value_or(first);
+  const LogIndex until = flags.until.value_or(last);
   if (std::min(from, until) < first || std::max(from, until) > last)
     fmt::print(stderr, "The log has only the entries after {}, up to {}.\n", first - 1, last);
-  for (raft::LogIndex index = std::max(from, first); index <= std::min(until, last); ++index) {
-    const raft::Entry entry = co_await log.read(index);
+  for (LogIndex index = std::max(from, first); index <= std::min(until, last); ++index) {
+    const Entry entry = co_await log.read(index);
     EntryJson line(service, index, entry);
     if (index > log.scan().committed()) line.add("may_be_uncommitted", "true");
     line.print();
@@ -179,4 +175,4 @@ void add_log(Flags& program, const Definition& service) {
   });
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

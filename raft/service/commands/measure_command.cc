@@ -10,13 +10,13 @@
 #include <coracle/raft/service/flags/program_name.h>
 #include <coracle/runtime/shielded.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 constexpr int kOverLimit = 2;
 
 struct MeasureFlags {
-  raft::ServersFlags cluster;
+  ServersFlags cluster;
   MeasurePlan plan;
   std::optional<Duration> pause_max;
   ResultFiles files;
@@ -84,4 +84,4 @@ void add_measure(Flags& program) {
   run_when_chosen(command, flags, measure_cluster);
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -11,27 +11,27 @@
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/sleep.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
-using raft::client_detail::MemberReport;
+using client_detail::MemberReport;
 
 struct MembersFlags : MemberFlags {
   bool shows_health = false;
 };
 
 // `committed`: the highest commit index that any member has reported.
-std::string_view health_of(const MemberReport& report, raft::LogIndex committed) {
+std::string_view health_of(const MemberReport& report, LogIndex committed) {
   if (!report.status) return "silent";
-  if (raft::is_too_old(report.status->known_release)) return "too_old";
+  if (is_too_old(report.status->known_release)) return "too_old";
   if (is_new(*report.status) && report.status->cluster == 0) return "empty";
   if (!report.status->objection.empty()) return "refused";
   return report.status->applied_index < committed ? "behind" : "up";
 }
 
-class ReportsCall final : public raft::client_detail::Call {
+class ReportsCall final : public client_detail::Call {
  public:
-  Task<> send(net::RpcClient& server, const raft::SessionCommand& /*once*/) override {
+  Task<> send(net::RpcClient& server, const SessionCommand& /*once*/) override {
     reports = co_await server.call_reserved<std::vector<MemberReport>>("member_statuses");
   }
   [[nodiscard]] bool is_forwarded() const override { return true; }
@@ -43,10 +43,10 @@ class ReportsCall final : public raft::client_detail::Call {
 // entries a moment later.
 Task<> show_health(const MemberFlags& flags) {
   constexpr Duration kUsualLagMax = std::chrono::milliseconds(500);
-  raft::Client client = flags.client();
+  Client client = flags.client();
   ReportsCall call;
   co_await call.read_with(client, "ask the members");
-  raft::LogIndex committed = 0;
+  LogIndex committed = 0;
   for (const MemberReport& report : call.reports) {
     if (report.status) committed = std::max(committed, report.status->commit_index);
   }
@@ -61,8 +61,8 @@ Task<> show_health(const MemberFlags& flags) {
     fmt::print("{} health={} ", describe_member(report.member), health_of(report, committed));
     if (const std::optional<ServerStatus>& status = report.status) {
       fmt::print("leader={} term={} applied={} last_index={}\n",
-                 status->leader == raft::kNobody ? "none" : std::to_string(status->leader),
-                 status->term, status->applied_index, status->last_index);
+                 status->leader == kNobody ? "none" : std::to_string(status->leader), status->term,
+                 status->applied_index, status->last_index);
     } else {
       fmt::print("reason={}\n", quote(report.trouble, 300));
     }
@@ -87,4 +87,4 @@ void add_members(Flags& program) {
   run_when_chosen(command, flags, list_members);
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -14,7 +14,7 @@
 #include <coracle/runtime/task_group.h>
 #include <coracle/runtime/timeout.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 bool stays_on_machine(const std::string& address) {
@@ -50,13 +50,13 @@ Task<std::optional<ServerStatus>> find_through_cluster(const MemberFlags& flags,
 
 }  // namespace
 
-raft::Client MemberFlags::client() const {
-  raft::ClientOptions options = this->options();
+Client MemberFlags::client() const {
+  ClientOptions options = this->options();
   options.on_delay = [said = std::set<std::string>()](const std::string& why) mutable {
     if (said.insert(why).second) fmt::print(stderr, "Still trying, because {}\n", why);
   };
   options.cluster = cluster;
-  return raft::Client(addresses(), options);
+  return Client(addresses(), options);
 }
 
 Task<MemberFlags> MemberFlags::with_cluster() const {
@@ -68,26 +68,26 @@ Task<MemberFlags> MemberFlags::with_cluster() const {
   co_return flags;
 }
 
-std::string describe_member(const raft::MemberInfo& member) {
+std::string describe_member(const MemberInfo& member) {
   return fmt::format("member={} address={} role={}", member.id, member.address, member.role);
 }
 
 Task<> show_members(const MemberFlags& flags) {
-  raft::Client client = flags.client();
+  Client client = flags.client();
   co_await show_members(client);
 }
 
-Task<> show_members(raft::Client& client) {
-  const std::vector<raft::MemberInfo> members = co_await client.members();
-  for (const raft::MemberInfo& member : members) {
+Task<> show_members(Client& client) {
+  const std::vector<MemberInfo> members = co_await client.members();
+  for (const MemberInfo& member : members) {
     fmt::print("{}\n", describe_member(member));
   }
 }
 
 void warn_of_loopback_members(const MemberFlags& flags, const std::string& address,
-                              const std::vector<raft::MemberInfo>& members) {
+                              const std::vector<MemberInfo>& members) {
   if (stays_on_machine(address)) return;
-  for (const raft::MemberInfo& member : members) {
+  for (const MemberInfo& member : members) {
     if (member.id == flags.id || !stays_on_machine(member.address)) continue;
     fmt::print(stderr,
                "Warning: the cluster has recorded server {0} at {1}, where no other machine "
@@ -113,7 +113,7 @@ Task<ServerStatus> meet_server(const MemberFlags& flags, const std::string& addr
     if (!found.empty()) co_await sleep_for(kPause);
     try {
       ServerStatus status = co_await ask_status(server, kStatusTimeout, flags.tls.encryption());
-      const bool is_foreign = raft::clusters_differ(flags.cluster, status.cluster);
+      const bool is_foreign = clusters_differ(flags.cluster, status.cluster);
       if (status.id == id && !is_foreign) co_return status;
       found = fmt::format("server {}{} answers there", status.id,
                           is_foreign ? " of another cluster" : "");
@@ -131,4 +131,4 @@ Task<ServerStatus> meet_server(const MemberFlags& flags, const std::string& addr
                            : "start it there, a new one with --join and a new data directory"));
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -11,19 +11,19 @@
 #include <coracle/runtime/task.h>
 #include <coracle/runtime/time.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // Long enough for a new server that needs a large state.
 inline constexpr Duration kCatchUpTimeout = std::chrono::minutes(10);
 
-struct MemberFlags : raft::ServersFlags {
+struct MemberFlags : ServersFlags {
   std::uint64_t id = 0;
   std::string address;
-  ServerStatuses answers;       // of the listed servers that have answered soon
-  raft::ClusterId cluster = 0;  // of the servers, if that is known
+  ServerStatuses answers;  // of the listed servers that have answered soon
+  ClusterId cluster = 0;   // of the servers, if that is known
 
   // It tells the user what it waits for, and uses no server of another cluster.
-  [[nodiscard]] raft::Client client() const;
+  [[nodiscard]] Client client() const;
   // Returns    these flags with `answers` and `cluster`. Without the cluster, a client uses
   //            whichever answers first.
   //   Throws     Error if the servers belong to different clusters.
@@ -31,14 +31,14 @@ struct MemberFlags : raft::ServersFlags {
 };
 
 // Returns    `member=1 address=db1:7101 role=voter`.
-[[nodiscard]] std::string describe_member(const raft::MemberInfo& member);
+[[nodiscard]] std::string describe_member(const MemberInfo& member);
 // Prints the members, one a line.
 [[nodiscard]] Task<> show_members(const MemberFlags& flags);
-[[nodiscard]] Task<> show_members(raft::Client& client);
+[[nodiscard]] Task<> show_members(Client& client);
 
 // Warns of recorded addresses that a server at `address`, on another machine, cannot use.
 void warn_of_loopback_members(const MemberFlags& flags, const std::string& address,
-                              const std::vector<raft::MemberInfo>& members);
+                              const std::vector<MemberInfo>& members);
 
 // Returns whether the server has no data and belongs to no cluster.
 [[nodiscard]] inline bool is_new(const ServerStatus& status) {
@@ -51,4 +51,4 @@ void warn_of_loopback_members(const MemberFlags& flags, const std::string& addre
 //   Throws     Error when another server answers there, also one of another cluster, or none.
 [[nodiscard]] Task<ServerStatus> meet_server(const MemberFlags& flags, const std::string& address);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

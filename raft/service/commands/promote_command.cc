@@ -4,12 +4,12 @@
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/commands/membership_flags.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 Task<> promote_learner(const MemberFlags& parsed) {
   const MemberFlags flags = co_await parsed.with_cluster();
-  raft::Client client = flags.client();
+  Client client = flags.client();
   co_await client.promote_learner(flags.id);
   co_await show_members(flags);
 }
@@ -30,4 +30,4 @@ void add_promote(Flags& program) {
       "server as joining, the server still becomes a voter.");
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

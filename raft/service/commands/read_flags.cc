@@ -34,7 +34,7 @@ std::string ReadFlags::position_line(const Freshness& seen) const {
 
 }  // namespace coracle::raft
 
-std::string coracle::service_detail::print_age(std::optional<Duration> age) {
+std::string coracle::raft::service_detail::print_age(std::optional<Duration> age) {
   if (!age) return "unknown";
   return std::to_string(std::chrono::ceil<std::chrono::milliseconds>(*age).count()) + "ms";
 }

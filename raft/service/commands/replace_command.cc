@@ -14,15 +14,15 @@
 #include <coracle/raft/service/flags/program_name.h>
 #include <coracle/runtime/error.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 // The leader meets the new server only after the old one has been removed. So this asks the first
 // listed member that answers what the leader will demand.
 Task<> check_program(const MemberFlags& flags, const ServerStatus& newcomer) {
-  const raft::Binary binary{.knows = newcomer.known_release,
-                            .state_machine = newcomer.state_machine,
-                            .state_machine_kind = newcomer.state_machine_kind};
+  const Binary binary{.knows = newcomer.known_release,
+                      .state_machine = newcomer.state_machine,
+                      .state_machine_kind = newcomer.state_machine_kind};
   for (const net::HostPort& server : flags.addresses()) {
     ServerStatus member;
     try {
@@ -30,10 +30,9 @@ Task<> check_program(const MemberFlags& flags, const ServerStatus& newcomer) {
     } catch (const Error&) {
       continue;  // it may be the server that has failed
     }
-    if (member.leader == raft::kNobody || raft::clusters_differ(flags.cluster, member.cluster))
-      continue;
-    const std::string refusal = raft::why_cannot_join(binary, member.release, member.state_machine,
-                                                      member.state_machine_kind);
+    if (member.leader == kNobody || clusters_differ(flags.cluster, member.cluster)) continue;
+    const std::string refusal =
+        why_cannot_join(binary, member.release, member.state_machine, member.state_machine_kind);
     if (refusal.empty()) co_return;
     throw Error(
         EINVAL, "replace",
@@ -43,7 +42,7 @@ Task<> check_program(const MemberFlags& flags, const ServerStatus& newcomer) {
 
 // `old` was a member before the server at `address` was found to be new. Anything may have happened
 // since: that server may have replaced the member by itself. So the leader compares directories.
-Task<> exchange_member(raft::Client& client, const raft::MemberInfo& old, raft::ServerId id,
+Task<> exchange_member(Client& client, const MemberInfo& old, ServerId id,
                        const std::string& address) {
   const bool is_another = old.role == "voter" || (old.role == "joining" && old.address != address);
   if (old.role == "learner" || (is_another && old.directory == 0))
@@ -56,10 +55,10 @@ Task<> exchange_member(raft::Client& client, const raft::MemberInfo& old, raft::
 // May be repeated: a server that is joining already is not removed again.
 Task<> replace_server(const MemberFlags& parsed) {
   const MemberFlags flags = co_await parsed.with_cluster();
-  raft::Client client = flags.client();
-  const std::vector<raft::MemberInfo> members = co_await client.members();
-  const auto found = std::ranges::find(members, flags.id, &raft::MemberInfo::id);
-  const raft::MemberInfo old = found == members.end() ? raft::MemberInfo() : *found;
+  Client client = flags.client();
+  const std::vector<MemberInfo> members = co_await client.members();
+  const auto found = std::ranges::find(members, flags.id, &MemberInfo::id);
+  const MemberInfo old = found == members.end() ? MemberInfo() : *found;
   const std::string address = flags.address.empty() ? old.address : flags.address;
   if (address.empty()) {
     throw FlagError("address",
@@ -106,4 +105,4 @@ void add_replace(Flags& program) {
       "Stop a read replica before you replace it.");
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -28,7 +28,7 @@
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/wall_time.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 using runtime_detail::ScopeGuard;
 using runtime_detail::YieldPoint;
@@ -49,13 +49,13 @@ struct ReplayFlags {
 };
 
 // Prints each record of an image as a line, or else the value whose pieces they are.
-class PrintedRecords final : public raft::SnapshotSink {
+class PrintedRecords final : public SnapshotSink {
  public:
   explicit PrintedRecords(bool are_pieces) : are_pieces_(are_pieces) {}
 
   Task<> write_block(std::span<const std::byte> block, bool is_last) override {
     while (!block.empty()) {
-      const std::span<const std::byte> record = raft::take_record(block);
+      const std::span<const std::byte> record = take_record(block);
       if (are_pieces_) {
         whole_ += std::get<0>(unpacked<std::tuple<std::string>>(record));
       } else {
@@ -77,25 +77,25 @@ class PrintedRecords final : public raft::SnapshotSink {
 
 // They are open, so a server that compacts its log does not take them away.
 struct ReplayedFiles {
-  raft::StoredLog log;
-  raft::SnapshotFolder snapshots;
-  std::map<raft::LogIndex, raft::SnapshotFileReader> readers{};
+  StoredLog log;
+  SnapshotFolder snapshots;
+  std::map<LogIndex, SnapshotFileReader> readers{};
 };
 
 Task<ReplayedFiles> open_files(std::string directory) {
-  raft::StoredLog log = co_await raft::StoredLog::open(directory);
-  raft::SnapshotFolder snapshots = co_await raft::SnapshotFolder::open_to_copy(
+  StoredLog log = co_await StoredLog::open(directory);
+  SnapshotFolder snapshots = co_await SnapshotFolder::open_to_copy(
       directory, log.scan().members().cluster, log.scan().terms());
   ReplayedFiles files{std::move(log), std::move(snapshots)};
-  for (const raft::Snapshot& snapshot : files.snapshots.kept()) {
-    raft::SnapshotFileReader reader = co_await files.snapshots.read(snapshot);
+  for (const Snapshot& snapshot : files.snapshots.kept()) {
+    SnapshotFileReader reader = co_await files.snapshots.read(snapshot);
     files.readers.emplace(snapshot.header.position.index, std::move(reader));
   }
   co_return files;
 }
 
 // It stands between the Applier and the state machine, to see the commands of timers.
-class Replay final : private raft::StateMachine {
+class Replay final : private StateMachine {
  public:
   Replay(const Definition& service, const ReplayFlags& flags, std::optional<ParsedCall> query,
          ReplayedFiles& files)
@@ -106,15 +106,15 @@ class Replay final : private raft::StateMachine {
   Task<> carry_out();
 
  private:
-  Task<std::vector<raft::SharedBytes>> apply(std::span<const raft::Command> commands) override {
-    std::vector<raft::SharedBytes> results = co_await machine_->apply(commands);
+  Task<std::vector<SharedBytes>> apply(std::span<const raft::Command> commands) override {
+    std::vector<SharedBytes> results = co_await machine_->apply(commands);
     if (!line_ || results.empty()) co_return results;
     const raft::Command& command = commands.front();
     if (command.timer) line_->add_timer(*command.timer, command.data);
     line_->add_outcome(results.front(), *command.effects);
     co_return results;
   }
-  Task<> restore(raft::SnapshotReader& in) override { return machine_->restore(in); }
+  Task<> restore(SnapshotReader& in) override { return machine_->restore(in); }
 
   // Awaits a call of the state machine, which a crash or hang will name.
   template <class Result>
@@ -126,41 +126,41 @@ class Replay final : private raft::StateMachine {
     co_return co_await std::move(task);
   }
 
-  [[nodiscard]] raft::Membership members_at(raft::LogIndex index) const;
-  Task<> begin(raft::LogIndex last);
-  Task<> warn_of_uncommitted(raft::LogIndex last);
-  Task<> apply_next(raft::Entry entry, raft::Release release);
+  [[nodiscard]] Membership members_at(LogIndex index) const;
+  Task<> begin(LogIndex last);
+  Task<> warn_of_uncommitted(LogIndex last);
+  Task<> apply_next(Entry entry, Release release);
   Task<> migrate();
-  Task<> commit(raft::LogIndex index);
+  Task<> commit(LogIndex index);
   Task<std::string> answer();
   Task<> print_state();
 
   const Definition& service_;
   const ReplayFlags& flags_;
   ReplayedFiles& files_;
-  raft::StoredLog& log_ = files_.log;
-  const raft::Configurations configurations_ = log_.scan().configurations();
-  const std::unique_ptr<raft::StateMachine> machine_ = service_.make_machine("");
-  raft::Applier applier_{*this};
-  raft::MachineCall& call_ = *applier_.call();
+  StoredLog& log_ = files_.log;
+  const Configurations configurations_ = log_.scan().configurations();
+  const std::unique_ptr<StateMachine> machine_ = service_.make_machine("");
+  Applier applier_{*this};
+  MachineCall& call_ = *applier_.call();
   const CallGuard guard_{log_.server().server, call_};
-  raft::LogIndex applied_ = 0;
-  std::vector<raft::LogIndex> skipped_;
+  LogIndex applied_ = 0;
+  std::vector<LogIndex> skipped_;
   std::optional<ParsedCall> query_;
-  std::optional<raft::SharedBytes> answer_;  // the latest, packed: JSON can hide a change
-  std::optional<EntryJson> line_;  // of the entry that is being applied, if it may be printed
+  std::optional<SharedBytes> answer_;  // the latest, packed: JSON can hide a change
+  std::optional<EntryJson> line_;      // of the entry that is being applied, if it may be printed
 };
 
-raft::Membership Replay::members_at(raft::LogIndex index) const {
+Membership Replay::members_at(LogIndex index) const {
   if (!configurations_.empty() || configurations_.is_restored()) return configurations_.at(index);
-  return {.release = raft::release_0_0::kRelease};
+  return {.release = release_0_0::kRelease};
 }
 
 Task<> Replay::carry_out() {
-  const raft::LogIndex last = flags_.until.value_or(log_.scan().terms().last_index());
+  const LogIndex last = flags_.until.value_or(log_.scan().terms().last_index());
   co_await begin(last);
   while (applied_ < last) {
-    raft::Entry entry = co_await log_.read(applied_ + 1);
+    Entry entry = co_await log_.read(applied_ + 1);
     co_await apply_next(std::move(entry), members_at(applied_).release);
   }
   if (flags_.migrates) co_await migrate();
@@ -171,25 +171,25 @@ Task<> Replay::carry_out() {
 }
 
 // The entries that a restore adds at the end change no state.
-Task<> Replay::warn_of_uncommitted(raft::LogIndex last) {
-  const raft::LogIndex sure = std::max(log_.scan().committed(), applied_);
-  for (raft::LogIndex index = sure + 1; index <= last; ++index) {
-    const raft::Entry entry = co_await log_.read(index);
-    if (entry.kind != raft::EntryKind::restore && entry.kind != raft::EntryKind::configuration)
+Task<> Replay::warn_of_uncommitted(LogIndex last) {
+  const LogIndex sure = std::max(log_.scan().committed(), applied_);
+  for (LogIndex index = sure + 1; index <= last; ++index) {
+    const Entry entry = co_await log_.read(index);
+    if (entry.kind != EntryKind::restore && entry.kind != EntryKind::configuration)
       co_return fmt::print(stderr, "Entries after {} may never have been committed.\n", sure);
   }
 }
 
-Task<> Replay::begin(raft::LogIndex last) {
-  const raft::SnapshotFolder& folder = files_.snapshots;
-  const raft::TermRuns& terms = log_.scan().terms();
+Task<> Replay::begin(LogIndex last) {
+  const SnapshotFolder& folder = files_.snapshots;
+  const TermRuns& terms = log_.scan().terms();
   for (const std::string& damage : folder.repairs()) fmt::print(stderr, "Not used: {}\n", damage);
   if (log_.scan().tail().is_garbled || log_.scan().change() < log_.server().log.change)
     fmt::print(stderr, "The log is damaged after entry {}.\n", terms.last_index());
-  const raft::LogIndex earliest = folder.earliest_state(terms.beginning());
-  skipped_ = co_await raft::entries_to_skip(log_, folder, flags_.skipped, last);
-  raft::LogIndex start = raft::check_cut(earliest, terms.last_index(), last, skipped_);
-  start = std::clamp<raft::LogIndex>(flags_.from.value_or(0), earliest + 1, start + 1) - 1;
+  const LogIndex earliest = folder.earliest_state(terms.beginning());
+  skipped_ = co_await entries_to_skip(log_, folder, flags_.skipped, last);
+  LogIndex start = check_cut(earliest, terms.last_index(), last, skipped_);
+  start = std::clamp<LogIndex>(flags_.from.value_or(0), earliest + 1, start + 1) - 1;
   if (const auto objection = binary_of(service_).objection_to(members_at(last)))
     throw Error(ENOTSUP, "replay", flags_.directory + " (" + objection->advice + ")");
   if (auto* const durable = machine_->as_durable()) {
@@ -197,12 +197,12 @@ Task<> Replay::begin(raft::LogIndex last) {
     if (!records.empty())
       throw std::logic_error("without a directory, the state machine must get an empty database");
   }
-  const std::optional<raft::Snapshot> snapshot = folder.latest_up_to(start);
+  const std::optional<Snapshot> snapshot = folder.latest_up_to(start);
   applied_ = snapshot ? snapshot->header.position.index : 0;
   fmt::print(stderr, "Replays from {} up to entry {}.\n",
              snapshot ? fmt::format("the snapshot at entry {}", applied_) : "the beginning", last);
   co_await warn_of_uncommitted(last);
-  for (const raft::LogIndex entry : skipped_) {
+  for (const LogIndex entry : skipped_) {
     if (std::ranges::count(flags_.skipped, entry) == 0)
       fmt::print(stderr, "Entry {} is another attempt of a skipped command.\n", entry);
   }
@@ -210,7 +210,7 @@ Task<> Replay::begin(raft::LogIndex last) {
     fmt::print(stderr, "Entry {} is not among them.\n", *flags_.from);
   auto file = std::exchange(files_.readers, {}).extract(applied_);
   if (!snapshot) co_return;
-  raft::SnapshotReader in(file.mapped(), snapshot->header.release.behaviour);
+  SnapshotReader in(file.mapped(), snapshot->header.release.behaviour);
   co_await as("restore", applier_.restore(in));
   co_await commit(0);
 }
@@ -218,9 +218,9 @@ Task<> Replay::begin(raft::LogIndex last) {
 // Goes on as a leader would, once the upgrade to this binary is finalized.
 Task<> Replay::migrate() {
   constexpr std::uint64_t kCallsBeforeReport = 100'000;  // its cursor may never advance
-  const raft::TermRuns& terms = log_.scan().terms();
-  const raft::MigrationStatus& status = call_.migration.value();
-  const raft::Release release{.behaviour = service_.version};
+  const TermRuns& terms = log_.scan().terms();
+  const MigrationStatus& status = call_.migration.value();
+  const Release release{.behaviour = service_.version};
   MigrationCommands commands(service_);
   if (status.next == 0) fmt::print(stderr, "No migration is left to run.\n");
   while (const std::uint64_t version = status.next) {
@@ -231,10 +231,10 @@ Task<> Replay::migrate() {
                    version, status.calls);
         report_at = 2 * status.calls;
       }
-      raft::Entry part{.term = terms.last().term + 1,
-                       .kind = raft::EntryKind::command,
-                       .log_time = wall_time_now().time_since_epoch().count(),
-                       .data = commands.next(status)};
+      Entry part{.term = terms.last().term + 1,
+                 .kind = EntryKind::command,
+                 .log_time = wall_time_now().time_since_epoch().count(),
+                 .data = commands.next(status)};
       co_await apply_next(std::move(part), release);
       if (!status.has_failed) continue;
       throw Error(ENOTRECOVERABLE, "migrate",
@@ -246,16 +246,16 @@ Task<> Replay::migrate() {
   }
 }
 
-Task<> Replay::apply_next(raft::Entry entry, raft::Release release) {
+Task<> Replay::apply_next(Entry entry, Release release) {
   co_await YieldPoint();
-  const raft::LogIndex index = applied_ + 1;
+  const LogIndex index = applied_ + 1;
   const bool is_shown = index >= flags_.from.value_or(0);
   if (is_shown && flags_.changes && !answer_) {
     const std::string json = co_await answer();
     fmt::print("{{\"index\":{},\"answer\":{}}}\n", applied_, json);
   }
-  const bool is_tick = entry.kind == raft::EntryKind::tick;
-  if (std::ranges::binary_search(skipped_, index)) entry = raft::as_skipped(index, entry);
+  const bool is_tick = entry.kind == EntryKind::tick;
+  if (std::ranges::binary_search(skipped_, index)) entry = as_skipped(index, entry);
   if (is_shown && (flags_.replies || flags_.changes)) line_.emplace(service_, index, entry);
   applied_ = index;
   const auto applied = co_await as("apply", applier_.apply(index, std::span(&entry, 1), release));
@@ -266,7 +266,7 @@ Task<> Replay::apply_next(raft::Entry entry, raft::Release release) {
   if (!line_) co_return;
   bool has_changed = false;
   if (flags_.changes) {
-    const std::optional<raft::SharedBytes> before = answer_;
+    const std::optional<SharedBytes> before = answer_;
     const std::string json = co_await answer();
     has_changed = answer_ != before;
     if (has_changed) line_->add("answer", json);
@@ -274,8 +274,8 @@ Task<> Replay::apply_next(raft::Entry entry, raft::Release release) {
   if (flags_.replies || has_changed) line_->print();
 }
 
-Task<> Replay::commit(raft::LogIndex index) {
-  const raft::ApplyProgress progress{.index = index};
+Task<> Replay::commit(LogIndex index) {
+  const ApplyProgress progress{.index = index};
   if (auto* const durable = machine_->as_durable())
     co_await as("commit", durable->commit(progress));
 }
@@ -284,26 +284,25 @@ Task<std::string> Replay::answer() {
   const Method& method = *query_->method;
   const Object request = object_in(query_->request, method.request);
   try {
-    const raft::SharedBytes reply = co_await as(
-        "query",
-        service_.answer(method, *machine_, request.get(), raft::Caller::service(), &call_));
+    const SharedBytes reply = co_await as(
+        "query", service_.answer(method, *machine_, request.get(), Caller::service(), &call_));
     answer_ = reply;
     co_return json_of(reply, method.reply.shape());
-  } catch (const raft::Refused& refused) {
-    answer_ = raft::SharedBytes(json_of(refused));
+  } catch (const Refused& refused) {
+    answer_ = SharedBytes(json_of(refused));
     co_return json_of(refused);
   }
 }
 
 Task<> Replay::print_state() {
   if (service_.has_struct()) {
-    const raft::SharedBytes packed = Value(*service_.state, struct_in(*machine_)).packed();
+    const SharedBytes packed = Value(*service_.state, struct_in(*machine_)).packed();
     co_return fmt::print("{}\n", json_of(packed, service_.state->shape()));
   }
-  const std::unique_ptr<raft::StateImage> image = co_await as("image", machine_->image());
+  const std::unique_ptr<StateImage> image = co_await as("image", machine_->image());
   if (image == nullptr) throw Error(ENOTSUP, "print", "the state (it has no image(): use --query)");
   PrintedRecords records(/*are_pieces=*/service_.state != nullptr);
-  raft::SnapshotWriter out(records, members_at(applied_).release.behaviour);
+  SnapshotWriter out(records, members_at(applied_).release.behaviour);
   co_await image->write(out);
   co_await out.finish();
 }
@@ -319,7 +318,7 @@ Task<> replay_directory(const Definition& service, const ReplayFlags& flags) {
   if (query && query->method->kind != Method::Kind::query)
     throw FlagError("--query", *flags.query + " is a command");
   const auto open = [&] { return open_files(flags.directory); };
-  ReplayedFiles files = co_await raft::read_beside_server(flags.directory, open);
+  ReplayedFiles files = co_await read_beside_server(flags.directory, open);
   Replay replay(service, flags, std::move(query), files);
   co_await replay.carry_out();
 }
@@ -359,4 +358,4 @@ void add_replay(Flags& program, const Definition& service) {
   });
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -22,7 +22,7 @@
 #include <coracle/runtime/files/named_stream.h>
 #include <coracle/runtime/wall_time.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 constexpr Duration kClockSkewMax = std::chrono::minutes(1);
@@ -44,11 +44,11 @@ std::string print_seconds(std::int64_t log_time) {
   return print_wall_time(WallTime(time)).substr(0, 19) + "Z";
 }
 
-void print_what_is_lost(const RestoreFlags& flags, const raft::Restored& made) {
+void print_what_is_lost(const RestoreFlags& flags, const Restored& made) {
   fmt::print("The source reaches from entry {} to {}.\n", made.source_first, made.source_last);
-  for (const raft::LogIndex entry : flags.skipped)
+  for (const LogIndex entry : flags.skipped)
     fmt::print("The command of entry {} is lost: it is skipped, and counts as refused.\n", entry);
-  for (const raft::LogIndex entry : made.skipped) {
+  for (const LogIndex entry : made.skipped) {
     if (std::ranges::count(flags.skipped, entry) == 0)
       fmt::print("Entry {} is another attempt of a skipped command, so it is skipped, too.\n",
                  entry);
@@ -67,7 +67,7 @@ void print_what_is_lost(const RestoreFlags& flags, const raft::Restored& made) {
   }
 }
 
-void print_old_learners(const raft::Restored& made) {
+void print_old_learners(const Restored& made) {
   for (const auto& [id, address] : made.old_learners) {
     if (made.members.contains(id)) {
       fmt::print("Server {} was a learner, and is a voter of the new cluster.\n", id);
@@ -80,7 +80,7 @@ void print_old_learners(const raft::Restored& made) {
   }
 }
 
-void print_what_was_made(const RestoreFlags& flags, const raft::Restored& made) {
+void print_what_was_made(const RestoreFlags& flags, const Restored& made) {
   std::vector<std::uint64_t> all;
   std::vector<std::uint64_t> others;
   for (const auto& [id, address] : made.members) {
@@ -88,7 +88,7 @@ void print_what_was_made(const RestoreFlags& flags, const raft::Restored& made) 
     if (id != made.self) others.push_back(id);
   }
   fmt::print("{}: server {} of {}, with all entries up to {}\n", flags.directory, made.self,
-             raft::print_ids(all), made.last.index);
+             print_ids(all), made.last.index);
   if (made.log_time > 0) fmt::print("The last entry is from {}.\n", print_seconds(made.log_time));
   if (std::chrono::nanoseconds(made.log_time) >
       wall_time_now().time_since_epoch() + kClockSkewMax) {
@@ -119,7 +119,7 @@ void print_what_was_made(const RestoreFlags& flags, const raft::Restored& made) 
       "Next: start server {}, and look at its data. Then start {} {} with {} director{}. Clients "
       "can "
       "write once all are there.\n",
-      made.self, others.size() == 1 ? "server" : "servers", raft::print_ids(others),
+      made.self, others.size() == 1 ? "server" : "servers", print_ids(others),
       others.size() == 1 ? "an empty" : "empty", others.size() == 1 ? "y" : "ies");
 }
 
@@ -142,35 +142,35 @@ Task<bool> is_servers_directory(std::string from) {
   throw FlagError("--from", from + " is not the data directory of a server" + advice);
 }
 
-Task<raft::Restored> restore_from(std::string source, raft::NewServer server) {
+Task<Restored> restore_from(std::string source, NewServer server) {
   if (names_stream(source)) {
     PipeReader pipe = co_await open_input_stream(source);
-    const raft::ReadBackup read = [&](std::span<std::byte> buffer) -> Task<std::size_t> {
+    const ReadBackup read = [&](std::span<std::byte> buffer) -> Task<std::size_t> {
       co_return co_await pipe.read(buffer);
     };
     if (source == "-") source = "standard input";
-    co_return co_await raft::restore_stream(source, read, std::move(server));
+    co_return co_await restore_stream(source, read, std::move(server));
   }
   const bool is_directory = co_await is_servers_directory(source);
-  if (is_directory) co_return co_await raft::restore_directory(source, std::move(server));
-  co_return co_await raft::restore_backup(source, std::move(server));
+  if (is_directory) co_return co_await restore_directory(source, std::move(server));
+  co_return co_await restore_backup(source, std::move(server));
 }
 
 // Only the state knows whether it has finished the migrations that this binary has retired.
 Task<> load_state(const Definition& service, std::string snapshot) {
-  const std::unique_ptr<raft::StateMachine> machine = service.make_machine("");
+  const std::unique_ptr<StateMachine> machine = service.make_machine("");
   if (auto* const durable = machine->as_durable())
     static_cast<void>(co_await durable->load_progress());
-  raft::SnapshotFileReader file = co_await raft::SnapshotFileReader::open(snapshot);
-  raft::SnapshotReader in(file, file.header().release.behaviour);
-  raft::Applier applier(*machine);
+  SnapshotFileReader file = co_await SnapshotFileReader::open(snapshot);
+  SnapshotReader in(file, file.header().release.behaviour);
+  Applier applier(*machine);
   co_await applier.restore(in);
 }
 
-raft::NewServer::Checks checks_of(const Definition& service) {
-  raft::NewServer::Checks checks;
-  checks.objection = [binary = binary_of(service)](const raft::Membership& old) {
-    const std::optional<raft::Objection> objection = binary.objection_to(old);
+NewServer::Checks checks_of(const Definition& service) {
+  NewServer::Checks checks;
+  checks.objection = [binary = binary_of(service)](const Membership& old) {
+    const std::optional<Objection> objection = binary.objection_to(old);
     return objection ? "this program cannot serve it: " + objection->advice : "";
   };
   if (service.retired > 1) checks.check_snapshot = std::bind_front(load_state, std::cref(service));
@@ -178,18 +178,18 @@ raft::NewServer::Checks checks_of(const Definition& service) {
 }
 
 Task<> restore(const Definition& service, const RestoreFlags& flags) {
-  raft::Addresses members;
+  Addresses members;
   if (!flags.members.empty()) {
     for (const auto& [id, address] : members_with(flags.id, flags.members)) {
       members[id] = address.to_string();
     }
   }
-  raft::NewServer server(flags.directory, flags.id, std::move(members));
+  NewServer server(flags.directory, flags.id, std::move(members));
   server.set_token_margin(flags.token_margin);
-  for (const raft::LogIndex entry : flags.skipped) server.skip(entry);
+  for (const LogIndex entry : flags.skipped) server.skip(entry);
   if (flags.until) server.stop_at(*flags.until);
   if (!service.handles_any_data) server.set_checks(checks_of(service));
-  const raft::Restored made = co_await restore_from(flags.from, std::move(server));
+  const Restored made = co_await restore_from(flags.from, std::move(server));
   print_what_was_made(flags, made);
 }
 
@@ -238,4 +238,4 @@ void add_restore(Flags& program, const Definition& service) {
   });
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -4,7 +4,7 @@
 
 #include <coracle/raft/service/commands/whole_file.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 void ResultFiles::add_to(Flags& command, const std::string& html_help) {
   command.add("--json", json_,
@@ -25,4 +25,4 @@ Task<> ResultFiles::write(std::string text, const Content& json, const Content& 
   if (!html_.empty()) co_await write_whole_file(html_, html());
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -7,7 +7,7 @@
 #include <coracle/runtime/flags.h>
 #include <coracle/runtime/task.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 class ResultFiles {
  public:
@@ -28,4 +28,4 @@ class ResultFiles {
   std::string html_;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -27,11 +27,11 @@
 #include <coracle/runtime/signals.h>
 #include <coracle/runtime/task_group.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 struct ServeFlags {
-  raft::ServerSetup server;
+  ServerSetup server;
   std::string members;
   std::vector<std::string> listen;
   std::vector<std::string> http;
@@ -41,16 +41,16 @@ struct ServeFlags {
   std::string log = "info";
   std::string log_format = "text";
   std::vector<std::string> unknown_variables;
-  std::uint64_t priority = raft::Options().priority;
+  std::uint64_t priority = Options().priority;
   Duration apply_timeout{};
-  Duration command_wait_max = raft::Options().command_wait_max;
+  Duration command_wait_max = Options().command_wait_max;
   SizeFlag memory_budget{server.memory_budget};
-  SizeFlag idempotency_room{raft::Options().idempotency_bytes_max};
+  SizeFlag idempotency_room{Options().idempotency_bytes_max};
   bool joins = false;
   std::string auto_join;
   bool breakable = false;
-  raft::TlsFlag tls;
-  raft::TimingFlags timing;
+  TlsFlag tls;
+  TimingFlags timing;
 };
 
 void read_port(const std::string& flag, const std::vector<std::string>& texts, int example_port,
@@ -92,8 +92,8 @@ void check_origin(std::string_view origin) {
 }
 
 // Returns    what the flags say.
-raft::ServerSetup setup_of(const ServeFlags& flags) {
-  raft::ServerSetup server = flags.server;
+ServerSetup setup_of(const ServeFlags& flags) {
+  ServerSetup server = flags.server;
   server.members = members_with(server.id, flags.members);
   read_port(spelled("--listen"), flags.listen, 7101, server.listen, server.extra_listen);
   read_port(spelled("--http"), flags.http, 8080, server.http, server.extra_http);
@@ -117,7 +117,7 @@ raft::ServerSetup setup_of(const ServeFlags& flags) {
   server.encryption = flags.tls.encryption();
   server.http_encryption = flags.tls.encryption_for_anyone();
   if (!flags.auto_join.empty())
-    server.auto_join = flags.auto_join == "voter" ? raft::JoinAs::voter : raft::JoinAs::learner;
+    server.auto_join = flags.auto_join == "voter" ? JoinAs::voter : JoinAs::learner;
   if ((flags.joins || server.auto_join) && server.members.size() == 1) {
     throw FlagError(spelled(flags.joins ? "--join" : "--auto-join"),
                     "--members must also name servers of the cluster that " +
@@ -183,7 +183,7 @@ void warn_of_ignored_settings(const ServeFlags& flags) {
 
 }  // namespace
 
-void add_serve(Flags& program, const raft::Program& service) {
+void add_serve(Flags& program, const Program& service) {
   Flags own = program.add_command("serve", "Runs one server of a cluster, until Ctrl-C");
   for (const auto& add : service.definition().add_flags) add(own);
   Flags command = own.giving_way();
@@ -251,7 +251,7 @@ void add_serve(Flags& program, const raft::Program& service) {
            "Pins the cluster version: a rolling upgrade is not finalized beyond it, so that all "
            "servers can still be downgraded (docs/operate/upgrade.md). One server with this "
            "option is enough")
-      .between(1, raft::kNewestRelease);
+      .between(1, kNewestRelease);
   command.add(
       "--keep-behaviour", flags->keep_behaviour,
       "As --keep-release, for the version of the service, which `status` shows as behaviour. With "
@@ -302,11 +302,11 @@ void add_serve(Flags& program, const raft::Program& service) {
     tune_allocator();
     RunOptions options;
     options.log_level = log_level_of(*flags);
-    const raft::ServerSetup setup = setup_of(*flags);
+    const ServerSetup setup = setup_of(*flags);
     Task<> serving = serve_configured(service.definition(), setup, /*owns_process=*/true);
     run(despite_signals(signals, std::move(serving)), options);
     return 0;
   });
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -13,7 +13,7 @@
 #include <coracle/runtime/file.h>
 #include <coracle/runtime/run.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 std::string saved_settings(const std::string& path) try {
@@ -98,4 +98,4 @@ std::vector<flags_detail::Setting> read_settings(const std::string& path) {
   return settings;
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

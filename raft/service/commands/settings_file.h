@@ -6,9 +6,9 @@
 
 #include <coracle/runtime/flags/settings.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // Throws     FlagError, with the line.
 [[nodiscard]] std::vector<flags_detail::Setting> read_settings(const std::string& path);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -18,26 +18,26 @@
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/timeout.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 struct StatusFlags {
-  raft::ServerListFlags servers{"address"};
+  ServerListFlags servers{"address"};
   Duration timeout = std::chrono::seconds(2);
   bool check = false;
-  raft::TlsFlag tls;
+  TlsFlag tls;
 };
 
 constexpr Duration kCheckTimeout = std::chrono::seconds(1);
 
 // Returns    what its status says about why a server cannot read; empty if nothing.
 std::string obstacle_in(const ServerStatus& status) {
-  if (raft::is_too_old(status.known_release)) return "it " + std::string(raft::kTooOld);
+  if (is_too_old(status.known_release)) return "it " + std::string(kTooOld);
   if (!status.objection.empty()) return "a member objects: " + status.objection;
   if (!status.founding_problem.empty()) return status.founding_problem;
   if (!status.awaited_members.empty()) {
     return fmt::format("its new cluster waits for the members {}; its log says why it misses them",
-                       raft::print_ids(status.awaited_members));
+                       print_ids(status.awaited_members));
   }
   if (is_new(status)) return "it is new, and waits to be added: by --auto-join, `add` or `replace`";
   if (status.leader == 0 || status.applied_index >= status.commit_index) return {};
@@ -53,13 +53,13 @@ Task<> ask_why_not_ready(net::HostPort server, const net::Encryption* encryption
   why = obstacle_in(status);
   if (!why.empty()) co_return;
   why = "`members --health` and its log say which members it does not reach, and why";
-  using raft::client_detail::MemberReport;
+  using client_detail::MemberReport;
   const auto reports = co_await client.call_reserved<std::vector<MemberReport>>("member_statuses");
   why.clear();
   for (const MemberReport& report : reports) {  // as when a peer refuses its certificate
-    if (report.status && !raft::is_too_old(report.status->known_release)) continue;
+    if (report.status && !is_too_old(report.status->known_release)) continue;
     why += why.empty() ? "" : "; ";
-    why += report.status ? fmt::format("server {} {}", report.member.id, raft::kTooOld)
+    why += report.status ? fmt::format("server {} {}", report.member.id, kTooOld)
                          : fmt::format("it cannot ask server {}: {}", report.member.id,
                                        quote(report.trouble, 300));
   }
@@ -131,4 +131,4 @@ void add_status(Flags& program) {
   run_when_chosen(command, flags, show_each_status);
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

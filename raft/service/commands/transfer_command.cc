@@ -11,7 +11,7 @@
 #include <coracle/raft/service/commands/membership_flags.h>
 #include <coracle/runtime/error.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 // In `transfer --servers A 2`, the list of servers has taken the id, which is never an address.
@@ -29,8 +29,8 @@ MemberFlags with_id_from_servers(MemberFlags flags) {
 Task<> transfer_leadership(const MemberFlags& parsed) {
   const MemberFlags meant = with_id_from_servers(parsed);
   const MemberFlags flags = co_await meant.with_cluster();
-  raft::Client client = flags.client();
-  const raft::ServerId leader = co_await client.transfer_leadership(flags.id);
+  Client client = flags.client();
+  const ServerId leader = co_await client.transfer_leadership(flags.id);
   fmt::print("leader={}\n", leader);
   if (flags.id != 0 && leader != flags.id) {
     throw Error(
@@ -49,4 +49,4 @@ void add_transfer(Flags& program) {
   run_when_chosen(command, flags, transfer_leadership);
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -5,15 +5,15 @@
 #include <coracle/raft/service/commands/membership_flags.h>
 #include <coracle/runtime/quote.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 Task<int> verify_states(const MemberFlags& parsed) {
   constexpr int kIsIncomplete = 2;
   constexpr int kDiffers = 3;
   const MemberFlags flags = co_await parsed.with_cluster();
-  raft::Client client = flags.client();
-  const raft::StateVerification found = co_await client.verify();
+  Client client = flags.client();
+  const StateVerification found = co_await client.verify();
   for (const auto& [id, digest, not_compared] : found.replicas) {
     if (digest) {
       fmt::print("member={} state={:016x} timers={:016x} sessions={:016x} keys={:016x}\n", id,
@@ -46,4 +46,4 @@ void add_verify(Flags& program) {
   run_when_chosen(command, flags, verify_states);
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

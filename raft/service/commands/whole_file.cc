@@ -8,7 +8,7 @@
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 Task<> write_file(std::string path, std::string_view content) {
@@ -41,4 +41,4 @@ Task<> demand_own_page(std::string path) {
               path + " (" + program_name() + " did not write it: choose another folder)");
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -7,7 +7,7 @@
 #include <coracle/runtime/task.h>
 #include <coracle/runtime/time.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // The time limit for changes that belong together, which an interrupt must not separate.
 inline constexpr Duration kWriteTimeout = std::chrono::minutes(1);
@@ -29,4 +29,4 @@ inline constexpr Duration kWriteTimeout = std::chrono::minutes(1);
 //   Throws     Error when there is a file of that name that is not one of our pages.
 [[nodiscard]] Task<> demand_own_page(std::string path);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

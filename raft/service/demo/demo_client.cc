@@ -5,26 +5,26 @@
 #include <coracle/raft/service_client.h>
 #include <coracle/runtime/sleep.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
-Task<std::string> reply_as_text(std::shared_ptr<raft::Client> client, const Method& method,
-                                raft::SharedBytes request) {
-  const raft::SharedBytes reply = co_await call_packed(*client, method, std::move(request));
+Task<std::string> reply_as_text(std::shared_ptr<Client> client, const Method& method,
+                                SharedBytes request) {
+  const SharedBytes reply = co_await call_packed(*client, method, std::move(request));
   co_return text_of(reply, method.reply);
 }
 
 }  // namespace
 
-std::shared_ptr<raft::Client> DemoClient::get() {
+std::shared_ptr<Client> DemoClient::get() {
   if (std::exchange(known_, members_.size()) == members_.size()) return client_;
   std::vector<net::HostPort> addresses;
   for (const auto& [id, address] : members_) addresses.push_back(address);
-  raft::ClientOptions options;
+  ClientOptions options;
   options.timeout = std::chrono::seconds(5);
   options.attempt_timeout = options.timeout / 10;
   options.on_attempt = std::bind_front(&DemoClient::note_attempt, this);
-  return client_ = std::make_shared<raft::Client>(addresses, options);
+  return client_ = std::make_shared<Client>(addresses, options);
 }
 
 void DemoClient::note_attempt(const net::HostPort& server, bool writes) {
@@ -51,11 +51,11 @@ Task<std::string> DemoClient::show(std::string text, Task<std::string> answering
     throw;
   } catch (const std::exception& thrown) {
     text = thrown.what();
-    request->has_failed = dynamic_cast<const raft::Refused*>(&thrown) == nullptr;
+    request->has_failed = dynamic_cast<const Refused*>(&thrown) == nullptr;
   }
   request->answer = for_page(text.substr(0, text.find('\n')));
   request->elapsed = now() - began;
-  if (request->server != raft::kNobody || request->elapsed > std::chrono::seconds(1))
+  if (request->server != kNobody || request->elapsed > std::chrono::seconds(1))
     view_.tell(*request);
   co_return text;
 }
@@ -63,10 +63,10 @@ Task<std::string> DemoClient::show(std::string text, Task<std::string> answering
 // The state is in other processes, so the commands are drawn for a new one.
 Task<std::string> DemoClient::write_steadily(const Definition& service) try {
   constexpr int kQueriesMax = 1000;
-  const std::unique_ptr<raft::StateMachine> machine = service.make_machine("");
+  const std::unique_ptr<StateMachine> machine = service.make_machine("");
   if (auto* const durable = machine->as_durable()) co_await durable->load_progress();
   for (int queries = 0; queries < kQueriesMax; ++queries) {
-    const raft::ServiceRequest request = service.draw(*machine, rng());
+    const ServiceRequest request = service.draw(*machine, rng());
     const Method* const method = service.find(*request.type);
     if (method == nullptr || method->kind != Method::Kind::command) continue;
     queries = 0;
@@ -78,4 +78,4 @@ Task<std::string> DemoClient::write_steadily(const Definition& service) try {
   co_return thrown.what();
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

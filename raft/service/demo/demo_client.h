@@ -10,7 +10,7 @@
 #include <coracle/raft/service/typed/definition.h>
 #include <coracle/raft/service/view/live_view.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 class DemoClient {
  public:
@@ -18,7 +18,7 @@ class DemoClient {
   DemoClient(const Members& members, LiveView& view) : members_(members), view_(view) {}
 
   // Returns    a client of all servers that there are now.
-  [[nodiscard]] std::shared_ptr<raft::Client> get();
+  [[nodiscard]] std::shared_ptr<Client> get();
 
   // Shows `text` as a request, once `answering` has used the client, and then its answer.
   //   Returns    that answer, or the message of what it throws.
@@ -35,9 +35,9 @@ class DemoClient {
 
   const Members& members_;
   LiveView& view_;
-  std::shared_ptr<raft::Client> client_;
+  std::shared_ptr<Client> client_;
   std::size_t known_ = 0;  // members
   std::weak_ptr<ClientPicture> newest_;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -11,7 +11,7 @@
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/timeout.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 using Answers = std::vector<std::optional<ServerStatus>>;
@@ -46,8 +46,8 @@ std::optional<LeaderView> agreed_leader(const Answers& answers, std::ptrdiff_t u
 }  // namespace
 
 DemoCluster::DemoCluster(const std::string& program, const Members& members,
-                         const raft::TimingFlags& timing, const std::string& directory,
-                         DemoLog& log, FlagsOf flags_of)
+                         const TimingFlags& timing, const std::string& directory, DemoLog& log,
+                         FlagsOf flags_of)
     : program_(program),
       timing_(timing),
       directory_(directory),
@@ -82,12 +82,12 @@ void DemoCluster::set_load(const Definition& service, bool is_on, TaskGroup& gro
   if (load_ends_) std::exchange(load_ends_, nullptr)->set();
   view_.tell_load(is_on);
   if (!is_on) return;
-  load_ends_ = std::make_shared<Event>();
+  load_ends_ = std::make_shared<coracle::Event>();
   group.spawn("load", [this, &service, ends = load_ends_]() -> Task<> {
     DemoClient client(members_, view_);
     const auto write = [&]() -> Task<> {
       const std::string why = co_await client.write_steadily(service);
-      view_.note("other", raft::kNobody, "There is no load: " + why + ".");
+      view_.note("other", kNobody, "There is no load: " + why + ".");
       view_.tell_load(false);
     };
     co_await when_any(write(), ends->wait());
@@ -217,7 +217,7 @@ void DemoCluster::resume(DemoServer& server, TaskGroup& group) {
 }
 
 // While this waits, other commands may restart servers, or add some.
-Task<> DemoCluster::restart_with(const raft::Timing& timing, TaskGroup& group) {
+Task<> DemoCluster::restart_with(const Timing& timing, TaskGroup& group) {
   timing_.change(timing);
   std::vector<DemoServer*> running;
   for (const auto& server : servers_) {
@@ -254,4 +254,4 @@ Members free_members(std::uint64_t count) {
   return members;
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

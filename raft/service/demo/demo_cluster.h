@@ -17,7 +17,7 @@
 #include <coracle/raft/service/view/live_view.h>
 #include <coracle/raft/timing_flags.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // The leader, according to a majority of the servers that are up.
 struct LeaderView {
@@ -37,7 +37,7 @@ class DemoCluster {
 
   // `program` is the path of the binary. Each server has its own data directory in `directory`.
   //   Borrows    `log` for its own life.
-  DemoCluster(const std::string& program, const Members& members, const raft::TimingFlags& timing,
+  DemoCluster(const std::string& program, const Members& members, const TimingFlags& timing,
               const std::string& directory, DemoLog& log, FlagsOf flags_of = {});
 
   [[nodiscard]] const std::vector<std::unique_ptr<DemoServer>>& servers() const { return servers_; }
@@ -63,7 +63,7 @@ class DemoCluster {
 
   // Restarts all servers that are up, with these times.
   //   Requires   valid times (raft::validate()).
-  [[nodiscard]] Task<> restart_with(const raft::Timing& timing, TaskGroup& group);
+  [[nodiscard]] Task<> restart_with(const Timing& timing, TaskGroup& group);
 
   // Start a server, or let a paused one continue, and tell it which of its links are broken.
   //   Requires   as DemoServer::start() and resume().
@@ -103,7 +103,7 @@ class DemoCluster {
   [[nodiscard]] Task<> set_links(const DemoServer& server);
 
   const std::string program_;
-  raft::TimingFlags timing_;
+  TimingFlags timing_;
   const std::string directory_;
   DemoLog& log_;
   const FlagsOf flags_of_;
@@ -114,7 +114,7 @@ class DemoCluster {
   std::map<std::pair<std::uint64_t, std::uint64_t>, LinkFault> broken_;  // the lower id first
   int trials_ = 0;
   DemoClient client_{members_, view_};
-  std::shared_ptr<Event> load_ends_;
+  std::shared_ptr<coracle::Event> load_ends_;
   std::vector<std::unique_ptr<DemoServer>> servers_;
 };
 
@@ -127,4 +127,4 @@ class DemoCluster {
 //   Throws     Error when there are not enough.
 [[nodiscard]] Members free_members(std::uint64_t count);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

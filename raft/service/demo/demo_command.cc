@@ -17,7 +17,7 @@
 #include <coracle/runtime/run.h>
 #include <coracle/runtime/shielded.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 struct DemoFlags {
@@ -28,7 +28,7 @@ struct DemoFlags {
   std::uint64_t nodes = 3;
   std::string data;
   bool stays_closed = false;  // the page
-  raft::TimingFlags timing;
+  TimingFlags timing;
 };
 
 // https://no-color.org: one variable turns color off in all programs.
@@ -140,4 +140,4 @@ void add_demo(Flags& program, const Definition& service) {
   command.explain("Commands on standard input:\n" + DemoConsole::help(service));
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

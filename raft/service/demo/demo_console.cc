@@ -17,7 +17,7 @@
 #include <coracle/runtime/duration_text.h>
 #include <coracle/runtime/error.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 constexpr Duration kLeaderTimeout = std::chrono::seconds(10);
@@ -179,9 +179,9 @@ Task<> DemoConsole::stop(Arguments which) {
 
 template <class Act>
 Task<bool> DemoConsole::operate(Act act) {
-  raft::ClientOptions options;
+  ClientOptions options;
   options.timeout = kOperatorTimeout;
-  raft::Client client(cluster_.addresses(), options);
+  Client client(cluster_.addresses(), options);
   try {
     co_await act(client);
     co_return true;
@@ -204,7 +204,7 @@ Task<> DemoConsole::add(Arguments /*none*/) {
   server.start(group_);
   const std::string address = server.address().to_string();
   show(server, fmt::format("address={} (new, and waits to be added)", address));
-  const auto act = [&](raft::Client& client) { return client.add_server(server.id(), address); };
+  const auto act = [&](Client& client) { return client.add_server(server.id(), address); };
   const bool added = co_await operate(act);
   if (added) answer_(fmt::format("node={} is a member and votes", server.id()));
 }
@@ -212,16 +212,16 @@ Task<> DemoConsole::add(Arguments /*none*/) {
 Task<> DemoConsole::remove(Arguments which) {
   DemoServer* server = co_await find_or_leader(which[0]);
   if (server == nullptr) co_return;
-  const auto act = [&](raft::Client& client) { return client.remove_server(server->id()); };
+  const auto act = [&](Client& client) { return client.remove_server(server->id()); };
   const bool removed = co_await operate(act);
   if (removed) answer_(fmt::format("node={} is no longer a member", server->id()));
 }
 
 Task<> DemoConsole::transfer(Arguments number) {
-  const std::uint64_t to = number.empty() ? raft::kNobody : number_of(number[0]);
-  if (to != raft::kNobody && find(to) == nullptr) co_return;
-  const auto act = [this, to](raft::Client& client) -> Task<> {
-    const raft::ServerId leader = co_await client.transfer_leadership(to);
+  const std::uint64_t to = number.empty() ? kNobody : number_of(number[0]);
+  if (to != kNobody && find(to) == nullptr) co_return;
+  const auto act = [this, to](Client& client) -> Task<> {
+    const ServerId leader = co_await client.transfer_leadership(to);
     answer_(fmt::format("leader={}", leader));
   };
   co_await operate(act);
@@ -338,9 +338,9 @@ Task<> DemoConsole::set_timing(Arguments election_timeout) {
   const std::optional<DurationRange> range = parse_duration_range(election_timeout[0]);
   if (!range) throw Misused();
   const Duration heartbeat = range->shortest / kHeartbeatsPerTimeout;
-  raft::Options options;
+  Options options;
   options.timing = {heartbeat, range->shortest, range->longest};
-  const std::string fault = raft::validate(options);
+  const std::string fault = validate(options);
   if (!fault.empty()) co_return answer_(fault);
   co_await cluster_.restart_with(options.timing, group_);
   answer_("restarted with " + to_string(options.timing));
@@ -375,16 +375,16 @@ Task<> DemoConsole::call(Arguments method_and_request) {
     if (request.starts_with('\'') && request.ends_with('\''))
       request = request.substr(1, request.size() - 2);
   }
-  const std::shared_ptr<raft::Client> client = cluster_.client().get();
+  const std::shared_ptr<Client> client = cluster_.client().get();
   const std::string answer = co_await cluster_.client().show(
       method + " " + request, call_with_json(service_, *client, method, request));
   if (service_.find(method) != nullptr)
-    cluster_.view().note("client", raft::kNobody, "A client has called " + method + ".");
+    cluster_.view().note("client", kNobody, "A client has called " + method + ".");
   answer_(answer);
 }
 
 Task<> DemoConsole::run_own(const DemoCommand& command, Arguments arguments) {
-  raft::LocalCluster cluster(cluster_, group_);
+  LocalCluster cluster(cluster_, group_);
   const std::vector<std::string> words(arguments.begin(), arguments.end());
   std::string line = command.usage.substr(0, command.usage.find(' '));
   for (const std::string& word : words) line += " " + word;
@@ -481,4 +481,4 @@ std::string DemoConsole::help(const Definition& service) {
   return text;
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -15,7 +15,7 @@
 #include <coracle/runtime/task.h>
 #include <coracle/runtime/task_group.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 class DemoConsole {
  public:
@@ -94,4 +94,4 @@ class DemoConsole {
   bool quit_ = false;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

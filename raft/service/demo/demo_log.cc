@@ -6,7 +6,7 @@
 #include <cstdio>
 #include <optional>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 // Cyan, yellow, magenta, green, blue: readable on dark and light backgrounds.
@@ -77,4 +77,4 @@ void DemoLog::answer(std::string_view text) {
   std::fflush(stdout);
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

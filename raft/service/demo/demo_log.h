@@ -7,7 +7,7 @@
 
 #include <coracle/runtime/wall_time.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 enum class LogDetail : std::uint8_t {
   quiet,   // answers only
@@ -50,4 +50,4 @@ struct LogLine {
 //   Returns    whether the line is a Raft event.
 [[nodiscard]] bool parse_log_line(std::string_view text, LogLine& line);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

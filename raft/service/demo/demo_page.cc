@@ -14,7 +14,7 @@
 #include <coracle/runtime/process.h>
 #include <coracle/runtime/random.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 constexpr std::size_t kCommandMax = std::size_t{64} << 10;
@@ -115,4 +115,4 @@ void open_in_browser(const std::string& link, TaskGroup& group) {
   if (has_desktop) group.spawn("browser", run_browser, link);
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -11,7 +11,7 @@
 #include <coracle/runtime/task.h>
 #include <coracle/runtime/task_group.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // Only whoever has the link can do something: it contains a token, which the page sends with each
 // command. Other sites cannot even read the page, because their requests name another host.
@@ -52,4 +52,4 @@ class DemoPage {
 // Opens the link in the browser of the desktop, if there is one.
 void open_in_browser(const std::string& link, TaskGroup& group);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -10,7 +10,7 @@
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/flags/settings.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 constexpr Duration kDemoStatusTimeout = std::chrono::milliseconds(250);
@@ -117,4 +117,4 @@ Task<std::optional<ServerStatus>> DemoServer::status() {
   }
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -17,7 +17,7 @@
 #include <coracle/runtime/task.h>
 #include <coracle/runtime/task_group.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 class DemoServer {
  public:
@@ -92,7 +92,7 @@ class DemoServer {
   State state_ = State::down;
   bool killed_ = false;
   std::optional<Process> process_;
-  Event ended_;
+  coracle::Event ended_;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

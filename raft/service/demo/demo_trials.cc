@@ -14,7 +14,7 @@
 #include <coracle/runtime/shielded.h>
 #include <coracle/runtime/timeout.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 constexpr Duration kElectionMax = std::chrono::seconds(30);
@@ -39,7 +39,7 @@ std::string figures_of(std::vector<double> times) {
 
 // Without an answer, the server has died, or is paused and reads this later. Then whoever starts or
 // resumes it tells the view.
-Task<> let_speak(LiveView& view, raft::ServerId leader, net::RpcClient& client) {
+Task<> let_speak(LiveView& view, ServerId leader, net::RpcClient& client) {
   try {
     co_await with_timeout(kSpeakMax, client.call<void>("speak"));
     view.recovers(leader);
@@ -47,14 +47,14 @@ Task<> let_speak(LiveView& view, raft::ServerId leader, net::RpcClient& client) 
   }
 }
 
-Task<> await_successor(LiveView& view, raft::ServerId leader, net::RpcClient& client) {
+Task<> await_successor(LiveView& view, ServerId leader, net::RpcClient& client) {
   const std::size_t before = view.gaps().size();
   const auto since = co_await client.call<std::int64_t>("silence");
   view.fell_silent(leader, since);
   while (view.gaps().size() == before) co_await view.changed();
 }
 
-Task<> silence(DemoCluster& cluster, raft::ServerId leader) {
+Task<> silence(DemoCluster& cluster, ServerId leader) {
   LiveView& view = cluster.view();
   const net::HostPort address = cluster.find(leader)->address();
   net::RpcClient client = co_await net::RpcClient::connect(address);
@@ -86,4 +86,4 @@ Task<std::string> silence_leaders(DemoCluster& cluster, std::uint64_t trials) {
   co_return figures_of(std::move(times)) + failure;
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -7,7 +7,7 @@
 #include <coracle/raft/service/demo/demo_cluster.h>
 #include <coracle/runtime/task.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // Silences one leader after the other, at a random time between two heartbeats, until all others
 // follow its successor. So only the election timeouts decide how long that takes.
@@ -16,4 +16,4 @@ namespace coracle::service_detail {
 //   Borrows    `cluster` until it returns.
 [[nodiscard]] Task<std::string> silence_leaders(DemoCluster& cluster, std::uint64_t trials);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

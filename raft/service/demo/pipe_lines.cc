@@ -1,6 +1,6 @@
 #include <coracle/raft/service/demo/pipe_lines.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 Task<std::optional<std::string>> PipeLines::read_line() {
   for (;;) {
@@ -18,4 +18,4 @@ Task<std::optional<std::string>> PipeLines::read_line() {
   }
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -10,7 +10,7 @@
 #include <coracle/runtime/pipe_reader.h>
 #include <coracle/runtime/task.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 class PipeLines {
  public:
@@ -32,4 +32,4 @@ class PipeLines {
   std::array<std::byte, 4096> buffer_{};
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -4,24 +4,21 @@
 #include <limits>
 #include <map>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
-using raft::EventKind;
-
 // Returns    all terms that are known to have had a leader.
-std::map<raft::Term, raft::ServerId> leaders_in(const Testimonies& testimonies) {
-  std::map<raft::Term, raft::ServerId> leaders;
-  const auto add = [&leaders](raft::Term term, raft::ServerId server) {
+std::map<Term, ServerId> leaders_in(const Testimonies& testimonies) {
+  std::map<Term, ServerId> leaders;
+  const auto add = [&leaders](Term term, ServerId server) {
     if (term != 0) leaders[term] = std::max(leaders[term], server);
   };
   for (const Testimony& life : testimonies.lives) {
-    if (life.told.status.leader != raft::kNobody)
-      add(life.told.status.term, life.told.status.leader);
+    if (life.told.status.leader != kNobody) add(life.told.status.term, life.told.status.leader);
     for (const ObservedEvent& event : life.told.events) {
       if (!event.finds_leader()) continue;
       add(event.term, event.is(EventKind::became_leader) ? life.server() : event.peer);
-      add(event.log_term.value_or(0), raft::kNobody);
+      add(event.log_term.value_or(0), kNobody);
     }
   }
   return leaders;
@@ -29,7 +26,7 @@ std::map<raft::Term, raft::ServerId> leaders_in(const Testimonies& testimonies) 
 
 // A stretch begins when the server last heard the leader before; for that leader itself, with the
 // transfer that has ended its term. It ends when the server knows the next leader.
-Stretch stretch_between(const Testimony& life, raft::Term before, raft::Term after) {
+Stretch stretch_between(const Testimony& life, Term before, Term after) {
   const std::vector<ObservedEvent>& events = life.told.events;
   Stretch stretch{.life = &life};
   auto begin = std::ranges::lower_bound(events, before, {}, &ObservedEvent::term);
@@ -109,7 +106,7 @@ bool date_outage(Account& account) {
 
 // Only the winner's clock has seen it all. So it stands for the whole cluster here.
 void time_the_winner(Account& account) {
-  const raft::ServerId id = account.after.server;
+  const ServerId id = account.after.server;
   const Stretch* const winner = account.stretch_of(id);
   if (winner == nullptr || winner->departure == nullptr) return;
   const ObservedEvent& departure = *winner->departure;
@@ -137,7 +134,7 @@ void time_the_winner(Account& account) {
 
 bool has_leader_now(const Testimonies& testimonies) {
   return std::ranges::any_of(testimonies.lives, [&](const Testimony& life) {
-    return testimonies.is_current(life) && life.told.status.leader != raft::kNobody;
+    return testimonies.is_current(life) && life.told.status.leader != kNobody;
   });
 }
 
@@ -149,7 +146,7 @@ const ObservedEvent* Stretch::last(EventKind kind) const {
   return found == events.rend() ? nullptr : &*found;
 }
 
-const Stretch* Account::stretch_of(raft::ServerId server) const {
+const Stretch* Account::stretch_of(ServerId server) const {
   const Stretch* found = nullptr;
   for (const Stretch& stretch : stretches) {
     if (stretch.server() == server && (found == nullptr || found->departure == nullptr))
@@ -166,8 +163,7 @@ std::vector<Account> accounts_of(const Testimonies& testimonies) {
   std::vector<Account> accounts;
   for (std::size_t i = 1; i < terms.size(); ++i) {
     Account account{.before = terms[i - 1], .after = terms[i]};
-    const raft::Term until =
-        terms[i].term == 0 ? std::numeric_limits<raft::Term>::max() : terms[i].term;
+    const Term until = terms[i].term == 0 ? std::numeric_limits<Term>::max() : terms[i].term;
     for (const Testimony& life : testimonies.lives) {
       const Stretch stretch = stretch_between(life, account.before.term, until);
       if (!stretch.events.empty() || stretch.departure != nullptr)
@@ -184,4 +180,4 @@ std::vector<Account> accounts_of(const Testimonies& testimonies) {
   return accounts;
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -11,7 +11,7 @@
 #include <coracle/raft/service/elections/testimony.h>
 #include <coracle/raft/service/page/leader_gaps.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // Why the leader before no longer leads. docs/operate/elections.md explains each.
 enum class Cause : std::uint8_t {
@@ -33,12 +33,12 @@ enum class Cause : std::uint8_t {
   transfer,  // for a reason that has no name here
 };
 [[nodiscard]] std::string_view to_string(Cause cause);
-[[nodiscard]] Cause cause_of(raft::TransferCause cause);
+[[nodiscard]] Cause cause_of(TransferCause cause);
 
 // A term, and its leader; kNobody if no server has named it.
 struct LedTerm {
-  raft::ServerId server = raft::kNobody;
-  raft::Term term = 0;
+  ServerId server = kNobody;
+  Term term = 0;
 };
 
 // The events of one life of a server between two leaders.
@@ -48,15 +48,15 @@ struct Stretch {
   // With which it gave up the leader before; nullptr if it has not seen the end of that leader.
   const ObservedEvent* departure = nullptr;
 
-  [[nodiscard]] raft::ServerId server() const { return life->server(); }
+  [[nodiscard]] ServerId server() const { return life->server(); }
   // Returns    its latest event of this kind; nullptr if it has none.
-  [[nodiscard]] const ObservedEvent* last(raft::EventKind kind) const;
+  [[nodiscard]] const ObservedEvent* last(EventKind kind) const;
 };
 
 // A cause, and the event that proves it.
 struct Finding {
   Cause cause = Cause::unknown;
-  raft::ServerId witness = raft::kNobody;
+  ServerId witness = kNobody;
   const ObservedEvent* proof = nullptr;
 };
 
@@ -76,7 +76,7 @@ struct Account {
   std::span<const ObservedEvent> until_first_commit{};
 
   // Returns    the stretch of a server, preferably one with a departure; nullptr if it has none.
-  [[nodiscard]] const Stretch* stretch_of(raft::ServerId server) const;
+  [[nodiscard]] const Stretch* stretch_of(ServerId server) const;
 };
 
 // Returns    the oldest first. The last one has no `after` if no server knows a leader now.
@@ -86,4 +86,4 @@ struct Account {
 // Returns    why `before` no longer leads, by the stretches of the account (cause.cc).
 [[nodiscard]] Finding find_cause(const Account& account);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

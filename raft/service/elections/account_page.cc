@@ -10,11 +10,8 @@
 #include <coracle/raft/service/page/page.h>
 #include <coracle/raft/service/view/live_view.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
-
-using raft::EventKind;
-using raft::ServerId;
 
 // Between two accounts, and at most between two events of one.
 constexpr PageTime kIdle = 1000;
@@ -87,7 +84,7 @@ class AccountReplay {
  private:
   struct Step {
     std::int64_t at = 0;
-    ServerId server = raft::kNobody;
+    ServerId server = kNobody;
     const ObservedEvent* event = nullptr;
   };
 
@@ -105,7 +102,7 @@ class AccountReplay {
                     {"state", is_known || leads ? "up" : "unknown"},
                     {"role", leads ? "leader" : "follower"},
                     {"term", led.term},
-                    {"vote", raft::kNobody},
+                    {"vote", kNobody},
                     {"leader", led.server}});
     }
   }
@@ -154,7 +151,7 @@ class AccountReplay {
                     {"from", event.peer},
                     {"to", server},
                     {"sent", acted_[event.peer]},
-                    {"granted", event.refusal == raft::Refusal::none}});
+                    {"granted", event.refusal == Refusal::none}});
     }
     if (!event.is(EventKind::received_pre_vote) && !event.is(EventKind::received_vote))
       acted_[server] = time_;
@@ -166,7 +163,7 @@ class AccountReplay {
     Json picture = picture_after(event, server, std::exchange(terms_[server], event.term));
     picture.update({{"state", "up"}});
     if (event.is(EventKind::granted_vote)) picture.update({{"vote", event.peer}});
-    if (event.gives_up_leader()) picture.update({{"leader", raft::kNobody}});
+    if (event.gives_up_leader()) picture.update({{"leader", kNobody}});
     if (event.finds_leader())
       picture.update({{"leader", event.is(EventKind::became_leader) ? server : event.peer}});
     records_.add("server", time_, picture);
@@ -186,8 +183,8 @@ class AccountReplay {
   std::string text_;
   Records records_{[this](std::string_view record) { text_.append(record).push_back('\n'); }};
   PageTime time_ = 0;
-  std::map<ServerId, raft::Term> terms_;  // as they are shown
-  std::map<ServerId, PageTime> acted_;    // when each server has last sent something
+  std::map<ServerId, Term> terms_;      // as they are shown
+  std::map<ServerId, PageTime> acted_;  // when each server has last sent something
 };
 
 }  // namespace
@@ -197,4 +194,4 @@ std::string page_of(std::span<const Account> accounts, const Testimonies& testim
   return AccountReplay(testimonies).play(accounts, title, more);
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -7,10 +7,10 @@
 #include <coracle/raft/service/elections/account.h>
 #include <coracle/raft/service/text/json.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // Returns    one HTML document. `more` are further fields of its record `start`.
 [[nodiscard]] std::string page_of(std::span<const Account> accounts, const Testimonies& testimonies,
                                   const std::string& title, const Json& more = {});
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -11,23 +11,21 @@
 #include <coracle/raft/explain.h>
 #include <coracle/runtime/quote.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
-using raft::EventKind;
-using raft::ServerId;
 using Sentences = std::vector<std::string>;
 
 // How far from an election, in microseconds, an event counts as "at that time".
 constexpr std::int64_t kSameTime = 10'000'000;
 
 std::string server_called(ServerId id) {
-  return id == raft::kNobody ? "an unknown server" : "server " + std::to_string(id);
+  return id == kNobody ? "an unknown server" : "server " + std::to_string(id);
 }
 
 std::string sentence_of(std::string text) {
   if (text.starts_with("an ")) text.front() = 'A';
-  return raft::as_sentence(std::move(text));
+  return as_sentence(std::move(text));
 }
 
 std::string so_many(std::uint64_t count, std::string_view one, std::string_view many) {
@@ -158,10 +156,10 @@ Sentences noticed_in(const Account& account, const Testimonies& testimonies) {
 }
 
 // Returns    why a server does not tell what it did when its term began or ended.
-std::string why_it_cannot_tell(ServerId id, raft::Term term, const Testimonies& testimonies) {
+std::string why_it_cannot_tell(ServerId id, Term term, const Testimonies& testimonies) {
   const Testimony* const life = testimonies.latest_of(id);
   const std::string server = sentence_of(server_called(id));
-  if (id == raft::kNobody) return fmt::format("No server remembers who led term {}.", term);
+  if (id == kNobody) return fmt::format("No server remembers who led term {}.", term);
   if (life == nullptr || !testimonies.is_current(*life))
     return server + (testimonies.addresses.contains(id) ? " does not answer." : " is no member.");
   const std::vector<ObservedEvent>& events = life->told.events;
@@ -216,8 +214,8 @@ std::string trouble_of(const Testimony& life, const Testimonies& testimonies) {
     return "has not answered since " + testimonies.date_of(told.now);
   if (!told.status.awaited_members.empty())
     return "belongs to a new cluster, which waits for the members " +
-           raft::print_ids(told.status.awaited_members);
-  if (told.status.leader != raft::kNobody || told.events.empty()) return {};
+           print_ids(told.status.awaited_members);
+  if (told.status.leader != kNobody || told.events.empty()) return {};
   const auto known = std::find_if(told.events.rbegin(), told.events.rend(),
                                   std::mem_fn(&ObservedEvent::finds_leader));
   const auto since = known == told.events.rend()
@@ -337,7 +335,7 @@ std::vector<std::string> caveats_of(const Testimonies& testimonies) {
   Sentences lines;
   for (const auto& [server, address, failure] : testimonies.absent) {
     if (testimonies.latest_of(server) != nullptr) continue;  // it has answered since
-    std::string line = server == raft::kNobody ? address : fmt::format("Server {}", server);
+    std::string line = server == kNobody ? address : fmt::format("Server {}", server);
     line += " does not answer: ";
     append_printable(line, failure, 500);
     lines.push_back(std::move(line));
@@ -362,7 +360,7 @@ std::vector<std::string> caveats_of(const Testimonies& testimonies) {
 std::vector<std::string> failed_attempts_of(const Testimonies& testimonies) {
   Sentences lines;
   for (const Testimony& life : testimonies.lives) {
-    raft::Term led = 0;
+    Term led = 0;
     const ObservedEvent* departure = nullptr;
     const ObservedEvent* last = nullptr;
     std::uint64_t count = 0;
@@ -384,4 +382,4 @@ std::vector<std::string> failed_attempts_of(const Testimonies& testimonies) {
   return lines;
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -7,7 +7,7 @@
 #include <coracle/raft/service/elections/account.h>
 #include <coracle/raft/service/text/json.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // Returns    three significant digits or more, without the unit.
 [[nodiscard]] std::string print_milliseconds(double milliseconds);
@@ -28,4 +28,4 @@ namespace coracle::service_detail {
 // Returns    a sentence for each server that has given up its leader, and then found it again.
 [[nodiscard]] std::vector<std::string> failed_attempts_of(const Testimonies& testimonies);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

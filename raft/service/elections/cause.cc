@@ -6,11 +6,9 @@
 #include <coracle/raft/delays/pauses.h>
 #include <coracle/raft/service/elections/account.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
-using raft::EventKind;
-using raft::StepDown;
 using std::chrono::microseconds;
 
 bool departs_by(const Stretch& stretch, EventKind kind) {
@@ -64,7 +62,7 @@ class Inquiry {
            vote->peer == account_.after.server;
   }
 
-  [[nodiscard]] bool has_raised_term(raft::ServerId candidate) const {
+  [[nodiscard]] bool has_raised_term(ServerId candidate) const {
     return candidate == account_.after.server ||
            std::ranges::any_of(account_.stretches, [&](const Stretch& stretch) {
              const ObservedEvent* const adopted = first_adoption(stretch);
@@ -80,7 +78,7 @@ class Inquiry {
     for (const Stretch& successor : account_.stretches) {
       if (!departs_by(successor, EventKind::accepted_transfer)) continue;
       if (!has_raised_term(successor.server())) continue;
-      std::optional<raft::TransferCause> cause = successor.departure->cause;
+      std::optional<TransferCause> cause = successor.departure->cause;
       if (!cause && begun != nullptr && begun->peer == successor.server()) cause = begun->cause;
       return {cause ? cause_of(*cause) : Cause::transfer, successor.server(), successor.departure};
     }
@@ -96,12 +94,12 @@ class Inquiry {
   //            long enough, began before they could time out, and the leader did not recover.
   [[nodiscard]] const ObservedEvent* decisive_pause() const {
     const ObservedEvent& departure = *leader_->departure;
-    const raft::Timing& timing = leader_->life->told.timing;
+    const Timing& timing = leader_->life->told.timing;
     for (const ObservedEvent& pause : leader_->events) {
       if (pause.number > departure.number) break;
       if (pause.kind != kWasPaused || !pause.since || !departure.since) continue;
       const Duration last_run =
-          microseconds(*pause.since) - raft::Pauses(timing.heartbeat).unnoticed_max();
+          microseconds(*pause.since) - Pauses(timing.heartbeat).unnoticed_max();
       const bool is_deposed_at_once = departure.reason == StepDown::higher_term &&
                                       microseconds(departure.at - pause.until) < timing.timeout_max;
       if (microseconds(pause.until) - last_run >= timing.timeout_min &&
@@ -204,15 +202,15 @@ class Inquiry {
 
 Finding find_cause(const Account& account) { return Inquiry(account).find(); }
 
-Cause cause_of(raft::TransferCause cause) {
+Cause cause_of(TransferCause cause) {
   switch (cause) {
-    case raft::TransferCause::requested: return Cause::requested;
-    case raft::TransferCause::removal: return Cause::removal;
-    case raft::TransferCause::stopping: return Cause::shutdown;
-    case raft::TransferCause::slow_disk: return Cause::slow_disk;
-    case raft::TransferCause::slow_apply: return Cause::slow_apply;
-    case raft::TransferCause::priority: return Cause::priority;
-    case raft::TransferCause::full_disk: return Cause::full_disk;
+    case TransferCause::requested: return Cause::requested;
+    case TransferCause::removal: return Cause::removal;
+    case TransferCause::stopping: return Cause::shutdown;
+    case TransferCause::slow_disk: return Cause::slow_disk;
+    case TransferCause::slow_apply: return Cause::slow_apply;
+    case TransferCause::priority: return Cause::priority;
+    case TransferCause::full_disk: return Cause::full_disk;
   }
   return Cause::transfer;  // of a later release
 }
@@ -263,4 +261,4 @@ std::string_view to_string(Cause cause) {
   return "unknown";
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -8,7 +8,7 @@
 
 #include <coracle/runtime/time.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 class Distribution {
  public:
@@ -40,4 +40,4 @@ class Distribution {
   std::uint64_t count_ = 0;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

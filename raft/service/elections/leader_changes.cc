@@ -11,11 +11,10 @@
 #include <coracle/runtime/shielded.h>
 #include <coracle/runtime/sleep.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 using namespace std::chrono_literals;
-using raft::ServerId;
 
 constexpr Duration kLookEvery = 20ms;
 constexpr Duration kHealthRound = 2s;  // for all voters to tell that they have caught up
@@ -58,7 +57,7 @@ void LeaderChanges::demand_possible() const {
 
 // Returns    what is wrong with a voter, by its answers after `since`; empty if all follow one
 //            leader, and have stored and applied the entry `committed`.
-std::string LeaderChanges::illness(std::int64_t since, raft::LogIndex committed) const {
+std::string LeaderChanges::illness(std::int64_t since, LogIndex committed) const {
   const Observation* const leads = leader();
   if (leads == nullptr) return "there is no leader";
   for (const ServerId id : voters()) {
@@ -73,7 +72,7 @@ std::string LeaderChanges::illness(std::int64_t since, raft::LogIndex committed)
         life->told.durable.value_or(committed) < committed)
       return ill("is behind");
     const auto& followers = leads->status.members;
-    const auto seen = std::ranges::find(followers, id, &raft::MemberStatus::id);
+    const auto seen = std::ranges::find(followers, id, &MemberStatus::id);
     if (seen != followers.end() && seen->silent >= leads->timing.timeout_min)
       return ill("does not answer the leader");
   }
@@ -83,12 +82,11 @@ std::string LeaderChanges::illness(std::int64_t since, raft::LogIndex committed)
 // Each round asks for an entry that was committed after the round had begun.
 Task<ServerId> LeaderChanges::await_health() {
   const TimePoint end = deadline_after(now(), plan_.client.timeout);
-  const raft::Timing timing = measurement_.testimonies.best_informed().told.timing;
+  const Timing timing = measurement_.testimonies.best_informed().told.timing;
   for (;;) {
     co_await sleep_for(timing.timeout_max);
     const std::int64_t since = microseconds_now();
-    const raft::LogIndex committed =
-        measurement_.testimonies.best_informed().told.status.commit_index;
+    const LogIndex committed = measurement_.testimonies.best_informed().told.status.commit_index;
     const TimePoint round_end = now() + kHealthRound;
     std::string ill;
     do {
@@ -110,7 +108,7 @@ Task<> LeaderChanges::cause_all() {
                                   transfers ? "transferring from" : "silencing", leads));
     if (done == 0) first_ = {leads, leader()->status.term};
     if (transfers) {
-      const raft::Term term = leader()->status.term;
+      const Term term = leader()->status.term;
       co_await client_.transfer_leadership();
       co_await await_successor(term);
     } else {
@@ -120,7 +118,7 @@ Task<> LeaderChanges::cause_all() {
 }
 
 // Waits until a later term has a leader, and a probe has been committed since.
-Task<> LeaderChanges::await_successor(raft::Term term) {
+Task<> LeaderChanges::await_successor(Term term) {
   const TimePoint end = deadline_after(now(), plan_.client.timeout + plan_.interval);
   std::optional<std::int64_t> elected;
   const std::vector<Probe>& probes = measurement_.probes;
@@ -136,7 +134,7 @@ Task<> LeaderChanges::await_successor(raft::Term term) {
 // process is killed, the server ends the silence by itself.
 Task<> LeaderChanges::silence(ServerId leader_id) {
   avoid_(leader_id);
-  const raft::Term term = leader()->status.term;
+  const Term term = leader()->status.term;
   const Duration span = std::max<Duration>(5s, 10 * leader()->timing.timeout_max);
   net::RpcClientOptions options;
   options.encryption = plan_.client.encryption;
@@ -161,7 +159,7 @@ Task<> LeaderChanges::speak(ServerId leader_id, net::RpcClient& server, Duration
 }
 
 Task<> LeaderChanges::transfer_back() {
-  if (first_.server == raft::kNobody) co_return;
+  if (first_.server == kNobody) co_return;
   plan_.on_progress(fmt::format("Transferring back to server {}.", first_.server));
   try {
     co_await await_health();
@@ -198,7 +196,7 @@ void LeaderChanges::note_priorities() {
   } else if (preferred.empty()) {
     note += ", but no voter has a higher one.";
   } else {
-    note += ", also the higher one of " + raft::list_servers(preferred) + ".";
+    note += ", also the higher one of " + list_servers(preferred) + ".";
   }
   measurement_.notes.push_back(std::move(note));
   if (plan_.silences > 0 && differ) {
@@ -209,4 +207,4 @@ void LeaderChanges::note_priorities() {
   }
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -9,7 +9,7 @@
 #include <coracle/raft/service/elections/account.h>
 #include <coracle/raft/service/elections/measurement.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 class LeaderChanges {
  public:
@@ -17,8 +17,7 @@ class LeaderChanges {
   // probes to another server after `avoid`.
   //   Borrows    `plan` and `measurement` for its own life.
   LeaderChanges(const MeasurePlan& plan, Measurement& measurement,
-                const std::vector<net::HostPort>& servers,
-                std::function<void(raft::ServerId)> avoid)
+                const std::vector<net::HostPort>& servers, std::function<void(ServerId)> avoid)
       : plan_(plan),
         measurement_(measurement),
         client_(servers, plan.client),
@@ -38,19 +37,19 @@ class LeaderChanges {
 
  private:
   [[nodiscard]] const Observation* leader() const;
-  [[nodiscard]] std::vector<raft::ServerId> voters() const;
-  [[nodiscard]] std::string illness(std::int64_t since, raft::LogIndex committed) const;
-  [[nodiscard]] Task<raft::ServerId> await_health();
-  [[nodiscard]] Task<> silence(raft::ServerId leader);
-  [[nodiscard]] Task<> await_successor(raft::Term term);
-  [[nodiscard]] Task<> speak(raft::ServerId leader, net::RpcClient& server, Duration span);
+  [[nodiscard]] std::vector<ServerId> voters() const;
+  [[nodiscard]] std::string illness(std::int64_t since, LogIndex committed) const;
+  [[nodiscard]] Task<ServerId> await_health();
+  [[nodiscard]] Task<> silence(ServerId leader);
+  [[nodiscard]] Task<> await_successor(Term term);
+  [[nodiscard]] Task<> speak(ServerId leader, net::RpcClient& server, Duration span);
   void note_priorities();
 
   const MeasurePlan& plan_;
   Measurement& measurement_;
-  raft::Client client_;
-  const std::function<void(raft::ServerId)> avoid_;
+  Client client_;
+  const std::function<void(ServerId)> avoid_;
   LedTerm first_;  // before the first change
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

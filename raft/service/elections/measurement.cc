@@ -16,14 +16,13 @@
 #include <coracle/runtime/shielded.h>
 #include <coracle/runtime/sleep.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 using runtime_detail::ScopeGuard;
 
 namespace {
 
 using namespace std::chrono_literals;
-using raft::ServerId;
 
 constexpr Duration kProgressEvery = 5s;
 constexpr Duration kSilentAfter = 1s;
@@ -31,32 +30,32 @@ constexpr Duration kProbesKeptFor = 10s;
 constexpr Duration kAllAnswer = 250ms;  // for all servers to answer once
 
 // Closes session 0, which never exists. That is known only once the entry is committed and applied.
-class EmptyCommit final : public raft::client_detail::Call {
+class EmptyCommit final : public client_detail::Call {
  public:
   // A follower that had to propose it again, to the next leader, says `outcome_unknown`. A command
   // of a session would have its result by then, so the client must not rest before its next
   // attempt.
-  Task<> send(net::RpcClient& server, const raft::SessionCommand& /*once*/) override {
-    const raft::SessionId none = 0;
+  Task<> send(net::RpcClient& server, const SessionCommand& /*once*/) override {
+    const SessionId none = 0;
     for (bool is_retry = false;; is_retry = true) {
       try {
         co_await server.call_reserved<void>("close_session", none);
         co_return;
       } catch (const net::RpcError& refusal) {
-        if (refusal.fault().code == raft::kSessionExpired) co_return;
-        if (refusal.fault().code == raft::kDiskFull)  // writes pause, until another server leads
+        if (refusal.fault().code == kSessionExpired) co_return;
+        if (refusal.fault().code == kDiskFull)  // writes pause, until another server leads
           throw net::RpcError(net::kFailed, refusal.fault().text);
-        if (refusal.fault().code != raft::kOutcomeUnknown || is_retry) throw;
+        if (refusal.fault().code != kOutcomeUnknown || is_retry) throw;
       }
-      const raft::LeaderInfo info = co_await raft::ask_who_leads(server, std::nullopt);
-      if (info.leader == raft::kNobody) throw net::RpcError(raft::kNotLeader, "");
+      const LeaderInfo info = co_await ask_who_leads(server, std::nullopt);
+      if (info.leader == kNobody) throw net::RpcError(kNotLeader, "");
     }
   }
 };
 
-class ReadBarrier final : public raft::client_detail::Call {
+class ReadBarrier final : public client_detail::Call {
  public:
-  Task<> send(net::RpcClient& server, const raft::SessionCommand& /*once*/) override {
+  Task<> send(net::RpcClient& server, const SessionCommand& /*once*/) override {
     co_await server.call_reserved<void>("read_barrier");
   }
   [[nodiscard]] bool is_read() const override { return true; }
@@ -64,8 +63,8 @@ class ReadBarrier final : public raft::client_detail::Call {
 
 // Finds a leader as raft::Client does, so that it waits as long as a service's clients do.
 template <class Call>
-Task<> probe_with(raft::client_detail::Dispatcher& client, TimePoint deadline) {
-  raft::client_detail::Operation operation("probe the cluster", /*writes=*/false, deadline);
+Task<> probe_with(client_detail::Dispatcher& client, TimePoint deadline) {
+  client_detail::Operation operation("probe the cluster", /*writes=*/false, deadline);
   Call call;
   co_await client.persist(operation, call);
 }
@@ -136,9 +135,9 @@ class Prober {
 
   // Else a failover would include the probes' own TLS handshakes, and delay the new leader by them.
   Task<> connect_to_all() {
-    for (raft::client_detail::Dispatcher* const client : {&writer_, &reader_}) {
-      const std::vector<raft::KnownServer*> servers = client->servers().in_order();
-      for (raft::KnownServer* const server : servers) {
+    for (client_detail::Dispatcher* const client : {&writer_, &reader_}) {
+      const std::vector<KnownServer*> servers = client->servers().in_order();
+      for (KnownServer* const server : servers) {
         if (server == &client->servers().target()) continue;
         std::shared_ptr<net::RpcClient> connection;
         try {
@@ -219,7 +218,7 @@ class Prober {
     for (const ObservedEvent& event : seen.events) {
       if (event.finds_leader()) elections_.insert(event.at + clock);
     }
-    for (const raft::MemberInfo& member : seen.members) {
+    for (const MemberInfo& member : seen.members) {
       if (const auto address = net::HostPort::parse(member.address))
         result_.testimonies.addresses.try_emplace(member.id, *address);
     }
@@ -240,7 +239,7 @@ class Prober {
   }
 
   void avoid(ServerId server) {
-    raft::KnownServer& target = writer_.servers().target();
+    KnownServer& target = writer_.servers().target();
     if (target.id() == server) writer_.servers().pass(target);
   }
 
@@ -256,10 +255,10 @@ class Prober {
 
   const MeasurePlan& plan_;
   Measurement& result_;
-  const raft::ClusterId cluster_;
+  const ClusterId cluster_;
   const std::vector<net::HostPort> servers_;
-  raft::client_detail::Dispatcher writer_{servers_, plan_.client};
-  raft::client_detail::Dispatcher reader_{servers_, plan_.client};
+  client_detail::Dispatcher writer_{servers_, plan_.client};
+  client_detail::Dispatcher reader_{servers_, plan_.client};
   LeaderChanges changes_{plan_, result_, servers_, std::bind_front(&Prober::avoid, this)};
   std::int64_t began_ = std::numeric_limits<std::int64_t>::max();  // to probe
   std::set<std::int64_t> elections_;  // when a server has found a leader
@@ -283,7 +282,7 @@ Duration Measurement::pause_min() const {
 }
 
 Task<> measure(const MeasurePlan& plan, Measurement& result) {
-  raft::Client client(plan.servers, plan.client);
+  Client client(plan.servers, plan.client);
   co_await client.members();  // waits for a cluster that is just starting
   const Duration timeout = std::min<Duration>(plan.client.timeout, kStatusTimeout);
   result.testimonies = co_await ask_for_testimonies(plan.servers, timeout, plan.client.encryption);
@@ -291,4 +290,4 @@ Task<> measure(const MeasurePlan& plan, Measurement& result) {
   co_await prober.run();
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -13,11 +13,11 @@
 #include <coracle/raft/service/elections/distribution.h>
 #include <coracle/raft/service/elections/testimony.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 struct MeasurePlan {
   std::vector<net::HostPort> servers{};
-  raft::ClientOptions client{};  // `timeout` limits each wait for a leader, or for healthy voters
+  ClientOptions client{};  // `timeout` limits each wait for a leader, or for healthy voters
   Duration duration = std::chrono::seconds(30);
   Duration interval = std::chrono::milliseconds(10);
   // The leader changes to cause after `duration`, while the probes go on.
@@ -44,8 +44,8 @@ struct Measurement {
   // These leave out the time of the leader changes in the plan.
   Distribution commits;
   Distribution reads;
-  std::map<std::pair<raft::ServerId, raft::ServerId>, Distribution> round_trips;  // from a leader
-  std::map<raft::ServerId, Distribution> syncs;
+  std::map<std::pair<ServerId, ServerId>, Distribution> round_trips;  // from a leader
+  std::map<ServerId, Distribution> syncs;
   // The round trips and syncs that took half of pause_min() or longer, with their names, by their
   // end.
   std::multimap<std::int64_t, std::pair<std::string, Duration>> delays;
@@ -56,8 +56,8 @@ struct Measurement {
 };
 
 // Return     the name of a row in the report.
-[[nodiscard]] std::string round_trip_name(raft::ServerId leader, raft::ServerId follower);
-[[nodiscard]] std::string sync_name(raft::ServerId server);
+[[nodiscard]] std::string round_trip_name(ServerId leader, ServerId follower);
+[[nodiscard]] std::string sync_name(ServerId server);
 
 // Carries out the plan. `result` has what was measured until then, however this ends.
 //   Throws     Error if no server answers, no leader commits the first probe, a probe is refused,
@@ -66,4 +66,4 @@ struct Measurement {
 //   Borrows    both until it returns.
 [[nodiscard]] Task<> measure(const MeasurePlan& plan, Measurement& result);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -11,7 +11,7 @@
 #include <coracle/raft/service/elections/account_text.h>
 #include <coracle/runtime/duration_text.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 using namespace std::chrono_literals;
@@ -45,7 +45,7 @@ Json figures_of(const std::string& name, const Distribution& times) {
   return fields;
 }
 
-Json to_json(const raft::Timing& timing) {
+Json to_json(const Timing& timing) {
   return {{"heartbeat", in_milliseconds(timing.heartbeat)},
           {"timeout_min", in_milliseconds(timing.timeout_min)},
           {"timeout_max", in_milliseconds(timing.timeout_max)},
@@ -110,7 +110,7 @@ void MeasurementReport::make_rows() {
 // Learners do not count, because no election waits for them.
 std::optional<Speeds> MeasurementReport::speeds() const {
   const auto voters = ids_with_role(measurement_.testimonies.best_informed().told.members, "voter");
-  const auto votes = [&voters](raft::ServerId id) { return std::ranges::count(voters, id) > 0; };
+  const auto votes = [&voters](ServerId id) { return std::ranges::count(voters, id) > 0; };
   Duration slowest{};
   std::optional<Duration> round_trip;
   std::optional<Duration> sync;
@@ -136,7 +136,7 @@ std::optional<Speeds> MeasurementReport::speeds() const {
 std::vector<std::string> MeasurementReport::advice() const {
   const std::optional<Speeds> found = speeds();
   if (!found) return {"No advice on timeouts: too few round trips and syncs are known."};
-  const raft::Timing recommended = recommended_for(*found);
+  const Timing recommended = recommended_for(*found);
   std::vector<std::string> lines{
       fmt::format(
           "The slowest link takes {} for a round trip, the slowest disk {} for a sync (p90).",
@@ -144,10 +144,10 @@ std::vector<std::string> MeasurementReport::advice() const {
       fmt::format("For these, your setting {}: {}",
                   fits(timing(), *found) ? "fits" : "is too short", flags_for(timing())),
       "Recommended: " + flags_for(recommended)};
-  if (recommended == raft::Timing::quick()) {
+  if (recommended == Timing::quick()) {
     lines.emplace_back(
         "Use that only if no packets are lost and no process ever stalls for 30 ms.");
-  } else if (fits(raft::Timing::quick(), {.round_trip = found->round_trip, .sync = found->sync})) {
+  } else if (fits(Timing::quick(), {.round_trip = found->round_trip, .sync = found->sync})) {
     lines.push_back("--quick-failover does not fit, because of a stall of " +
                     printed_ms(found->slowest) + ".");
   }
@@ -253,4 +253,4 @@ std::string MeasurementReport::page() const {
   return page_of(accounts, measurement_.testimonies, heading(), {{"measured", measured}});
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -9,7 +9,7 @@
 #include <coracle/raft/service/elections/measurement.h>
 #include <coracle/raft/service/elections/timeout_advice.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 class MeasurementReport {
  public:
@@ -43,7 +43,7 @@ class MeasurementReport {
   [[nodiscard]] std::string heading() const;
   [[nodiscard]] std::vector<std::string> advice() const;
   [[nodiscard]] std::vector<std::string> notes() const;
-  [[nodiscard]] const raft::Timing& timing() const {
+  [[nodiscard]] const Timing& timing() const {
     return measurement_.testimonies.best_informed().told.timing;
   }
 
@@ -53,4 +53,4 @@ class MeasurementReport {
   std::vector<Row> rows_;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

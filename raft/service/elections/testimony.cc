@@ -14,14 +14,14 @@
 #include <coracle/runtime/timeout.h>
 #include <coracle/runtime/wall_time.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 using std::chrono::microseconds;
 
 struct Questioned {
   net::HostPort address;
-  raft::ServerId expected = raft::kNobody;
+  ServerId expected = kNobody;
   std::optional<Observation> seen{};
   std::int64_t clock = 0;
   std::string failure{};
@@ -30,8 +30,8 @@ struct Questioned {
 Task<> observe_once(Questioned& server, const net::Encryption* encryption) {
   net::RpcClient client = co_await connect_to(server.address, encryption);
   const ServerStatus status = co_await client.call_reserved<ServerStatus>("status");
-  if (raft::is_too_old(status.known_release))
-    throw Error(EPROTO, "ask", fmt::format("server {} (it {})", status.id, raft::kTooOld));
+  if (is_too_old(status.known_release))
+    throw Error(EPROTO, "ask", fmt::format("server {} (it {})", status.id, kTooOld));
   const std::uint64_t from_start = 0;
   Observation seen =
       co_await client.call<Observation>("observe", from_start, from_start, Duration());
@@ -57,7 +57,7 @@ Task<> question_all(std::vector<Questioned>& servers, Duration timeout,
 void add_answers(Testimonies& all, const std::vector<Questioned>& servers) {
   for (const Questioned& server : servers) {
     std::string why = server.failure;
-    if (server.seen && server.expected != raft::kNobody) {
+    if (server.seen && server.expected != kNobody) {
       const ServerStatus& status = server.seen->status;
       if (status.id != server.expected || status.cluster != all.best_informed().told.status.cluster)
         why = "another server answers there";
@@ -75,7 +75,7 @@ void add_answers(Testimonies& all, const std::vector<Questioned>& servers) {
 //   Returns    those that have not been asked yet.
 std::vector<Questioned> other_members(Testimonies& all) {
   std::vector<Questioned> others;
-  for (const raft::MemberInfo& member : all.best_informed().told.members) {
+  for (const MemberInfo& member : all.best_informed().told.members) {
     const std::optional<net::HostPort> address = net::HostPort::parse(member.address);
     if (!address || !all.addresses.try_emplace(member.id, *address).second) continue;
     const auto asked =
@@ -111,7 +111,7 @@ void Testimonies::take(const Observation& seen, std::int64_t clock) {
   life.date_ahead = microseconds(seen.date - (date_of_zero + life.told.now));
 }
 
-const Testimony* Testimonies::latest_of(raft::ServerId server) const {
+const Testimony* Testimonies::latest_of(ServerId server) const {
   const auto found = std::find_if(lives.rbegin(), lives.rend(), [server](const Testimony& life) {
     return life.server() == server;
   });
@@ -154,4 +154,4 @@ Task<Testimonies> ask_for_testimonies(std::vector<net::HostPort> servers, Durati
   co_return all;
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

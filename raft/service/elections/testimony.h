@@ -13,7 +13,7 @@
 #include <coracle/raft/service/observer/server_observer.h>
 #include <coracle/runtime/task.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // Of one life of a server.
 struct Testimony {
@@ -23,19 +23,19 @@ struct Testimony {
   Observation told{};
   Duration date_ahead{};  // by how much its date is ahead of the asker's
 
-  [[nodiscard]] raft::ServerId server() const { return told.status.id; }
+  [[nodiscard]] ServerId server() const { return told.status.id; }
 };
 
 struct Testimonies {
   struct Absent {
-    raft::ServerId server = raft::kNobody;  // if it is known
+    ServerId server = kNobody;  // if it is known
     std::string address{};
     std::string why{};
   };
 
-  std::vector<Testimony> lives{};                       // of each server in order
-  std::map<raft::ServerId, net::HostPort> addresses{};  // of all members
-  std::vector<Absent> absent{};                         // at the first question
+  std::vector<Testimony> lives{};                 // of each server in order
+  std::map<ServerId, net::HostPort> addresses{};  // of all members
+  std::vector<Absent> absent{};                   // at the first question
   std::int64_t date_of_zero = 0;  // of microseconds_now(), in microseconds since 1970
   // A life whose latest answer is older than this has ended, or no longer answers.
   std::int64_t is_current_since = std::numeric_limits<std::int64_t>::min();
@@ -44,7 +44,7 @@ struct Testimonies {
   void take(const Observation& seen, std::int64_t clock);
 
   // Returns    the latest life of a server; nullptr if it has never answered.
-  [[nodiscard]] const Testimony* latest_of(raft::ServerId server) const;
+  [[nodiscard]] const Testimony* latest_of(ServerId server) const;
   // Returns    whether this is the latest life of its server, and it still answers.
   [[nodiscard]] bool is_current(const Testimony& life) const {
     return &life == latest_of(life.server()) && life.told.now >= is_current_since;
@@ -62,4 +62,4 @@ struct Testimonies {
                                                     Duration timeout,
                                                     const net::Encryption* encryption);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -7,7 +7,7 @@
 #include <coracle/runtime/basics/plain_text.h>
 #include <coracle/runtime/flags.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 std::optional<Members::value_type> parse_member(std::string_view text) {
@@ -84,4 +84,4 @@ bool names_wildcard(const net::HostPort& place) {
   return address && address->bytes() == net::Address().bytes();
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

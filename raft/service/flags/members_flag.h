@@ -9,7 +9,7 @@
 
 #include <coracle/net/host_port.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 using Members = std::map<std::uint64_t, net::HostPort>;
 
@@ -33,4 +33,4 @@ using Members = std::map<std::uint64_t, net::HostPort>;
 // Returns    whether the host is 0.0.0.0 or [::].
 [[nodiscard]] bool names_wildcard(const net::HostPort& place);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

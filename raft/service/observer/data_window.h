@@ -5,7 +5,7 @@
 #include <coracle/raft/service/page/entry_texts.h>
 #include <coracle/raft/service/text/data_texts.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 class DataWindow {
  public:
@@ -23,8 +23,8 @@ class DataWindow {
     if (machine.as_durable() == nullptr) machine.on_change();
   }
 
-  void add_to(Observation& seen, const raft::Log& log) {
-    for (const raft::AppendedEntry& each : storage_.latest()) texts_.add(each.index, each.entry);
+  void add_to(Observation& seen, const Log& log) {
+    for (const AppendedEntry& each : storage_.latest()) texts_.add(each.index, each.entry);
     seen.commands = texts_.of(log);
     seen.holds = holds_;
   }
@@ -37,4 +37,4 @@ class DataWindow {
   std::string holds_;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

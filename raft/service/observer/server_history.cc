@@ -4,15 +4,15 @@
 #include <iterator>
 #include <utility>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 bool ObservedEvent::finds_leader() const {
-  using enum raft::EventKind;
+  using enum EventKind;
   return is(became_leader) || is(heard_leader) || is(found_leader);
 }
 
 bool ObservedEvent::gives_up_leader() const {
-  using enum raft::EventKind;
+  using enum EventKind;
   return is(lost_leader) || is(began_pre_vote) || is(became_candidate) || is(accepted_transfer) ||
          is(adopted_term) || is(stepped_down);
 }
@@ -46,7 +46,7 @@ void ServerHistory::add(ObservedEvent event) {
   --events_;
 }
 
-void ServerHistory::end_episode(raft::Term term) {
+void ServerHistory::end_episode(Term term) {
   const bool is_attempt = std::exchange(led_term_, term) == term;
   episodes_.back().is_attempt = is_attempt;
   const auto count = std::ranges::count(episodes_, is_attempt, &Episode::is_attempt);
@@ -67,4 +67,4 @@ std::vector<ObservedEvent> ServerHistory::after(std::uint64_t number) const {
   return found;
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -13,7 +13,7 @@
 
 #include <coracle/raft/events.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // Kinds of events that only an observer has.
 inline constexpr std::string_view kFirstCommit = "first_commit";  // a new leader has applied it
@@ -28,20 +28,20 @@ struct ObservedEvent {
   std::string about{};  // raft::Subject
   std::string text{};   // may be empty
   std::string role{};   // of the server, after the event; and its term
-  raft::Term term = 0;
+  Term term = 0;
   std::uint64_t times = 1;  // how many such events there were in its episode, up to this one
-  raft::ServerId peer = raft::kNobody;
-  raft::Refusal refusal = raft::Refusal::none;
-  raft::StepDown reason = raft::StepDown::none;
-  std::optional<raft::TransferCause> cause{};
-  std::optional<raft::Term> log_term{};  // of `became_leader`: that of its last entry
+  ServerId peer = kNobody;
+  Refusal refusal = Refusal::none;
+  StepDown reason = StepDown::none;
+  std::optional<TransferCause> cause{};
+  std::optional<Term> log_term{};  // of `became_leader`: that of its last entry
   // Of a pause or a write: its beginning and its end. Of an event that gives up a leader: `since`
   // is when the server last heard that leader, or as that leader last reached a majority.
   std::optional<std::int64_t> since{};
   std::int64_t until = 0;
   Duration ran{};  // for how long the process has run since that contact
 
-  [[nodiscard]] bool is(raft::EventKind which) const { return kind == to_string(which); }
+  [[nodiscard]] bool is(EventKind which) const { return kind == to_string(which); }
   // Return     whether the server knows the leader of its term from this event on; and whether it
   //            knows none.
   [[nodiscard]] bool finds_leader() const;
@@ -80,11 +80,11 @@ class ServerHistory {
     bool is_attempt = false;
   };
 
-  void end_episode(raft::Term term);
+  void end_episode(Term term);
 
   std::deque<Episode> episodes_ = std::deque<Episode>(1);  // the last one goes on
   std::size_t events_ = 0;
-  raft::Term led_term_ = 0;  // the last one whose leader this server has known
+  Term led_term_ = 0;  // the last one whose leader this server has known
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

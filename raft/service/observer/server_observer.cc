@@ -16,7 +16,7 @@
 #include <coracle/runtime/timeout.h>
 #include <coracle/runtime/wall_time.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 constexpr std::size_t kVotesKept = 400;
@@ -24,8 +24,8 @@ constexpr Duration kTimesTold = std::chrono::seconds(1);
 constexpr Duration kLongestWait = std::chrono::seconds(10);
 
 // As `status` has it: a follower that asks for pre-votes is more than that.
-std::string_view role_after(const raft::Event& event) {
-  return event.kind == raft::EventKind::began_pre_vote ? "pre-candidate" : to_string(event.role);
+std::string_view role_after(const Event& event) {
+  return event.kind == EventKind::began_pre_vote ? "pre-candidate" : to_string(event.role);
 }
 
 std::int64_t microseconds_of(TimePoint time) {
@@ -33,9 +33,9 @@ std::int64_t microseconds_of(TimePoint time) {
 }
 
 // The minimum election timeout should be five times as long as anything that an election waits for.
-bool is_long(Duration took, const raft::Timing& timing) { return 5 * took > timing.timeout_min; }
+bool is_long(Duration took, const Timing& timing) { return 5 * took > timing.timeout_min; }
 
-ObservedTimes times_after(TimePoint then, const raft::LatestTimes& latest) {
+ObservedTimes times_after(TimePoint then, const LatestTimes& latest) {
   ObservedTimes times;
   for (const auto& [ended, took] : latest.after(then))
     times.emplace_back(microseconds_of(ended), took);
@@ -46,16 +46,16 @@ ObservedTimes times_after(TimePoint then, const raft::LatestTimes& latest) {
 
 std::int64_t microseconds_now() { return microseconds_of(now()); }
 
-ServerObserver::ServerObserver(raft::ServerId self)
+ServerObserver::ServerObserver(ServerId self)
     : life_(static_cast<std::uint64_t>(wall_time_now().time_since_epoch().count())),
-      explainer_(self, [](raft::ServerId id) { return "server " + std::to_string(id); }) {}
+      explainer_(self, [](ServerId id) { return "server " + std::to_string(id); }) {}
 
-raft::EventSink ServerObserver::sink() {
-  return [this](const raft::Event& event) { take(event); };
+EventSink ServerObserver::sink() {
+  return [this](const Event& event) { take(event); };
 }
 
-raft::TimeoutSource ServerObserver::timeouts() {
-  return [this](Random& random, const raft::Timing& timing) {
+TimeoutSource ServerObserver::timeouts() {
+  return [this](Random& random, const Timing& timing) {
     timeout_before_ = timeout_;
     return timeout_ = random.between(timing.timeout_min, timing.timeout_max);
   };
@@ -63,9 +63,9 @@ raft::TimeoutSource ServerObserver::timeouts() {
 
 // ---- Events ----
 
-void ServerObserver::take(const raft::Event& event) {
+void ServerObserver::take(const Event& event) {
   const TimePoint time = now();
-  raft::EventSetting setting{.timeout = timeout_, .timeout_before = timeout_before_};
+  EventSetting setting{.timeout = timeout_, .timeout_before = timeout_before_};
   if (node_ != nullptr) {
     setting.voting_peers = internals().voting_peers();
     setting.heartbeat = internals().options().timing.heartbeat;
@@ -80,8 +80,8 @@ void ServerObserver::take(const raft::Event& event) {
                      .refusal = event.refusal,
                      .reason = event.reason,
                      .cause = event.told_cause};
-  if (event.kind == raft::EventKind::began_transfer) seen.cause = event.cause;
-  if (event.kind == raft::EventKind::became_leader) {
+  if (event.kind == EventKind::began_transfer) seen.cause = event.cause;
+  if (event.kind == EventKind::became_leader) {
     seen.log_term = event.position.term;
     followers_.clear();
     elected_ = time;
@@ -111,7 +111,7 @@ void ServerObserver::remember(ObservedEvent event) {
 // once.
 TimePoint ServerObserver::last_contact(TimePoint now) const {
   if (role_ != "leader") return now - internals().silence_of_leader(now).value_or(Duration());
-  return internals().configuration().reached_by_majority([&](raft::ServerId voter) {
+  return internals().configuration().reached_by_majority([&](ServerId voter) {
     if (voter == internals().identity().self) return now;
     const auto follower = followers_.find(voter);
     if (follower == followers_.end()) return elected_;
@@ -129,8 +129,8 @@ void ServerObserver::notice_delays(TimePoint contact, TimePoint now) {
 
 // The first pause that was long enough to lose the contact says more than a longer one after it.
 void ServerObserver::notice_pause(TimePoint contact, TimePoint now) {
-  const raft::Pauses& pauses = internals().pauses();
-  std::vector<raft::Pauses::Pause> found = pauses.after(looked_, now);
+  const Pauses& pauses = internals().pauses();
+  std::vector<Pauses::Pause> found = pauses.after(looked_, now);
   std::erase_if(found, [this](const auto& pause) { return pause.begin <= noticed_pause_; });
   if (found.empty()) return;
   noticed_pause_ = found.front().begin;
@@ -144,16 +144,16 @@ void ServerObserver::notice_pause(TimePoint contact, TimePoint now) {
 }
 
 void ServerObserver::notice_write(TimePoint now) {
-  std::vector<raft::LatestTimes::Timed> writes = internals().writes().after(looked_);
+  std::vector<LatestTimes::Timed> writes = internals().writes().after(looked_);
   const TimePoint stalled = internals().waits_for_disk_since();
   if (stalled != noticed_stall_)
     writes.push_back({now, internals().pauses().running_since(stalled, now)});
   for (auto& [ended, took] : writes) {
-    const raft::Pauses& pauses = internals().pauses();
+    const Pauses& pauses = internals().pauses();
     if (!pauses.after(ended - took, now).empty()) took -= pauses.unnoticed_max();
   }
   if (writes.empty()) return;
-  const auto [ended, took] = std::ranges::max(writes, {}, &raft::LatestTimes::Timed::took);
+  const auto [ended, took] = std::ranges::max(writes, {}, &LatestTimes::Timed::took);
   if (!is_long(took, internals().options().timing)) return;
   if (ended == now) noticed_stall_ = stalled;
   notice(kSlowWrite, ended - took, ended, now);
@@ -165,7 +165,7 @@ void ServerObserver::notice(std::string_view kind, TimePoint since, TimePoint un
       kind == kWasPaused ? "'s process did not run for at least" : " has waited for its disk for";
   remember({.at = microseconds_of(now),
             .kind = std::string(kind),
-            .about = std::string(to_string(raft::Subject::other)),
+            .about = std::string(to_string(Subject::other)),
             .text = fmt::format("Server {}{} {:.0f} ms.", internals().identity().self, what,
                                 in_milliseconds(until - since)),
             .role = role_,
@@ -176,15 +176,14 @@ void ServerObserver::notice(std::string_view kind, TimePoint since, TimePoint un
 
 // ---- Messages ----
 
-raft::BreakableTransport::Observer ServerObserver::messages() {
-  return [this](const raft::BreakableTransport::Exchange& exchange) { take(exchange); };
+BreakableTransport::Observer ServerObserver::messages() {
+  return [this](const BreakableTransport::Exchange& exchange) { take(exchange); };
 }
 
-void ServerObserver::take(const raft::BreakableTransport::Exchange& exchange) {
+void ServerObserver::take(const BreakableTransport::Exchange& exchange) {
   const auto note = [&](const auto* request) {
     using Request = std::remove_cvref_t<decltype(*request)>;
-    if constexpr (std::is_same_v<Request, raft::PreVote> ||
-                  std::is_same_v<Request, raft::RequestVote>) {
+    if constexpr (std::is_same_v<Request, PreVote> || std::is_same_v<Request, RequestVote>) {
       ObservedVote vote{.number = ++told_,
                         .kind = std::string(to_string(Request::kKind)),
                         .to = request->header.to,
@@ -195,9 +194,9 @@ void ServerObserver::take(const raft::BreakableTransport::Exchange& exchange) {
       }
       votes_.push_back(std::move(vote));
       if (votes_.size() > kVotesKept) votes_.pop_front();
-    } else if constexpr (std::is_same_v<Request, raft::AppendEntries>) {
+    } else if constexpr (std::is_same_v<Request, AppendEntries>) {
       if (exchange.reply == nullptr) return;
-      if (std::get<raft::AppendEntriesReply>(*exchange.reply).term != request->term) return;
+      if (std::get<AppendEntriesReply>(*exchange.reply).term != request->term) return;
       Follower& follower = followers_[request->header.to];
       follower.asked = std::max(follower.asked, exchange.sent);
       // One at a time, as TCP does: so the heartbeats that an outage has held up count only once.
@@ -218,8 +217,8 @@ bool ServerObserver::has_method(std::string_view name) {
          name == "silence" || name == "speak";
 }
 
-void ServerObserver::serve(net::RpcServer& server, const raft::Node& node,
-                           raft::BreakableTransport& transport, DataWindow* window) {
+void ServerObserver::serve(net::RpcServer& server, const Node& node, BreakableTransport& transport,
+                           DataWindow* window) {
   node_ = &node;
   transport_ = &transport;
   server.handle("observe", [this](std::uint64_t life, std::uint64_t after, Duration wait) {
@@ -234,7 +233,7 @@ void ServerObserver::serve(net::RpcServer& server, const raft::Node& node,
         window->add_to(seen, internals().log());
         co_return seen;
       });
-  server.handle("break_link", [this](raft::ServerId peer, bool cut, Duration delay) {
+  server.handle("break_link", [this](ServerId peer, bool cut, Duration delay) {
     cut ? transport_->cut(peer) : transport_->mend(peer);
     transport_->slow_down(peer, std::clamp(delay, Duration::zero(), kLongestWait));
   });
@@ -246,8 +245,8 @@ void ServerObserver::serve(net::RpcServer& server, const raft::Node& node,
   server.handle("speak", [this] { speak(); });
 }
 
-Task<> ServerObserver::run(raft::Node& node) {
-  const auto report = [this](raft::Leadership /*leadership*/) -> Task<> {
+Task<> ServerObserver::run(Node& node) {
+  const auto report = [this](Leadership /*leadership*/) -> Task<> {
     const TimePoint time = now();
     notice_delays(time, time);
     remember({.at = microseconds_now(),
@@ -336,4 +335,4 @@ Task<> ServerObserver::end_silences() {
   }
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

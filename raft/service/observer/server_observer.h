@@ -26,13 +26,13 @@
 #include <coracle/runtime/condition.h>
 #include <coracle/runtime/task.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // A message of an election and its reply. There are too many others: they are only counted.
 struct ObservedVote {
   std::uint64_t number = 0;  // continues those of the events
   std::string kind{};        // of the request
-  raft::ServerId to = raft::kNobody;
+  ServerId to = kNobody;
   std::int64_t sent = 0;
   std::int64_t answered = 0;  // 0: never
   bool granted = false;
@@ -48,7 +48,7 @@ struct ObservedVote {
 using ObservedTimes = std::vector<std::pair<std::int64_t, Duration>>;
 
 struct ObservedLink {
-  raft::ServerId peer = raft::kNobody;
+  ServerId peer = kNobody;
   std::vector<std::uint64_t> messages{};  // so far: to the peer, and its replies; by MessageKind
   std::uint64_t entries = 0;              // of the log, sent so far
   ObservedTimes round_trips{};            // of heartbeats
@@ -63,19 +63,19 @@ struct Observation {
   std::uint64_t life = 0;  // another number after each start
   std::int64_t now = 0;    // when the server has sent this, as microseconds_now()
   ServerStatus status{};
-  raft::Timing timing{};
-  Duration timeout{};                                        // the current election timeout
-  Duration until_election{};                                 // what is left of it; 0 for a leader
-  std::vector<std::pair<raft::LogIndex, raft::Term>> log{};  // as in ServerPicture
-  std::vector<raft::MemberInfo> members{};
+  Timing timing{};
+  Duration timeout{};                            // the current election timeout
+  Duration until_election{};                     // what is left of it; 0 for a leader
+  std::vector<std::pair<LogIndex, Term>> log{};  // as in ServerPicture
+  std::vector<MemberInfo> members{};
   std::vector<ObservedLink> links{};
   std::vector<ObservedEvent> events{};
   std::vector<ObservedVote> votes{};
   // The newest release that the server lets its cluster go on to: `--keep-release` limits it.
-  raft::Release accepts{};
+  Release accepts{};
   bool adaptive_timeouts = false;
   std::vector<std::string> stalls{};  // "disk", "apply"
-  std::optional<raft::LogIndex> durable{};
+  std::optional<LogIndex> durable{};
   std::vector<std::string> commands{};  // these two only from `observe_data`
   std::string holds{};
   std::int64_t date = 0;   // by its wall clock at `now`: microseconds since 1970
@@ -100,22 +100,22 @@ class DataWindow;
 
 class ServerObserver {
  public:
-  explicit ServerObserver(raft::ServerId self);
+  explicit ServerObserver(ServerId self);
   ServerObserver(const ServerObserver&) = delete;
   ServerObserver& operator=(const ServerObserver&) = delete;
 
   // Return    what the node tells its events, what its transport tells its messages, and what
   //            draws its election timeouts.
   //   Borrow    this object as long as the node lives.
-  [[nodiscard]] raft::EventSink sink();
-  [[nodiscard]] raft::BreakableTransport::Observer messages();
-  [[nodiscard]] raft::TimeoutSource timeouts();
+  [[nodiscard]] EventSink sink();
+  [[nodiscard]] BreakableTransport::Observer messages();
+  [[nodiscard]] TimeoutSource timeouts();
 
   [[nodiscard]] Stalls& stalls() { return stalls_; }
 
   // Registers the methods. Only with a window does it offer those of the demo.
   //   Borrows    everything as long as `server` serves.
-  void serve(net::RpcServer& server, const raft::Node& node, raft::BreakableTransport& transport,
+  void serve(net::RpcServer& server, const Node& node, BreakableTransport& transport,
              DataWindow* window);
   // Returns    whether serve() may add a method of this name.
   [[nodiscard]] static bool has_method(std::string_view name);
@@ -123,7 +123,7 @@ class ServerObserver {
   // Reports when the node, as a new leader, has committed and applied its first entry; and ends a
   // silence when its time is up.
   //   Returns    when the node has ended.
-  [[nodiscard]] Task<> run(raft::Node& node);
+  [[nodiscard]] Task<> run(Node& node);
 
   // Returns    what `observe` would answer now, with the events after this number.
   //   Requires   serve().
@@ -131,18 +131,16 @@ class ServerObserver {
 
  private:
   //   Requires   serve() before.
-  [[nodiscard]] const raft::NodeInternals& internals() const {
-    return raft::NodeInternals::of(*node_);
-  }
+  [[nodiscard]] const NodeInternals& internals() const { return NodeInternals::of(*node_); }
   struct Follower {
-    raft::LatestTimes round_trips;
+    LatestTimes round_trips;
     std::optional<Duration> quickest;
     TimePoint timed{};  // when the last round trip has ended
     TimePoint asked{};  // when the newest request that it has answered was sent
   };
 
-  void take(const raft::Event& event);
-  void take(const raft::BreakableTransport::Exchange& exchange);
+  void take(const Event& event);
+  void take(const BreakableTransport::Exchange& exchange);
   void remember(ObservedEvent event);
   [[nodiscard]] TimePoint last_contact(TimePoint now) const;
   void notice_delays(TimePoint contact, TimePoint now);
@@ -155,9 +153,9 @@ class ServerObserver {
   [[nodiscard]] Task<> end_silences();
 
   const std::uint64_t life_;
-  const raft::Node* node_ = nullptr;
-  raft::BreakableTransport* transport_ = nullptr;
-  raft::Explainer explainer_;
+  const Node* node_ = nullptr;
+  BreakableTransport* transport_ = nullptr;
+  Explainer explainer_;
   Duration timeout_{};  // the last ones that were drawn
   Duration timeout_before_{};
   std::uint64_t told_ = 0;
@@ -165,9 +163,9 @@ class ServerObserver {
   std::deque<ObservedVote> votes_;  // the latest ones
   Condition happened_;
   std::string role_;  // after the last event; and its term
-  raft::Term term_ = 0;
+  Term term_ = 0;
   bool knows_leader_ = false;
-  std::map<raft::ServerId, Follower> followers_;  // while it leads
+  std::map<ServerId, Follower> followers_;  // while it leads
   TimePoint elected_{};
   TimePoint looked_{};         // for pauses and slow writes
   TimePoint noticed_pause_{};  // the beginning of the last one that the history has
@@ -180,4 +178,4 @@ class ServerObserver {
   Stalls stalls_;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

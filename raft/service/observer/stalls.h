@@ -14,7 +14,7 @@
 #include <coracle/runtime/event.h>
 #include <coracle/runtime/task.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 class Stall {
  public:
@@ -23,10 +23,10 @@ class Stall {
   void set(bool is_stalled) { is_stalled ? works_.reset() : works_.set(); }
   [[nodiscard]] bool is_set() const { return !works_.is_set(); }
   // Waits while it is stalled.
-  [[nodiscard]] Event::Wait passed() { return works_.wait(); }
+  [[nodiscard]] coracle::Event::Wait passed() { return works_.wait(); }
 
  private:
-  Event works_;
+  coracle::Event works_;
 };
 
 struct Stalls {
@@ -35,14 +35,14 @@ struct Stalls {
 };
 
 // Holds up the writes of the log, the term and the vote.
-class StallingStorage final : public raft::Storage {
+class StallingStorage final : public Storage {
  public:
   //   Borrows    both for its own life.
-  StallingStorage(raft::Storage& inner, Stall& stall) : inner_(inner), stall_(stall) {}
+  StallingStorage(Storage& inner, Stall& stall) : inner_(inner), stall_(stall) {}
 
-  [[nodiscard]] Task<> write(std::span<const raft::Change> changes) override {
-    for (const raft::Change& change : changes) {
-      if (const auto* appended = std::get_if<raft::AppendedEntry>(&change.what))
+  [[nodiscard]] Task<> write(std::span<const Change> changes) override {
+    for (const Change& change : changes) {
+      if (const auto* appended = std::get_if<AppendedEntry>(&change.what))
         latest_.push_back(*appended);
       if (latest_.size() > kCommandsPictured) latest_.pop_front();
     }
@@ -50,20 +50,20 @@ class StallingStorage final : public raft::Storage {
     co_await inner_.write(changes);
   }
   // Returns    the entries that it was given last: a leader does not keep them in memory.
-  [[nodiscard]] const std::deque<raft::AppendedEntry>& latest() const { return latest_; }
+  [[nodiscard]] const std::deque<AppendedEntry>& latest() const { return latest_; }
 
   [[nodiscard]] std::string name() const override { return inner_.name(); }
-  [[nodiscard]] raft::Identity identity() const override { return inner_.identity(); }
-  [[nodiscard]] const raft::Recovered& recovered() const override { return inner_.recovered(); }
+  [[nodiscard]] Identity identity() const override { return inner_.identity(); }
+  [[nodiscard]] const Recovered& recovered() const override { return inner_.recovered(); }
   [[nodiscard]] const std::vector<std::string>& repairs() const override {
     return inner_.repairs();
   }
-  [[nodiscard]] Task<std::vector<raft::Entry>> read(raft::LogIndex first, raft::LogIndex last,
-                                                    std::size_t bytes_max) override {
+  [[nodiscard]] Task<std::vector<Entry>> read(LogIndex first, LogIndex last,
+                                              std::size_t bytes_max) override {
     return inner_.read(first, last, bytes_max);
   }
-  [[nodiscard]] raft::SnapshotFolder* snapshots() override { return inner_.snapshots(); }
-  [[nodiscard]] raft::Space space() const override { return inner_.space(); }
+  [[nodiscard]] SnapshotFolder* snapshots() override { return inner_.snapshots(); }
+  [[nodiscard]] Space space() const override { return inner_.space(); }
   [[nodiscard]] std::uint64_t used_percent() const override { return inner_.used_percent(); }
   [[nodiscard]] std::uint64_t spare_bytes() const override { return inner_.spare_bytes(); }
   [[nodiscard]] Task<> record_clean_stop() override { return inner_.record_clean_stop(); }
@@ -72,26 +72,26 @@ class StallingStorage final : public raft::Storage {
   void set_database_reserve(std::uint64_t bytes) override { inner_.set_database_reserve(bytes); }
 
  private:
-  raft::Storage& inner_;
+  Storage& inner_;
   Stall& stall_;
-  std::deque<raft::AppendedEntry> latest_;
+  std::deque<AppendedEntry> latest_;
 };
 
 // Holds up apply().
-class StallingMachine final : public raft::StateMachine {
+class StallingMachine final : public StateMachine {
  public:
   //   Borrows    both for its own life.
-  StallingMachine(raft::StateMachine& inner, Stall& stall) : inner_(inner), stall_(stall) {}
+  StallingMachine(StateMachine& inner, Stall& stall) : inner_(inner), stall_(stall) {}
 
-  Task<std::vector<raft::SharedBytes>> apply(std::span<const raft::Command> commands) override {
+  Task<std::vector<SharedBytes>> apply(std::span<const raft::Command> commands) override {
     co_await stall_.passed();
-    std::vector<raft::SharedBytes> results = co_await inner_.apply(commands);
+    std::vector<SharedBytes> results = co_await inner_.apply(commands);
     if (on_change) on_change();
     co_return results;
   }
 
-  Task<std::unique_ptr<raft::StateImage>> image() override { return inner_.image(); }
-  Task<> restore(raft::SnapshotReader& in) override {
+  Task<std::unique_ptr<StateImage>> image() override { return inner_.image(); }
+  Task<> restore(SnapshotReader& in) override {
     co_await inner_.restore(in);
     if (on_change) on_change();
   }
@@ -102,20 +102,20 @@ class StallingMachine final : public raft::StateMachine {
   [[nodiscard]] std::string state_machine_name() const override {
     return inner_.state_machine_name();
   }
-  [[nodiscard]] raft::DurableStateMachine* as_durable() override { return inner_.as_durable(); }
-  [[nodiscard]] raft::StateMachineKind state_machine_kind() const override {
+  [[nodiscard]] DurableStateMachine* as_durable() override { return inner_.as_durable(); }
+  [[nodiscard]] StateMachineKind state_machine_kind() const override {
     return inner_.state_machine_kind();
   }
-  [[nodiscard]] raft::LayoutRules layout_rules() const override { return inner_.layout_rules(); }
+  [[nodiscard]] LayoutRules layout_rules() const override { return inner_.layout_rules(); }
 
-  [[nodiscard]] const raft::StateMachine& inner() const { return inner_; }
+  [[nodiscard]] const StateMachine& inner() const { return inner_; }
 
   // Is called while nothing else uses the state machine.
   std::function<void()> on_change;
 
  private:
-  raft::StateMachine& inner_;
+  StateMachine& inner_;
   Stall& stall_;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -3,11 +3,11 @@
 
 #include <string_view>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 extern const std::string_view kDocument;
 
 // raft/lessons/recorded.gz
 extern const std::string_view kRecordedLessons;
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -61,12 +61,12 @@ file(WRITE ${OUTPUT} "// Made by raft/service/page/embed.cmake.
 #include <coracle/raft/service/page/document.h>
 #include <coracle/raft/service/page/page.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 const std::string_view kDocument = R\"document(${document})document\";
 const std::string_view kRecordedLessons(\"${lessons}\", ${lessons_size});
 // Browsers ignore the last rule in the document itself.
 const std::string_view kPagePolicy = R\"policy(${policy}; frame-ancestors 'none')policy\";
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail
 ")

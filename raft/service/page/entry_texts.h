@@ -11,7 +11,7 @@
 #include <coracle/raft/log/log.h>
 #include <coracle/raft/service/page/records.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 class EntryTexts {
  public:
@@ -19,18 +19,18 @@ class EntryTexts {
 
   explicit EntryTexts(DescribeCommand describe) : describe_(std::move(describe)) {}
 
-  void add(raft::LogIndex index, const raft::Entry& entry);
+  void add(LogIndex index, const Entry& entry);
   // Returns    ServerPicture::commands for this log.
-  [[nodiscard]] std::vector<std::string> of(const raft::Log& log);
+  [[nodiscard]] std::vector<std::string> of(const Log& log);
   // Remembers the commands of a picture, and fills in those that it lacks.
   void complete(ServerPicture& picture);
 
  private:
-  void keep(raft::LogPosition position, std::string text, std::int64_t log_time);
+  void keep(LogPosition position, std::string text, std::int64_t log_time);
 
   DescribeCommand describe_;
   // The time tells a restored cluster's entries from those that it has lost.
-  std::map<raft::LogPosition, std::pair<std::string, std::int64_t>> texts_;
+  std::map<LogPosition, std::pair<std::string, std::int64_t>> texts_;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

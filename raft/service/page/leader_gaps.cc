@@ -2,10 +2,7 @@
 
 #include <algorithm>
 
-namespace coracle::service_detail {
-
-using raft::ServerId;
-using raft::Term;
+namespace coracle::raft::service_detail {
 
 void LeaderGaps::remove(ServerId server) {
   servers_.erase(server);
@@ -40,7 +37,7 @@ bool LeaderGaps::reaches_majority(ServerId server) const {
 }
 
 void LeaderGaps::begin(std::string_view cause, PageTime at) {
-  if (open_ || leader_.id == raft::kNobody) return;
+  if (open_ || leader_.id == kNobody) return;
   open_ = Open{.lost = leader_.id, .term = leader_.term, .cause = std::string(cause), .began = at};
 }
 
@@ -76,7 +73,7 @@ void LeaderGaps::happened(ServerId server, std::string_view event, Term term, Pa
 void LeaderGaps::says(ServerId server, std::string_view role, ServerId leader, Term term,
                       PageTime at) {
   if (role == "leader") return leads(server, term, at);
-  if (leader != raft::kNobody) follows(server, term, at);
+  if (leader != kNobody) follows(server, term, at);
 }
 
 void LeaderGaps::cut(ServerId one, ServerId other, PageTime at) {
@@ -157,4 +154,4 @@ std::optional<LeaderGap> LeaderGaps::take() {
   return gap;
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -20,15 +20,15 @@
 #include <coracle/raft/service/page/records.h>
 #include <coracle/raft/types.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 struct LeaderGap {
   PageTime began = 0;
   double elapsed = 0;  // milliseconds
   std::string cause{};
-  raft::ServerId lost = raft::kNobody;  // the old leader
-  raft::ServerId leader = raft::kNobody;
-  raft::Term term = 0;              // of the new leader
+  ServerId lost = kNobody;  // the old leader
+  ServerId leader = kNobody;
+  Term term = 0;                    // of the new leader
   std::uint64_t failed_rounds = 0;  // terms without a leader in between: split votes
   // After how many milliseconds the winner first asked the others; and, in its last round, asked
   // them, became a candidate, and led.
@@ -42,38 +42,37 @@ struct LeaderGap {
 class LeaderGaps {
  public:
   // Makes a server take part, or not any more.
-  void add(raft::ServerId server) { servers_[server]; }
-  void remove(raft::ServerId server);
+  void add(ServerId server) { servers_[server]; }
+  void remove(ServerId server);
   // Only these servers have to follow a new leader, and count for its majority. Until the first
   // call, all do.
-  void set_voters(const std::vector<raft::ServerId>& voters);
+  void set_voters(const std::vector<ServerId>& voters);
   // Forgets who leads, and everything about the servers except which ones there are.
   void start_over();
 
   // A server was stopped, paused or silenced, so that nobody hears it; or it is back.
-  void fails(raft::ServerId server, std::string_view cause, PageTime at);
-  void recovers(raft::ServerId server);
+  void fails(ServerId server, std::string_view cause, PageTime at);
+  void recovers(ServerId server);
   // The link between two servers was cut, or mended. A leader that reaches no majority counts as
   // failed.
-  void cut(raft::ServerId one, raft::ServerId other, PageTime at);
-  void mend(raft::ServerId one, raft::ServerId other);
+  void cut(ServerId one, ServerId other, PageTime at);
+  void mend(ServerId one, ServerId other);
 
   // A server reported an event, by the name that it has in logs (raft::EventKind).
-  void happened(raft::ServerId server, std::string_view event, raft::Term term, PageTime at);
+  void happened(ServerId server, std::string_view event, Term term, PageTime at);
   // What a server says about itself: its role, and the leader that it knows.
-  void says(raft::ServerId server, std::string_view role, raft::ServerId leader, raft::Term term,
-            PageTime at);
+  void says(ServerId server, std::string_view role, ServerId leader, Term term, PageTime at);
 
   // A server became the leader of a term, or knows the leader of its term.
-  void leads(raft::ServerId server, raft::Term term, PageTime at);
-  void follows(raft::ServerId server, raft::Term term, PageTime at);
+  void leads(ServerId server, Term term, PageTime at);
+  void follows(ServerId server, Term term, PageTime at);
   // A server has begun to look for another leader. If nobody has said what happened to the old one,
   // the time without a leader begins when its successor notices.
-  void misses_leader(raft::ServerId server, std::string_view cause, PageTime at);
+  void misses_leader(ServerId server, std::string_view cause, PageTime at);
 
   // Returns    whether there is a leader, and all that can hear it follow it.
   [[nodiscard]] bool is_settled() const;
-  [[nodiscard]] raft::ServerId leader() const { return leader_.id; }
+  [[nodiscard]] ServerId leader() const { return leader_.id; }
 
   // Returns    the time without a leader that has just ended, once; otherwise nothing.
   [[nodiscard]] std::optional<LeaderGap> take();
@@ -87,35 +86,35 @@ class LeaderGaps {
   struct Server {
     bool votes = true;
     std::string failure{};  // empty while it can be heard
-    raft::Term follows = 0;
+    Term follows = 0;
     PageTime since = 0;
     std::string misses_because{};  // empty while it knows a leader
     PageTime misses_since = 0;
     Campaign campaign{};
   };
   struct Leader {
-    raft::ServerId id = raft::kNobody;
-    raft::Term term = 0;
+    ServerId id = kNobody;
+    Term term = 0;
     PageTime since = 0;
     Campaign campaign{};
   };
   struct Open {  // a time without a leader that has not ended
-    raft::ServerId lost = raft::kNobody;
-    raft::Term term = 0;
+    ServerId lost = kNobody;
+    Term term = 0;
     std::string cause;
     PageTime began = 0;
   };
 
-  [[nodiscard]] bool hear(raft::ServerId one, raft::ServerId other) const;
-  [[nodiscard]] bool reaches_majority(raft::ServerId server) const;
-  [[nodiscard]] bool is_awaited(raft::ServerId server) const;
+  [[nodiscard]] bool hear(ServerId one, ServerId other) const;
+  [[nodiscard]] bool reaches_majority(ServerId server) const;
+  [[nodiscard]] bool is_awaited(ServerId server) const;
   void begin(std::string_view cause, PageTime at);
   void forget_unless_lost();
 
-  std::map<raft::ServerId, Server> servers_;
-  std::set<std::pair<raft::ServerId, raft::ServerId>> cut_;  // the lower id first
+  std::map<ServerId, Server> servers_;
+  std::set<std::pair<ServerId, ServerId>> cut_;  // the lower id first
   Leader leader_;
   std::optional<Open> open_;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

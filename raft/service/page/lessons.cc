@@ -2,7 +2,7 @@
 #include <coracle/raft/service/page/document.h>
 #include <coracle/raft/service/page/page.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // See raft/lessons/record.
 std::optional<std::string> lesson_page(std::string_view file) {
@@ -18,4 +18,4 @@ std::optional<std::string> lesson_page(std::string_view file) {
   return file == "index.html" ? content : replay_page("Lesson", content);
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

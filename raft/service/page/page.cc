@@ -4,7 +4,7 @@
 
 #include <coracle/raft/service/page/document.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 constexpr std::string_view kRecording = "<script type=\"application/json\" id=\"recording\">\n";
@@ -44,4 +44,4 @@ std::string replay_page(std::string_view title, std::string_view recording) {
   return page;
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

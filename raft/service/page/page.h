@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // Returns    the page for a live cluster. It reads its records from `events`, next to itself.
 [[nodiscard]] std::string live_page();
@@ -28,4 +28,4 @@ extern const std::string_view kPagePolicy;
 // Returns    the text as HTML, also for an attribute in double quotes.
 [[nodiscard]] std::string escaped(std::string_view text);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

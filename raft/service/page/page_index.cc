@@ -6,7 +6,7 @@
 #include <coracle/net/percent_encode.h>
 #include <coracle/raft/service/page/page.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 // The colors are those of style.css.
@@ -71,4 +71,4 @@ std::string index_page(const std::vector<IndexEntry>& entries) {
   return page + (entries.empty() ? "" : "</ul>\n") + "</main>\n";
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

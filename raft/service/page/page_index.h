@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 struct IndexEntry {
   std::string group;  // entries of one group follow each other, under a heading
@@ -21,4 +21,4 @@ struct IndexEntry {
 // Returns    whether index_page() has made this page.
 [[nodiscard]] bool is_index_page(std::string_view html);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

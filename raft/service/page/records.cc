@@ -7,7 +7,7 @@
 
 #include <coracle/raft/service/page/leader_gaps.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 // Returns    the fields that differ, and the id. All of them if there is no earlier picture.
@@ -61,12 +61,12 @@ double in_milliseconds(Duration span) {
   return static_cast<double>(span / std::chrono::microseconds(1)) / 1000;
 }
 
-std::vector<std::pair<raft::LogIndex, raft::Term>> last_terms(const raft::Log& log) {
-  std::vector<std::pair<raft::LogIndex, raft::Term>> terms;
-  const raft::LogIndex last = log.last().index;
-  const raft::LogIndex before = last - std::min(last, kEntriesShown);
-  for (raft::LogIndex index = std::max(log.beginning().index, before) + 1; index <= last; ++index) {
-    const raft::Term term = log.at(index).term;
+std::vector<std::pair<LogIndex, Term>> last_terms(const Log& log) {
+  std::vector<std::pair<LogIndex, Term>> terms;
+  const LogIndex last = log.last().index;
+  const LogIndex before = last - std::min(last, kEntriesShown);
+  for (LogIndex index = std::max(log.beginning().index, before) + 1; index <= last; ++index) {
+    const Term term = log.at(index).term;
     if (terms.empty() || terms.back().second != term) terms.emplace_back(index, term);
   }
   return terms;
@@ -78,7 +78,7 @@ void Records::add(std::string_view kind, PageTime at, const Json& fields) {
   write_(printed(record));
 }
 
-void Records::add(PageTime at, const raft::Timing& timing, bool is_adaptive) {
+void Records::add(PageTime at, const Timing& timing, bool is_adaptive) {
   add("timing", at,
       {{"heartbeat", in_milliseconds(timing.heartbeat)},
        {"shortest", in_milliseconds(timing.timeout_min)},
@@ -95,7 +95,7 @@ void Records::add(PageTime at, const ClientPicture& client) {
   add("client", at, fields);
 }
 
-void Records::add(const LeaderGap& gap, const raft::Timing& timing) {
+void Records::add(const LeaderGap& gap, const Timing& timing) {
   const auto whole = [](Duration span) {
     return std::to_string(std::chrono::round<std::chrono::milliseconds>(span).count());
   };
@@ -120,4 +120,4 @@ void Records::add(PageTime at, const ServerPicture& server) {
   last->second = server;
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

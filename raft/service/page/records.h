@@ -16,7 +16,7 @@
 #include <coracle/raft/service/text/json.h>
 #include <coracle/raft/types.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 struct LeaderGap;  // leader_gaps.h
 
@@ -27,31 +27,31 @@ using PageTime = double;
 
 // One server at one moment. The fields are those of the record `server`.
 struct ServerPicture {
-  raft::ServerId id = raft::kNobody;
+  ServerId id = kNobody;
   std::string name{};
   std::string state = "up";
   std::string role = "follower";
-  raft::Term term = 0;
-  raft::ServerId vote = raft::kNobody;
-  raft::ServerId leader = raft::kNobody;
-  raft::LogIndex commit = 0;
-  raft::LogIndex applied = 0;
-  raft::LogIndex first = 1;
-  raft::LogIndex last = 0;
-  raft::LogIndex snapshot = 0;
-  std::vector<std::pair<raft::LogIndex, raft::Term>> log{};
+  Term term = 0;
+  ServerId vote = kNobody;
+  ServerId leader = kNobody;
+  LogIndex commit = 0;
+  LogIndex applied = 0;
+  LogIndex first = 1;
+  LogIndex last = 0;
+  LogIndex snapshot = 0;
+  std::vector<std::pair<LogIndex, Term>> log{};
   double timeout = 0;
   PageTime deadline = 0;
-  std::vector<raft::ServerId> voters{};
+  std::vector<ServerId> voters{};
   std::uint64_t release = 0;
   std::uint64_t knows = 0;
   std::uint64_t accepts = 0;
-  std::vector<raft::ServerId> waits_for{};
+  std::vector<ServerId> waits_for{};
   std::vector<std::string> stalls{};
-  raft::LogIndex durable = 0;
+  LogIndex durable = 0;
   std::vector<std::string> commands{};
   std::string holds{};
-  std::vector<raft::ServerId> read_replicas{};
+  std::vector<ServerId> read_replicas{};
 
   // Copies what a server says about itself: a raft::Status, or a ServerStatus (apps/cli).
   void take(const auto& status) {
@@ -72,13 +72,13 @@ struct ServerPicture {
   friend bool operator==(const ServerPicture&, const ServerPicture&) = default;
 };
 
-inline constexpr raft::LogIndex kEntriesShown = 64;  // by ServerPicture::log, at most
+inline constexpr LogIndex kEntriesShown = 64;  // by ServerPicture::log, at most
 inline constexpr std::size_t kCommandsPictured = 8;
 
 // A request of a client. The fields are those of the record `client`.
 struct ClientPicture {
   std::string text{};
-  raft::ServerId server = raft::kNobody;
+  ServerId server = kNobody;
   bool writes = false;
   std::optional<std::string> answer{};
   Duration elapsed{};
@@ -86,7 +86,7 @@ struct ClientPicture {
 };
 
 // Returns    the terms of the last entries, as in ServerPicture.
-[[nodiscard]] std::vector<std::pair<raft::LogIndex, raft::Term>> last_terms(const raft::Log& log);
+[[nodiscard]] std::vector<std::pair<LogIndex, Term>> last_terms(const Log& log);
 
 class Records {
  public:
@@ -97,17 +97,17 @@ class Records {
   //   Requires   `fields` to be an object.
   void add(std::string_view kind, PageTime at, const Json& fields);
 
-  void add(PageTime at, const raft::Timing& timing, bool is_adaptive);
+  void add(PageTime at, const Timing& timing, bool is_adaptive);
   void add(PageTime at, const ClientPicture& client);
   // Writes a time without a leader, as it was with this timing.
-  void add(const LeaderGap& gap, const raft::Timing& timing);
+  void add(const LeaderGap& gap, const Timing& timing);
 
   // Writes what has changed about the server since its last picture; nothing if nothing has.
   void add(PageTime at, const ServerPicture& server);
 
  private:
   std::function<void(std::string_view record)> write_;
-  std::map<raft::ServerId, ServerPicture> last_;
+  std::map<ServerId, ServerPicture> last_;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -7,10 +7,9 @@
 #include <coracle/raft/explain.h>
 #include <coracle/runtime/duration_text.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
-using raft::ServerId;
 using Way = std::pair<ServerId, ServerId>;
 using Servers = std::set<ServerId>;
 using Name = std::function<std::string(ServerId)>;
@@ -21,7 +20,7 @@ std::string names_of(const Servers& servers, const Name& name) {
   std::vector<std::string> names;
   names.reserve(servers.size());
   for (const ServerId id : servers) names.push_back(name(id));
-  return raft::list_servers(names);
+  return list_servers(names);
 }
 
 // The servers that one server can or cannot reach any more.
@@ -77,7 +76,7 @@ void describe_ways(std::set<Way> ways, bool cut, const Name& name, std::vector<s
 
 }  // namespace
 
-std::vector<Cable> Cables::look(const raft::sim::RaftCluster& cluster) {
+std::vector<Cable> Cables::look(const sim::RaftCluster& cluster) {
   const net::sim::Network& network = cluster.network();
   std::vector<Cable> changes;
   for (const ServerId from : cluster.ids()) {
@@ -138,4 +137,4 @@ std::vector<std::string> describe(const std::vector<Cable>& changes, const Name&
   return sentences;
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

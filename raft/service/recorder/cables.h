@@ -11,12 +11,12 @@
 #include <coracle/raft/types.h>
 #include <coracle/runtime/time.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // One direction between two servers.
 struct Cable {
-  raft::ServerId from = raft::kNobody;
-  raft::ServerId to = raft::kNobody;
+  ServerId from = kNobody;
+  ServerId to = kNobody;
   bool cut = false;  // or a firewall rejects everything
   Duration delay{};  // how much longer messages take than usual, at most
 
@@ -26,20 +26,20 @@ struct Cable {
 class Cables {
  public:
   // Returns    the cables that have changed since the last look.
-  [[nodiscard]] std::vector<Cable> look(const raft::sim::RaftCluster& cluster);
+  [[nodiscard]] std::vector<Cable> look(const sim::RaftCluster& cluster);
 
   // Returns    those that are cut or slow.
   [[nodiscard]] std::vector<Cable> impaired() const;
   // Returns    whether none of the two directions between two servers is cut.
-  [[nodiscard]] bool connect(raft::ServerId one, raft::ServerId other) const;
+  [[nodiscard]] bool connect(ServerId one, ServerId other) const;
 
  private:
-  std::map<std::pair<raft::ServerId, raft::ServerId>, Cable> impaired_;
+  std::map<std::pair<ServerId, ServerId>, Cable> impaired_;
 };
 
 // Returns    sentences about changes, such as "The network is cut: A on one side, B and C on the
 //            other."
-[[nodiscard]] std::vector<std::string> describe(
-    const std::vector<Cable>& changes, const std::function<std::string(raft::ServerId)>& name);
+[[nodiscard]] std::vector<std::string> describe(const std::vector<Cable>& changes,
+                                                const std::function<std::string(ServerId)>& name);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

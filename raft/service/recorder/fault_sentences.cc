@@ -7,7 +7,7 @@
 
 #include <coracle/raft/explain.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 using Words = std::vector<std::string_view>;
@@ -83,9 +83,9 @@ std::string explain_fault(std::string_view statement,
   if (words[0] == "clones") return "The images that have exited are started again.";
   std::vector<std::string> names;
   for (const std::string_view server : split(words[1], ',')) names.push_back(name(server));
-  const std::string servers = raft::list_servers(names);
+  const std::string servers = list_servers(names);
   if (words[0] == "stop") {
-    return raft::as_sentence(servers + (names.size() > 1 ? " are" : " is") + " told to stop.");
+    return as_sentence(servers + (names.size() > 1 ? " are" : " is") + " told to stop.");
   }
   if (words[0] == "reader") return "A client asks " + servers + " for more than it reads.";
   if (words[0] == "clone") {
@@ -93,13 +93,13 @@ std::string explain_fault(std::string_view statement,
                             : "An image of " + servers + " is started on another machine.";
   }
   if (words.size() < 3) return {};
-  if (words[0] == "disk") return raft::as_sentence(of_disk(servers, words));
+  if (words[0] == "disk") return as_sentence(of_disk(servers, words));
   if (words[0] == "apply") return of_apply(servers, words);
-  if (words[0] == "clock") return raft::as_sentence(of_clock(servers, words[2]));
+  if (words[0] == "clock") return as_sentence(of_clock(servers, words[2]));
   constexpr std::array<std::string_view, 5> kOfMessages = {"drop", "delay", "duplicate", "send",
                                                            "reset"};
   if (std::ranges::find(kOfMessages, words[0]) == kOfMessages.end()) return {};
   return "The script: " + std::string(statement);
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

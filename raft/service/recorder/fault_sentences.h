@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // `statement` is a line of a script, such as `disk A slow 50ms`; `name` returns what sentences call
 // the server with this name in the script.
@@ -14,4 +14,4 @@ namespace coracle::service_detail {
 [[nodiscard]] std::string explain_fault(std::string_view statement,
                                         const std::function<std::string(std::string_view)>& name);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 // Copies of a message can arrive late: TCP repeats what is lost after longer and longer pauses.
@@ -11,7 +11,7 @@ constexpr Duration kRemembered = std::chrono::seconds(10);
 
 }  // namespace
 
-void MessagesInFlight::sends(const raft::sim::Message& message, TimePoint now) {
+void MessagesInFlight::sends(const sim::Message& message, TimePoint now) {
   while (!oldest_.empty() && now - oldest_.front().first > kRemembered) {
     const auto found = flights_.find(oldest_.front().second);
     const bool is_latest =
@@ -24,7 +24,7 @@ void MessagesInFlight::sends(const raft::sim::Message& message, TimePoint now) {
   oldest_.emplace_back(now, key);
 }
 
-TimePoint MessagesInFlight::arrives(const raft::sim::Message& message, TimePoint now) {
+TimePoint MessagesInFlight::arrives(const sim::Message& message, TimePoint now) {
   const auto found = flights_.find(key_of(message));
   const auto opened = opened_.find({message.from, message.to});
   const TimePoint since = opened == opened_.end() ? TimePoint() : opened->second;
@@ -33,11 +33,10 @@ TimePoint MessagesInFlight::arrives(const raft::sim::Message& message, TimePoint
   return std::max(found->second.flight.sent, since);
 }
 
-std::vector<MessagesInFlight::Flight> MessagesInFlight::interrupt(raft::ServerId from,
-                                                                  raft::ServerId to) {
+std::vector<MessagesInFlight::Flight> MessagesInFlight::interrupt(ServerId from, ServerId to) {
   std::vector<Flight> lost;
   for (auto& [key, state] : flights_) {
-    const raft::sim::Message& message = state.flight.message;
+    const sim::Message& message = state.flight.message;
     if (state.over || message.from != from || message.to != to) continue;
     state.over = true;
     lost.push_back(state.flight);
@@ -45,8 +44,8 @@ std::vector<MessagesInFlight::Flight> MessagesInFlight::interrupt(raft::ServerId
   return lost;
 }
 
-void MessagesInFlight::open(raft::ServerId from, raft::ServerId to, TimePoint now) {
+void MessagesInFlight::open(ServerId from, ServerId to, TimePoint now) {
   opened_[{from, to}] = now;
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -10,31 +10,31 @@
 #include <coracle/raft/sim/message.h>
 #include <coracle/runtime/time.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 class MessagesInFlight {
  public:
   struct Flight {
-    raft::sim::Message message;
+    sim::Message message;
     TimePoint sent{};
   };
 
-  void sends(const raft::sim::Message& message, TimePoint now);
+  void sends(const sim::Message& message, TimePoint now);
 
   // Returns    when the message was sent that arrives now; or when the way was opened again, if it
   //            was lost before, because TCP sends again what is lost.
-  [[nodiscard]] TimePoint arrives(const raft::sim::Message& message, TimePoint now);
+  [[nodiscard]] TimePoint arrives(const sim::Message& message, TimePoint now);
 
   // The way from one server to another is interrupted, or open again.
   //   Returns    the messages on it, which are lost.
-  std::vector<Flight> interrupt(raft::ServerId from, raft::ServerId to);
-  void open(raft::ServerId from, raft::ServerId to, TimePoint now);
+  std::vector<Flight> interrupt(ServerId from, ServerId to);
+  void open(ServerId from, ServerId to, TimePoint now);
 
  private:
-  using Key = std::tuple<raft::MessageKind, raft::ServerId, raft::ServerId, raft::RequestId>;
-  using Way = std::pair<raft::ServerId, raft::ServerId>;
+  using Key = std::tuple<MessageKind, ServerId, ServerId, RequestId>;
+  using Way = std::pair<ServerId, ServerId>;
 
-  static Key key_of(const raft::sim::Message& message) {
+  static Key key_of(const sim::Message& message) {
     return {message.kind, message.from, message.to, message.request};
   }
 
@@ -48,4 +48,4 @@ class MessagesInFlight {
   std::map<Way, TimePoint> opened_;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

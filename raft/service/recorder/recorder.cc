@@ -13,26 +13,25 @@
 #include <coracle/raft/service/recorder/fault_sentences.h>
 #include <coracle/raft/service/recorder/tree_changes.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
-using raft::ServerId;
-using raft::sim::Message;
+using sim::Message;
 
 // In milliseconds, to a hundredth: messages take 0.05 ms and more.
 PageTime page_time(TimePoint when) {
   return static_cast<double>(when.time_since_epoch() / std::chrono::microseconds(10)) / 100;
 }
 
-std::string state_of(const raft::sim::RaftCluster& cluster, ServerId id) {
+std::string state_of(const sim::RaftCluster& cluster, ServerId id) {
   if (!cluster.is_up(id)) return "down";
   return cluster.host(id).paused() ? "paused" : "up";
 }
 
-ServerPicture picture_of(const raft::sim::RaftCluster& cluster, ServerId id) {
+ServerPicture picture_of(const sim::RaftCluster& cluster, ServerId id) {
   const coracle::sim::Host& host = cluster.host(id);
   const runtime_detail::CurrentLoop current(host.process()->loop());
-  const raft::NodeInternals& internals = raft::NodeInternals::of(cluster.node(id));
+  const NodeInternals& internals = NodeInternals::of(cluster.node(id));
   ServerPicture picture{.id = id,
                         .name = host.name(),
                         .state = state_of(cluster, id),
@@ -41,12 +40,12 @@ ServerPicture picture_of(const raft::sim::RaftCluster& cluster, ServerId id) {
   picture.take(cluster.node(id).status());
   picture.accepts = internals.binary().accepts.number;
   if (internals.is_voter()) picture.voters.push_back(id);
-  for (const raft::Member& member : internals.members().members) {
+  for (const Member& member : internals.members().members) {
     if (member.is_read_replica()) picture.read_replicas.push_back(member.id);
   }
   std::ranges::sort(picture.voters);
   const TimePoint deadline = host.clock().world_time_of(internals.election_deadline());
-  if (internals.role() != raft::Role::leader && deadline != kNever) {
+  if (internals.role() != Role::leader && deadline != kNever) {
     picture.timeout = in_milliseconds(cluster.drawn_timeouts(id).last);
     picture.deadline = page_time(deadline);
   }
@@ -57,7 +56,7 @@ ServerPicture picture_of(const raft::sim::RaftCluster& cluster, ServerId id) {
 ServerPicture picture_of_stopped(ServerPicture last) {
   last.state = "down";
   last.role = "follower";
-  last.leader = raft::kNobody;
+  last.leader = kNobody;
   last.holds.clear();
   last.timeout = 0;
   last.deadline = 0;
@@ -65,10 +64,10 @@ ServerPicture picture_of_stopped(ServerPicture last) {
 }
 
 // Returns    no text for sessions and transfers.
-ClientPicture picture_of(ServerId server, const raft::sim::ClientRequest& request) {
-  if (const auto* read = std::get_if<raft::sim::AskedRead>(&request))
+ClientPicture picture_of(ServerId server, const sim::ClientRequest& request) {
+  if (const auto* read = std::get_if<sim::AskedRead>(&request))
     return {.text = for_page("get " + read->key), .server = server};
-  const auto* const asked = std::get_if<raft::sim::AskedCommand>(&request);
+  const auto* const asked = std::get_if<sim::AskedCommand>(&request);
   if (asked != nullptr && asked->is_random)
     return {.text = "a random command", .server = server, .writes = true};
   return {.text = asked == nullptr ? "" : for_page(text_of(asked->command)),
@@ -89,18 +88,17 @@ Recorder::Recorder(std::function<void(std::string_view record)> write, std::size
     : write_(std::move(write)),
       bytes_between_(bytes_between),
       records_([this](std::string_view record) { this->write(record); }),
-      notes_(
-          [this](const raft::sim::Note& note) { add_note(note.about, note.server, note.text); }) {}
+      notes_([this](const sim::Note& note) { add_note(note.about, note.server, note.text); }) {}
 
 void Recorder::write(std::string_view record) {
   bytes_ += record.size();
   write_(record);
 }
 
-void Recorder::follow(const raft::sim::ScenarioRun& run, raft::sim::Workload* clients) {
+void Recorder::follow(const sim::ScenarioRun& run, sim::Workload* clients) {
   run_ = &run;
   notes_.follow(run);
-  service_ = dynamic_cast<const raft::sim::HostedService*>(clients);
+  service_ = dynamic_cast<const sim::HostedService*>(clients);
   if (clients == nullptr) return;
   clients->on_write = [this](const std::string& command, const std::optional<std::string>& answer,
                              Duration elapsed) {
@@ -114,14 +112,14 @@ void Recorder::follow(const raft::sim::ScenarioRun& run, raft::sim::Workload* cl
 
 std::string Recorder::describe_command(std::span<const std::byte> command) const {
   const std::string own = service_ == nullptr ? "" : service_->describe_command(command);
-  return own.empty() ? raft::text_of_map_command(command) : own;
+  return own.empty() ? text_of_map_command(command) : own;
 }
 
 PageTime Recorder::now() const { return run_->begun() ? page_time(cluster().now()) : 0; }
 
 void Recorder::add_note(std::string_view about, ServerId server, std::string_view text) {
   Json fields{{"about", about}};
-  if (server != raft::kNobody) fields.update({{"server", server}});
+  if (server != kNobody) fields.update({{"server", server}});
   fields.update({{"text", text}});
   records_.add("note", now(), fields);
 }
@@ -133,13 +131,13 @@ void Recorder::line(std::size_t number, std::string_view text) {
   line_ = number;
   records_.add("line", now(), {{"number", number}});
   fault_ = explain_fault(statement_of(text),
-                         [](std::string_view name) { return raft::sim::name_in_sentence(name); });
+                         [](std::string_view name) { return sim::name_in_sentence(name); });
 }
 
 // Faults take effect in the middle of a line, after it has waited for its time.
 void Recorder::finish_line() {
   if (!run_->begun()) return;
-  if (!fault_.empty()) add_note("fault", raft::kNobody, fault_);
+  if (!fault_.empty()) add_note("fault", kNobody, fault_);
   fault_.clear();
   look_at_cables();
   for (const ServerId id : cluster().ids()) look_at(id);
@@ -181,7 +179,7 @@ void Recorder::look_at(ServerId server) {
   }
   if (last == before) return;
   if (cluster().is_up(server)) {
-    const raft::Options& options = raft::NodeInternals::of(cluster().node(server)).options();
+    const Options& options = NodeInternals::of(cluster().node(server)).options();
     is_adaptive_ = options.adaptive_timeouts;
     add_timing(options.timing);
   }
@@ -197,12 +195,12 @@ void Recorder::look_at(ServerId server) {
 }
 
 void Recorder::add_data(ServerPicture& picture, const ServerPicture& before) {
-  const raft::Log& log = raft::NodeInternals::of(cluster().node(picture.id)).log();
+  const Log& log = NodeInternals::of(cluster().node(picture.id)).log();
   picture.durable = log.durable().index;
   picture.commands = texts_.of(log);
   picture.holds = before.holds;
   if (picture.applied == before.applied && !before.holds.empty() && before.holds != "...") return;
-  if (const raft::sim::HostedService* const service = cluster().service()) {
+  if (const sim::HostedService* const service = cluster().service()) {
     picture.holds = service->describe_server(picture.id);
     return;
   }
@@ -210,8 +208,8 @@ void Recorder::add_data(ServerPicture& picture, const ServerPicture& before) {
 }
 
 void Recorder::note_state(const ServerPicture& before, const ServerPicture& now) {
-  if (before.state == now.state || before.id == raft::kNobody) return;
-  const std::string self = raft::as_sentence(notes_.name(now.id));
+  if (before.state == now.state || before.id == kNobody) return;
+  const std::string self = as_sentence(notes_.name(now.id));
   if (now.state == "paused") {
     add_note("fault", now.id, self + " is paused: it does nothing until it is resumed.");
   } else if (before.state == "paused" && now.state == "up") {
@@ -239,7 +237,7 @@ void Recorder::look_at_tasks(ServerId server) {
   last = std::move(tree);
 }
 
-void Recorder::add_timing(const raft::Timing& timing) {
+void Recorder::add_timing(const Timing& timing) {
   if (timing == timing_) return;
   timing_ = timing;
   records_.add(now(), timing, is_adaptive_);
@@ -273,7 +271,7 @@ void Recorder::add_gap() {
 void Recorder::describe_all() {
   records_.add("anew", now(), {});
   bytes_ = 0;
-  const raft::Timing timing = std::exchange(timing_, {});
+  const Timing timing = std::exchange(timing_, {});
   add_timing(timing);
   records_ = Records([this](std::string_view record) { write(record); });
   for (const auto& [id, picture] : pictures_) records_.add(now(), picture);
@@ -302,7 +300,7 @@ void Recorder::look_at_cables() {
   if (changes.empty()) return;
   const auto name = [this](ServerId id) { return notes_.name(id); };
   for (const std::string& sentence : describe(changes, name)) {
-    add_note("fault", raft::kNobody, raft::as_sentence(sentence));
+    add_note("fault", kNobody, as_sentence(sentence));
   }
   for (const Cable& cable : changes) {
     add_link(cable);
@@ -333,7 +331,7 @@ void Recorder::add_message(const Message& message, TimePoint sent, bool lost) {
 
 // ---- What the cluster says ----
 
-void Recorder::event(const raft::sim::EventRecord& happened) {
+void Recorder::event(const sim::EventRecord& happened) {
   look_at(happened.server);
   gaps_.happened(happened.server, to_string(happened.event.kind), happened.event.own_term, now());
   notes_.event(happened);
@@ -360,10 +358,10 @@ void Recorder::loses(const Message& message) {
   add_message(message, messages_.arrives(message, cluster().now()), true);
 }
 
-void Recorder::asked(ServerId server, const raft::sim::ClientRequest& request) {
+void Recorder::asked(ServerId server, const sim::ClientRequest& request) {
   const ClientPicture client = picture_of(server, request);
   if (!client.text.empty()) {
-    const auto* const command = std::get_if<raft::sim::AskedCommand>(&request);
+    const auto* const command = std::get_if<sim::AskedCommand>(&request);
     asked_[server][client.text].push_back(cluster().now() +
                                           (command == nullptr ? Duration() : command->after));
     records_.add(now(), client);
@@ -371,9 +369,9 @@ void Recorder::asked(ServerId server, const raft::sim::ClientRequest& request) {
   notes_.asked(server, request);
 }
 
-void Recorder::answered(ServerId server, const raft::sim::ClientRequest& request,
-                        const raft::sim::ClientAnswer& answer) {
-  using Kind = raft::sim::ClientAnswer::Kind;
+void Recorder::answered(ServerId server, const sim::ClientRequest& request,
+                        const sim::ClientAnswer& answer) {
+  using Kind = sim::ClientAnswer::Kind;
   ClientPicture client = picture_of(server, request);
   if (std::deque<TimePoint>& open = asked_[server][client.text]; !open.empty()) {
     client.has_failed = answer.kind != Kind::done;
@@ -387,7 +385,7 @@ void Recorder::answered(ServerId server, const raft::sim::ClientRequest& request
   notes_.answered(server, request, answer);
 }
 
-void Recorder::commits(ServerId server, raft::LogIndex first, raft::LogIndex last) {
+void Recorder::commits(ServerId server, LogIndex first, LogIndex last) {
   look_at(server);
   const ServerPicture& picture = pictures_[server];
   if (picture.role == "leader" && picture.term > committed_in_) {
@@ -397,4 +395,4 @@ void Recorder::commits(ServerId server, raft::LogIndex first, raft::LogIndex las
   notes_.commits(server, first, last);
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

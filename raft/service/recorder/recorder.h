@@ -29,9 +29,9 @@
 #include <coracle/raft/sim/script/scenario_run.h>
 #include <coracle/raft/sim/workload.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
-class Recorder final : public raft::sim::ClusterObserver {
+class Recorder final : public sim::ClusterObserver {
  public:
   // Passes each record to `write` as soon as it is known, because the next step may abort: all but
   // `start`, which Recording adds. After every `bytes_between` bytes it describes all servers again
@@ -40,7 +40,7 @@ class Recorder final : public raft::sim::ClusterObserver {
                     std::size_t bytes_between = 1'000'000);
 
   // Call it before the script begins.
-  void follow(const raft::sim::ScenarioRun& run, raft::sim::Workload* clients = nullptr);
+  void follow(const sim::ScenarioRun& run, sim::Workload* clients = nullptr);
 
   // The script goes on with this line.
   void line(std::size_t number, std::string_view text);
@@ -48,33 +48,33 @@ class Recorder final : public raft::sim::ClusterObserver {
   // The script has ended. `failure` says why it failed; empty if it passed.
   void end(std::string_view failure);
 
-  void event(const raft::sim::EventRecord& happened) override;
-  void sends(const raft::sim::Message& message) override;
-  void receives(const raft::sim::Message& message) override;
-  void loses(const raft::sim::Message& message) override;
-  void asked(raft::ServerId server, const raft::sim::ClientRequest& request) override;
-  void answered(raft::ServerId server, const raft::sim::ClientRequest& request,
-                const raft::sim::ClientAnswer& answer) override;
-  void commits(raft::ServerId server, raft::LogIndex first, raft::LogIndex last) override;
-  void changed(raft::ServerId server) override;
+  void event(const sim::EventRecord& happened) override;
+  void sends(const sim::Message& message) override;
+  void receives(const sim::Message& message) override;
+  void loses(const sim::Message& message) override;
+  void asked(ServerId server, const sim::ClientRequest& request) override;
+  void answered(ServerId server, const sim::ClientRequest& request,
+                const sim::ClientAnswer& answer) override;
+  void commits(ServerId server, LogIndex first, LogIndex last) override;
+  void changed(ServerId server) override;
 
  private:
-  class Notes final : public raft::sim::NoteTaker {
+  class Notes final : public sim::NoteTaker {
    public:
     using NoteTaker::NoteTaker;
   };
 
-  [[nodiscard]] const raft::sim::RaftCluster& cluster() const { return run_->cluster(); }
+  [[nodiscard]] const sim::RaftCluster& cluster() const { return run_->cluster(); }
   [[nodiscard]] PageTime now() const;
   void write(std::string_view record);
-  void add_note(std::string_view about, raft::ServerId server, std::string_view text);
-  void add_message(const raft::sim::Message& message, TimePoint sent, bool lost);
-  void add_timing(const raft::Timing& timing);
+  void add_note(std::string_view about, ServerId server, std::string_view text);
+  void add_message(const sim::Message& message, TimePoint sent, bool lost);
+  void add_timing(const Timing& timing);
   void add_link(const Cable& cable);
-  void look_at(raft::ServerId server);
+  void look_at(ServerId server);
   void add_data(ServerPicture& picture, const ServerPicture& before);
   [[nodiscard]] std::string describe_command(std::span<const std::byte> command) const;
-  void look_at_tasks(raft::ServerId server);
+  void look_at_tasks(ServerId server);
   void look_at_cables();
   void follow_leader(const ServerPicture& server);
   void add_gap();
@@ -86,23 +86,23 @@ class Recorder final : public raft::sim::ClusterObserver {
   const std::size_t bytes_between_;
   Records records_;
   std::size_t bytes_ = 0;  // written since everything was described
-  const raft::sim::ScenarioRun* run_ = nullptr;
-  const raft::sim::HostedService* service_ = nullptr;
+  const sim::ScenarioRun* run_ = nullptr;
+  const sim::HostedService* service_ = nullptr;
   Notes notes_;
   EntryTexts texts_{std::bind_front(&Recorder::describe_command, this)};
-  std::map<raft::ServerId, std::map<std::string, std::deque<TimePoint>>> asked_;  // open requests
-  raft::Term committed_in_ = 0;
+  std::map<ServerId, std::map<std::string, std::deque<TimePoint>>> asked_;  // open requests
+  Term committed_in_ = 0;
   LeaderGaps gaps_;
-  raft::Term led_ = 0;  // the highest term that had a leader
+  Term led_ = 0;  // the highest term that had a leader
   MessagesInFlight messages_;
   Cables cables_;
-  std::map<raft::ServerId, ServerPicture> pictures_;
-  std::map<raft::ServerId, std::vector<std::string>> tasks_;
-  std::set<raft::ServerId> busy_;  // their trees of tasks may have changed
-  raft::Timing timing_{};
+  std::map<ServerId, ServerPicture> pictures_;
+  std::map<ServerId, std::vector<std::string>> tasks_;
+  std::set<ServerId> busy_;  // their trees of tasks may have changed
+  Timing timing_{};
   bool is_adaptive_ = false;
   std::size_t line_ = 0;
   std::string fault_;  // what the current line does, if nothing else shows it
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -13,7 +13,7 @@
 #include <coracle/raft/service/page/page.h>
 #include <coracle/raft/service/page/records.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 double time_of(std::string_view record) {
@@ -29,7 +29,7 @@ struct LastMoment {
   std::string conflict{};  // an entry that another server has committed differently
 };
 
-using ServerRecords = std::map<raft::ServerId, nlohmann::json>;
+using ServerRecords = std::map<ServerId, nlohmann::json>;
 
 // Returns    the term of an entry; 0 if the log in the records does not reach back so far.
 std::uint64_t term_at(const nlohmann::json& server, std::uint64_t index) {
@@ -52,19 +52,19 @@ std::string find_conflict(const ServerRecords& servers, const nlohmann::json& se
       const bool is_committed = index <= other.value("commit", std::uint64_t{0});
       if (own == 0 || term == 0 || own == term || !is_committed) continue;
       return "Its entry " + std::to_string(index) + " is from term " + std::to_string(own) +
-             ", but " + raft::sim::name_in_sentence(other.value("name", std::to_string(id))) +
+             ", but " + sim::name_in_sentence(other.value("name", std::to_string(id))) +
              " has committed one from term " + std::to_string(term) + " there.";
     }
   }
   return {};
 }
 
-std::string print(const nlohmann::json& value, const std::map<raft::ServerId, std::string>& names,
+std::string print(const nlohmann::json& value, const std::map<ServerId, std::string>& names,
                   std::string_view field) {
   if (value.is_string()) return value.get<std::string>();
   if (field != "vote") return value.dump();
-  const auto voted_for = names.find(value.get<raft::ServerId>());
-  return voted_for == names.end() ? "nobody" : raft::sim::name_in_sentence(voted_for->second);
+  const auto voted_for = names.find(value.get<ServerId>());
+  return voted_for == names.end() ? "nobody" : sim::name_in_sentence(voted_for->second);
 }
 
 // The fields that rules are about, as a reader knows them.
@@ -81,7 +81,7 @@ LastMoment last_moment(std::string_view records, std::string_view server) {
   LastMoment moment;
   nlohmann::json before;  // the server before this moment, and now
   nlohmann::json now;
-  std::map<raft::ServerId, std::string> names;
+  std::map<ServerId, std::string> names;
   ServerRecords servers;
   while (!records.empty()) {
     const std::string_view line = records.substr(0, records.find('\n'));
@@ -96,7 +96,7 @@ LastMoment last_moment(std::string_view records, std::string_view server) {
     if (names[record["id"]] == server) now.update(record);
   }
   if (now.is_null()) return moment;
-  moment.name = raft::sim::name_in_sentence(server);
+  moment.name = sim::name_in_sentence(server);
   moment.conflict = find_conflict(servers, now);
   std::vector<std::string> changes;
   for (const auto& [field, meaning] : kFields) {
@@ -140,7 +140,7 @@ void Recording::died(std::string_view rule, std::string_view server, std::string
   const LastMoment last = last_moment(parts_.back(), server);
   std::string text(rule);
   if (!last.name.empty()) {
-    text = raft::as_sentence(last.name) + " breaks a rule: " + text + ".";
+    text = as_sentence(last.name) + " breaks a rule: " + text + ".";
     if (!last.changes.empty()) text += " It has just changed " + last.changes + ".";
     if (!last.conflict.empty()) text += " " + last.conflict;
   }
@@ -167,4 +167,4 @@ std::string Recording::page() const {
   return replay_page(title_, text);
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // With the page itself, this makes at most 20 MB.
 inline constexpr std::size_t kRecordingBytesMax = 19'000'000;
@@ -46,4 +46,4 @@ class Recording {
   bool ended_ = false;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 using Lines = std::vector<std::string>;
@@ -74,4 +74,4 @@ std::vector<LinesChange> changes_between(const Lines& before, const Lines& after
   return changes;
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

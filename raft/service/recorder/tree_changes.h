@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // From line `from` on (the first is 0), `removed` lines are replaced by `lines`.
 struct LinesChange {
@@ -23,4 +23,4 @@ struct LinesChange {
 [[nodiscard]] std::vector<LinesChange> changes_between(const std::vector<std::string>& before,
                                                        const std::vector<std::string>& after);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -13,10 +13,8 @@
 #include <coracle/runtime/task_local.h>
 #include <coracle/runtime/timeout.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
-
-using raft::Caller;
 
 // What every client needs. None of them shows or changes the state of the service.
 constexpr std::array<std::string_view, 8> kOpenToAll = {
@@ -61,7 +59,7 @@ bool is_for_operators(const Definition& service, std::string_view method) {
 
 std::string peer_of_visitor() { return kVisitor.get() == nullptr ? "" : kVisitor.get()->peer; }
 
-std::string_view member_name() { return raft::RpcTransportOptions().member_name; }
+std::string_view member_name() { return RpcTransportOptions().member_name; }
 
 std::string route_of(const net::HttpRequest& request) {
   return fmt::format("{} {}", request.method() == "HEAD" ? "GET" : request.method(),
@@ -78,15 +76,15 @@ std::optional<std::string> bearer_token_in(const net::HttpRequest& request) {
 
 // Any message may contain the token, for example within the URL of another server.
 std::string cause_without_token(const std::exception& thrown) {
-  if (dynamic_cast<const raft::LocalReadRefused*>(&thrown) != nullptr) return thrown.what();
+  if (dynamic_cast<const LocalReadRefused*>(&thrown) != nullptr) return thrown.what();
   const auto* const error = dynamic_cast<const Error*>(&thrown);
   return error == nullptr
              ? "the function of accept_tokens() has thrown"
              : "the function of accept_tokens() has failed: " + error->code().message();
 }
 
-Task<std::optional<raft::TokenOwner>> owner_of(const Definition& service,
-                                               raft::ServiceServer& server, std::string token) {
+Task<std::optional<TokenOwner>> owner_of(const Definition& service, ServiceServer& server,
+                                         std::string token) {
   if (token.empty()) co_return std::nullopt;
   const TaskLocalScope scope;
   AccessControl::set_caller(Caller::service());
@@ -95,7 +93,7 @@ Task<std::optional<raft::TokenOwner>> owner_of(const Definition& service,
 
 }  // namespace
 
-AccessControl::AccessControl(const Definition& service, raft::ServiceServer& server)
+AccessControl::AccessControl(const Definition& service, ServiceServer& server)
     : service_(service), server_(server) {
   server.metrics().add([this](net::MetricWriter& out) {
     for (const Denials& each : denials_) {
@@ -123,7 +121,7 @@ Caller AccessControl::owner_of_keys() {
                                                                     : caller();
 }
 
-void AccessControl::guard_ports(const raft::ServerSetup& setup) {
+void AccessControl::guard_ports(const ServerSetup& setup) {
   has_tls_ = setup.encryption != nullptr;
   has_rules_ = service_.allows || service_.has_caller_rules();
   guards_operator_methods_ = has_tls_ && !service_.allows && service_.restricts_clients();
@@ -195,10 +193,10 @@ Task<std::optional<net::HttpResponse>> AccessControl::admit(net::HttpRequest& re
 
 Task<std::optional<net::HttpResponse>> AccessControl::admit_token(net::HttpRequest& request,
                                                                   std::string token) {
-  std::optional<raft::TokenOwner> owner;
+  std::optional<TokenOwner> owner;
   try {
     owner = co_await owner_of(service_, server_, std::move(token));
-  } catch (const raft::Refused& refused) {
+  } catch (const Refused& refused) {
     report(refused.status() < 500 ? invalid_token : unverified_token, method_of(request),
            refused.code());
     throw;
@@ -246,7 +244,7 @@ void AccessControl::authorize(std::string_view method) {
 
 bool AccessControl::passes(std::string_view method, const std::function<bool()>& rule) try {
   return is_above_rules() || rule();
-} catch (const raft::Refused& refused) {
+} catch (const Refused& refused) {
   report(forbidden, method, refused.what());
   throw;
 }
@@ -299,4 +297,4 @@ void AccessControl::report(Reason reason, std::string_view method, std::string_v
   }
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

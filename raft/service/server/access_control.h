@@ -12,10 +12,10 @@
 #include <coracle/runtime/core/local_values.h>
 #include <coracle/runtime/log_throttle.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // RPC has an error code of its own for this refusal.
-class Forbidden final : public raft::Refused {
+class Forbidden final : public Refused {
  public:
   explicit Forbidden(std::string_view why) : Refused(kForbidden, why, 403) {}
 };
@@ -23,23 +23,23 @@ class Forbidden final : public raft::Refused {
 class AccessControl {
  public:
   //   Borrows    both for its lifetime.
-  AccessControl(const Definition& service, raft::ServiceServer& server);
+  AccessControl(const Definition& service, ServiceServer& server);
 
   // Identifies the caller of each call and request, and asks Program::authorize().
-  void guard_ports(const raft::ServerSetup& setup);
+  void guard_ports(const ServerSetup& setup);
 
   // As in ServiceServer.
-  [[nodiscard]] static raft::Caller caller();
-  static void set_caller(raft::Caller caller);
+  [[nodiscard]] static Caller caller();
+  static void set_caller(Caller caller);
   void allow_anonymous(std::string_view route) { open_routes_.emplace(route); }
   // Returns    caller(); or the client, if its handler acts as the service.
-  [[nodiscard]] static raft::Caller owner_of_keys();
+  [[nodiscard]] static Caller owner_of_keys();
 
   // Return     the running task's caller.
   //   Throw      Forbidden; Refused for what a rule throws.
-  raft::Caller check(const Method& method, const void* request);
-  raft::Caller check_packed(const Method& method, std::span<const std::byte> request);
-  raft::Caller check_watch(std::string_view prefix);
+  Caller check(const Method& method, const void* request);
+  Caller check_packed(const Method& method, std::span<const std::byte> request);
+  Caller check_watch(std::string_view prefix);
 
  private:
   enum Reason : std::uint8_t { forbidden, no_token, invalid_token, unverified_token };
@@ -65,7 +65,7 @@ class AccessControl {
   [[nodiscard]] bool has_own_route(net::HttpRequest& request) const;
 
   const Definition& service_;
-  raft::ServiceServer& server_;
+  ServiceServer& server_;
   bool has_tls_ = false;
   bool has_rules_ = false;
   bool guards_operator_methods_ = false;  // although there is no authorize()
@@ -75,4 +75,4 @@ class AccessControl {
       {{"forbidden"}, {"no_token"}, {"invalid_token"}, {"unverified_token"}}};
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -7,7 +7,7 @@
 
 #include <coracle/runtime/basics/format_into.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 using namespace std::chrono_literals;
@@ -26,9 +26,9 @@ void log_directly(std::string_view level, fmt::format_string<const Values&...> f
 }  // namespace
 
 void CallGuard::report_crash(std::string_view ending) const {
-  const char* const query = raft::MachineCall::LongRead::of_this_thread();
+  const char* const query = MachineCall::LongRead::of_this_thread();
   if (query == nullptr && call_.function().empty()) return;
-  raft::MachineCall::Room room;
+  MachineCall::Room room;
   log_directly("error",
                "node={} event=state_machine_crashed call={}{} what=\"the process {}\" "
                "advice=\"docs/operate/bugs.md says how to check that this call is the cause\"",
@@ -44,14 +44,14 @@ void CallGuard::look(bool was_told_to_stop) {
   look_at_long_reads(was_told_to_stop);
   if (call_.function().empty()) return;
   const bool is_blocked = loop_.time >= 2s;
-  raft::MachineCall::Room room;
+  MachineCall::Room room;
   if (was_told_to_stop && step_.time >= kForceAfter &&
       (is_blocked || stop_.time >= kGracefulStop)) {
     log_directly("error", "node={} event=exits_by_force call={} for={}s", server_,
                  call_.describe(room), step_.time.count());
     std::_Exit(EX_SOFTWARE);
   }
-  if (step_.time == 0s) next_warning_ = raft::patience_with(call_.function());
+  if (step_.time == 0s) next_warning_ = patience_with(call_.function());
   if (!is_blocked || step_.time < next_warning_) return;
   next_warning_ = step_.time + 1min;
   log_directly(
@@ -79,4 +79,4 @@ void CallGuard::look_at_long_reads(bool was_told_to_stop) {
                server_, query, long_read_.time.count());
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -6,12 +6,12 @@
 #include <coracle/runtime/core/last_words.h>
 #include <coracle/runtime/core/overseer.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 class CallGuard {
  public:
   //   Borrows    `call` for its lifetime.
-  CallGuard(raft::ServerId server, const raft::MachineCall& call) : server_(server), call_(call) {}
+  CallGuard(ServerId server, const MachineCall& call) : server_(server), call_(call) {}
 
   [[nodiscard]] LastWords& last_words() { return last_words_; }
 
@@ -31,8 +31,8 @@ class CallGuard {
   void look(bool was_told_to_stop);
   void look_at_long_reads(bool was_told_to_stop);
 
-  const raft::ServerId server_;
-  const raft::MachineCall& call_;
+  const ServerId server_;
+  const MachineCall& call_;
   Unchanged step_;
   Unchanged loop_;
   Unchanged stop_;
@@ -43,4 +43,4 @@ class CallGuard {
   Overseer overseer_{[this](bool was_told_to_stop) { look(was_told_to_stop); }};
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -4,7 +4,7 @@
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/sleep.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // It looks every minute, because the files may be replaced, and the date may jump.
 Task<> warn_of_expiry(const net::Encryption& encryption) {
@@ -29,4 +29,4 @@ Task<> warn_of_expiry(const net::Encryption& encryption) {
   }
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -14,7 +14,7 @@
 #include <coracle/runtime/mutex.h>
 #include <coracle/runtime/quote.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 using net::HeldBytes;
@@ -30,8 +30,7 @@ class EncodedEvents {
 
   // The first stream that asks for an event encodes it. It does not wait for memory, or slow
   // streams would hold up all others.
-  Task<std::shared_ptr<const Message>> message_for(raft::WatchEvent event,
-                                                   HeldBytes::Share& memory) {
+  Task<std::shared_ptr<const Message>> message_for(WatchEvent event, HeldBytes::Share& memory) {
     const std::shared_ptr<Slot> slot = slot_for(event.position);
     if (!slot->message) co_await fill(slot, event, memory);
     co_return std::shared_ptr<const Message>(slot, &*slot->message);
@@ -44,7 +43,7 @@ class EncodedEvents {
     std::size_t bytes = 0;
   };
 
-  std::shared_ptr<Slot> slot_for(const raft::WatchPosition& position) {
+  std::shared_ptr<Slot> slot_for(const WatchPosition& position) {
     std::weak_ptr<Slot>& known = slots_[position];
     if (!known.expired()) return known.lock();
     const std::shared_ptr<Slot> slot(new Slot, [this, position](const Slot* unused) {
@@ -55,7 +54,7 @@ class EncodedEvents {
     return slot;
   }
 
-  Task<> fill(std::shared_ptr<Slot> slot, const raft::WatchEvent& event, HeldBytes::Share& memory) {
+  Task<> fill(std::shared_ptr<Slot> slot, const WatchEvent& event, HeldBytes::Share& memory) {
     constexpr std::size_t kLatestBytesMax = std::size_t{4} << 20;
     constexpr std::size_t kSlotBytes = 400;
     const Mutex::Guard turn = co_await slot->filling.lock();
@@ -72,7 +71,7 @@ class EncodedEvents {
 
   const Shape& shape_;
   const Encode encode_;
-  std::map<raft::WatchPosition, std::weak_ptr<Slot>> slots_;
+  std::map<WatchPosition, std::weak_ptr<Slot>> slots_;
   std::deque<std::shared_ptr<Slot>> latest_;
   std::size_t latest_bytes_ = 0;
 };
@@ -87,7 +86,7 @@ net::WebSocketBroadcast as_message(const std::string& id, const std::string& fie
 }
 
 // A browser that connects again repeats the URL, so the header wins.
-raft::WatchPosition position_asked_in(const net::HttpRequest& request) {
+WatchPosition position_asked_in(const net::HttpRequest& request) {
   for (const auto& [name, value] : request.query_parameters()) {
     if (name != "after" && name != "prefix")
       throw net::HttpError(400,
@@ -95,17 +94,17 @@ raft::WatchPosition position_asked_in(const net::HttpRequest& request) {
   }
   std::string text(request.header("Last-Event-ID").value_or(""));
   if (text.empty()) text = request.query("after").value_or("");
-  const std::optional<raft::WatchPosition> position = raft::WatchPosition::parse(text);
+  const std::optional<WatchPosition> position = WatchPosition::parse(text);
   if (!position)
     throw net::HttpError(400, quote(text, 64) + " is not the id of an event, or a Watch-Position");
   return *position;
 }
 
 // A slow stream would keep the events of its batch after the history has dropped them.
-void shorten_batch(raft::WatchBatch& batch) {
+void shorten_batch(WatchBatch& batch) {
   std::size_t bytes = 0;
   for (std::size_t count = 0; count < batch.events.size(); ++count) {
-    const raft::WatchEvent& event = batch.events[count];
+    const WatchEvent& event = batch.events[count];
     bytes += sizeof(event) + event.key.size() + event.data.size();
     if (count == 0 || bytes <= HeldBytes::kFreeBytes) continue;
     batch.events.resize(count);
@@ -117,16 +116,16 @@ void shorten_batch(raft::WatchBatch& batch) {
 // Calls `send(id, message)` for each event, and with nullptr when only the position has moved.
 //   Throws     WatchExpired; NotLeader.
 template <class Message>
-Task<> follow_events(EncodedEvents<Message>& encoded, raft::Node& node, net::HttpRequest& request,
-                     raft::WatchPosition position,
+Task<> follow_events(EncodedEvents<Message>& encoded, Node& node, net::HttpRequest& request,
+                     WatchPosition position,
                      const std::function<Task<>(std::string id, const Message* message)>& send) {
   const std::string prefix = request.query("prefix").value_or("");
   HeldBytes::Share& memory = net::HttpExchange::of(request).memory().sending;
   for (bool has_begun = false;; has_begun = true) {
     const Duration wait = std::chrono::seconds(has_begun ? 1 : 0);
-    raft::WatchBatch batch = co_await node.watch(position, prefix, wait);
+    WatchBatch batch = co_await node.watch(position, prefix, wait);
     shorten_batch(batch);
-    for (raft::WatchEvent& event : batch.events) {
+    for (WatchEvent& event : batch.events) {
       std::string id = event.position.to_string();
       const auto message = co_await encoded.message_for(std::move(event), memory);
       co_await send(std::move(id), message.get());
@@ -146,10 +145,10 @@ Task<> send_unavailable(net::HttpResponseStream& stream) {
   return stream.write(kEvent);
 }
 
-Task<> stream_events(EncodedEvents<std::string>& encoded, raft::Node& node,
-                     net::HttpRequest& request, net::HttpResponseStream& stream) {
+Task<> stream_events(EncodedEvents<std::string>& encoded, Node& node, net::HttpRequest& request,
+                     net::HttpResponseStream& stream) {
   net::HttpExchange& exchange = net::HttpExchange::of(request);
-  const raft::WatchPosition position = position_asked_in(request);
+  const WatchPosition position = position_asked_in(request);
   const std::function send = [&](std::string id, const std::string* data) -> Task<> {
     if (data == nullptr) co_return co_await stream.send_event("{}", "position", id);
     if (exchange.memory().sending.refuses(data->size(), data))
@@ -162,14 +161,14 @@ Task<> stream_events(EncodedEvents<std::string>& encoded, raft::Node& node,
   try {
     exchange.demand_lasting();
     co_await follow_events(encoded, node, request, position, send);
-  } catch (const raft::WatchExpired&) {
+  } catch (const WatchExpired&) {
     if (!exchange.has_begun_response()) throw;  // else the client connects again, and hears why
   } catch (const net::HttpError& refusal) {
     // An EventSource says so, and gives up for good after any status but 200.
     const bool is_event_source =
         request.header("Accept").value_or("").find("text/event-stream") != std::string_view::npos;
     if (refusal.status() != 503 || !(is_event_source || exchange.has_begun_response())) throw;
-  } catch (const raft::NotLeader&) {  // NOLINT(bugprone-empty-catch): below
+  } catch (const NotLeader&) {  // NOLINT(bugprone-empty-catch): below
   }
   if (exchange.has_begun_response()) co_return;
   if (!exchange.may_last()) co_return co_await send_unavailable(stream);
@@ -182,11 +181,11 @@ Task<> ignore_messages(net::WebSocket& socket) {
 
 // A page cannot see the status of a handshake, but the code of a close frame.
 Task<> send_events_as_messages(EncodedEvents<net::WebSocketBroadcast>& encoded,
-                               raft::ServiceServer& server, net::HttpRequest& request,
+                               ServiceServer& server, net::HttpRequest& request,
                                net::HttpResponseStream& stream) {
   constexpr int kTryAgainLater = 1013;
   constexpr int kGone = 4410;
-  const raft::WatchPosition position = position_asked_in(request);
+  const WatchPosition position = position_asked_in(request);
   const auto handler = [&](net::WebSocket& socket) -> Task<> {
     const std::function send = [&](std::string id, const net::WebSocketBroadcast* event) -> Task<> {
       const net::WebSocketBroadcast message = event != nullptr ? *event : as_message(id, "");
@@ -195,9 +194,9 @@ Task<> send_events_as_messages(EncodedEvents<net::WebSocketBroadcast>& encoded,
     try {
       co_await when_any(follow_events(encoded, server.node(), request, position, send),
                         ignore_messages(socket));
-    } catch (const raft::WatchExpired&) {
-      socket.close(kGone, raft::kWatchExpired);
-    } catch (const raft::NotLeader&) {
+    } catch (const WatchExpired&) {
+      socket.close(kGone, kWatchExpired);
+    } catch (const NotLeader&) {
       socket.close(kTryAgainLater, "no_leader");
     }
   };
@@ -206,7 +205,7 @@ Task<> send_events_as_messages(EncodedEvents<net::WebSocketBroadcast>& encoded,
 
 }  // namespace
 
-void add_event_streams(const Shape& event, raft::ServiceServer& server) {
+void add_event_streams(const Shape& event, ServiceServer& server) {
   const auto texts = std::make_shared<EncodedEvents<std::string>>(event, as_event_data);
   const auto messages = std::make_shared<EncodedEvents<net::WebSocketBroadcast>>(event, as_message);
   server.api().get("/events", [&server, texts, messages](net::HttpRequest& request,
@@ -218,4 +217,4 @@ void add_event_streams(const Shape& event, raft::ServiceServer& server) {
   });
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

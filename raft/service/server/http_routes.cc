@@ -13,7 +13,7 @@
 #include <coracle/raft/service/server/read_options.h>
 #include <coracle/raft/service/server/status_pages.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 using net::HttpError;
@@ -22,8 +22,8 @@ using net::HttpResponse;
 
 // Keys belong to their client, so nobody gets the reply to somebody else's command. The fingerprint
 // is that of the body, because the command's bytes change when its struct gets another field.
-std::optional<raft::IdempotencyKey> key_of(Duration lifetime, const HttpRequest& request,
-                                           std::span<const std::byte> body) {
+std::optional<IdempotencyKey> key_of(Duration lifetime, const HttpRequest& request,
+                                     std::span<const std::byte> body) {
   constexpr std::size_t kKeyBytesMax = 255;
   std::optional<std::string_view> text = request.header("Idempotency-Key");
   if (!text) return std::nullopt;
@@ -31,9 +31,9 @@ std::optional<raft::IdempotencyKey> key_of(Duration lifetime, const HttpRequest&
     text = text->substr(1, text->size() - 2);
   if (text->empty() || text->size() > kKeyBytesMax)
     throw HttpError(400, "an Idempotency-Key must have 1 to 255 bytes");
-  const raft::Caller caller = AccessControl::owner_of_keys();
-  raft::IdempotencyKey key(std::string(*text), lifetime);
-  if (caller.kind() != raft::Caller::Kind::token)  // else ServiceServer::begin() adds the owner
+  const Caller caller = AccessControl::owner_of_keys();
+  IdempotencyKey key(std::string(*text), lifetime);
+  if (caller.kind() != Caller::Kind::token)  // else ServiceServer::begin() adds the owner
     key.text.insert(0, caller.subject().value_or(request.peer_subject()) + "\n");
   key.fingerprint = XXH3_64bits_withSeed(
       body.data(), body.size(), XXH3_64bits(request.route().data(), request.route().size()));
@@ -54,32 +54,31 @@ Task<std::vector<std::byte>> packed_request(const Method& method, HttpRequest& r
   co_return co_await pack_body(request, method.request.shape());
 }
 
-Task<HttpResponse> respond_with(HttpRequest& request, const Method& method,
-                                raft::SharedBytes reply) {
+Task<HttpResponse> respond_with(HttpRequest& request, const Method& method, SharedBytes reply) {
   HttpResponse response = co_await respond(request, or_nil(reply), method.reply.shape());
   response.set_header("Cache-Control", "no-store");
   co_return response;
 }
 
-Task<HttpResponse> command_by_http(Duration key_lifetime, raft::ServiceServer& server,
+Task<HttpResponse> command_by_http(Duration key_lifetime, ServiceServer& server,
                                    const Method& method, HttpRequest& request) {
   std::vector<std::byte> body = co_await packed_request(method, request);
-  Task<raft::SharedBytes> applying =
+  Task<SharedBytes> applying =
       server.begin(method, checked_request(body, method).get(), key_of(key_lifetime, request, body),
                    /*is_key_of_api=*/true);
   body = std::vector<std::byte>();
-  raft::SharedBytes result = co_await std::move(applying);
-  const raft::WatchPosition position = server.node().position_of_own_commands();
+  SharedBytes result = co_await std::move(applying);
+  const WatchPosition position = server.node().position_of_own_commands();
   HttpResponse response =
       co_await respond_with(request, method, reply_for(method, std::move(result)));
   response.set_header("Write-Position", position.to_string());
   co_return response;
 }
 
-Task<HttpResponse> query_by_http(const Definition& service, raft::ServiceServer& server,
+Task<HttpResponse> query_by_http(const Definition& service, ServiceServer& server,
                                  const Method& method, HttpRequest& request) {
   const std::vector<std::byte> body = co_await packed_request(method, request);
-  const std::optional<raft::ReadBounds> local = bounds_in_headers(request);
+  const std::optional<ReadBounds> local = bounds_in_headers(request);
   net::HttpExchange& exchange = net::HttpExchange::of(request);
   Answered answered = co_await answer_within(&exchange.memory().sending, service, server, method,
                                              body, nullptr, local);
@@ -94,12 +93,12 @@ std::optional<HttpResponse> response_for(const HttpRequest& /*request*/, const E
   const auto later = [&](std::string_view code) {
     return net::json_error(503, code, error.what()).set_header("Retry-After", "1");
   };
-  using enum raft::ProposalFailure;
-  switch (raft::classify(error)) {
+  using enum ProposalFailure;
+  switch (classify(error)) {
     case not_leader: return later("no_leader");
     case overloaded:
     case key_refused: return later("try_again");
-    case disk_full: return net::json_error(507, raft::kDiskFull, error.what());
+    case disk_full: return net::json_error(507, kDiskFull, error.what());
     case command_too_large:
       return net::json_error(413, "content_too_large",
                              "the command is too large " + error.subject());
@@ -109,7 +108,7 @@ std::optional<HttpResponse> response_for(const HttpRequest& /*request*/, const E
     case skipped:
       return net::json_error(422, "skipped", "an operator has left this command out, by a restore");
     case outcome_unknown:
-      return net::json_error(504, raft::kOutcomeUnknown,
+      return net::json_error(504, kOutcomeUnknown,
                              "the command may have been applied, or may still be: only with an "
                              "Idempotency-Key is it safe to repeat");
     case result_too_large: return net::json_error(500, "reply_too_large", error.what());
@@ -119,21 +118,20 @@ std::optional<HttpResponse> response_for(const HttpRequest& /*request*/, const E
     case session_expired:  // the HTTP API has no sessions
     case none: break;
   }
-  if (dynamic_cast<const raft::LocalReadRefused*>(&error) != nullptr) {
-    return net::json_error(503, raft::kLocalReadRefused, raft::client_detail::reason_in(error))
+  if (dynamic_cast<const LocalReadRefused*>(&error) != nullptr) {
+    return net::json_error(503, kLocalReadRefused, client_detail::reason_in(error))
         .set_header("Retry-After", "1");
   }
-  if (dynamic_cast<const raft::ForeignPosition*>(&error) != nullptr)
-    return net::json_error(410, raft::kForeignPosition, raft::client_detail::reason_in(error));
-  if (dynamic_cast<const raft::WatchExpired*>(&error) != nullptr)
-    return net::json_error(410, raft::kWatchExpired, "cannot watch " + error.subject());
+  if (dynamic_cast<const ForeignPosition*>(&error) != nullptr)
+    return net::json_error(410, kForeignPosition, client_detail::reason_in(error));
+  if (dynamic_cast<const WatchExpired*>(&error) != nullptr)
+    return net::json_error(410, kWatchExpired, "cannot watch " + error.subject());
   return std::nullopt;
 }
 
 }  // namespace
 
-void add_http_routes(const Definition& service, Duration key_lifetime,
-                     raft::ServiceServer& server) {
+void add_http_routes(const Definition& service, Duration key_lifetime, ServiceServer& server) {
   net::HttpServer& api = server.api();
   for (const Method& method : service.methods) {
     const std::string path = "/" + method.name;
@@ -160,10 +158,10 @@ void add_http_routes(const Definition& service, Duration key_lifetime,
 }
 
 void add_http_errors(net::HttpServer& api) {
-  api.on_exception<raft::Refused>([](const HttpRequest& /*request*/, const raft::Refused& refused) {
+  api.on_exception<Refused>([](const HttpRequest& /*request*/, const Refused& refused) {
     return net::json_error(refused.status(), refused.code(), refused.message());
   });
   api.on_exception<Error>(response_for);
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

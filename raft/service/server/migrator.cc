@@ -9,20 +9,18 @@
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/sleep.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 // A command that repairs the data, or a later version, may cure a migration that has failed.
 constexpr Duration kRepeatFailedCallAfter = std::chrono::seconds(5);
 
-bool has_begun(const raft::MigrationStatus& status) {
-  return status.calls > 0 || status.has_failed;
-}
+bool has_begun(const MigrationStatus& status) { return status.calls > 0 || status.has_failed; }
 
-Task<> lead_migrations(const Definition& service, raft::Node& node, raft::Leadership leadership) {
-  const raft::NodeInternals& internals = raft::NodeInternals::of(node);
-  const raft::MigrationStatus& status = internals.machine_call().migration.value();
-  const raft::ServerId self = internals.identity().self;
+Task<> lead_migrations(const Definition& service, Node& node, Leadership leadership) {
+  const NodeInternals& internals = NodeInternals::of(node);
+  const MigrationStatus& status = internals.machine_call().migration.value();
+  const ServerId self = internals.identity().self;
   MigrationCommands commands(service);
   while (const std::uint64_t version = status.next) {
     // A server with an earlier binary may lack even the migration to an earlier version.
@@ -40,17 +38,17 @@ Task<> lead_migrations(const Definition& service, raft::Node& node, raft::Leader
   }
 }
 
-Task<> migrate_while_leading(const Definition& service, raft::Node& node) {
+Task<> migrate_while_leading(const Definition& service, Node& node) {
   co_await node.while_leading(
-      [&](raft::Leadership leadership) { return lead_migrations(service, node, leadership); });
+      [&](Leadership leadership) { return lead_migrations(service, node, leadership); });
 }
 
 }  // namespace
 
-void add_migrations(const Definition& service, raft::ServiceServer& server) {
-  const raft::MachineCall& call = raft::NodeInternals::of(server.node()).machine_call();
+void add_migrations(const Definition& service, ServiceServer& server) {
+  const MachineCall& call = NodeInternals::of(server.node()).machine_call();
   if (!call.migration) return;
-  raft::NodeInternals::of(server.node()).set_first_command(first_command_of(service));
+  NodeInternals::of(server.node()).set_first_command(first_command_of(service));
   server.tasks().spawn("migrations", migrate_while_leading, std::cref(service),
                        std::ref(server.node()));
   server.metrics().add([&status = *call.migration](net::MetricWriter& out) {
@@ -61,4 +59,4 @@ void add_migrations(const Definition& service, raft::ServiceServer& server) {
   });
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -10,7 +10,7 @@
 #include <coracle/raft/service/text/json.h>
 #include <coracle/runtime/duration_text.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 // A std::vector<Json> in braces would be ambiguous.
@@ -285,4 +285,4 @@ std::string open_api_of(const Definition& service, std::uint64_t version, Durati
   return OpenApi(service, key_lifetime).document(version).print(2) + "\n";
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

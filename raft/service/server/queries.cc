@@ -4,23 +4,23 @@
 #include <coracle/raft/service/server/access_control.h>
 #include <coracle/raft/service/server/interfaces.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // The request is decoded when its turn has come, so that waiting ones take no more than their
 // bytes.
 Task<Answered> answer_within(net::HeldBytes::Share* memory, const Definition& service,
-                             raft::ServiceServer& server, const Method& method,
-                             std::span<const std::byte> request, const raft::Caller* checked,
-                             std::optional<raft::ReadBounds> local) {
-  const raft::Caller caller =
+                             ServiceServer& server, const Method& method,
+                             std::span<const std::byte> request, const Caller* checked,
+                             std::optional<ReadBounds> local) {
+  const Caller caller =
       checked != nullptr ? *checked : server.access().check_packed(method, request);
-  raft::MachineCall* const call = &raft::NodeInternals::of(server.node()).machine_call();
+  MachineCall* const call = &NodeInternals::of(server.node()).machine_call();
   Answered answered;
   for (bool has_waited = false;; has_waited = true) {
     std::optional<Semaphore::Permit> turn;
     if (method.begin_query) {
       // Waiting for a leader must not take the turn of a local read.
-      if (!local && raft::NodeInternals::of(server.node()).leader() == raft::kNobody)
+      if (!local && NodeInternals::of(server.node()).leader() == kNobody)
         co_await server.node().read_barrier();
       turn = co_await server.turn_for_long_read();
     }
@@ -31,7 +31,7 @@ Task<Answered> answer_within(net::HeldBytes::Share* memory, const Definition& se
       begun = co_await service.begin_answer(method, server.machine(), asked.get(), caller, call);
     };
     if (local) {
-      const raft::Freshness seen = co_await server.node().read_local_state(begin, *local);
+      const Freshness seen = co_await server.node().read_local_state(begin, *local);
       answered.position = seen.position;
       answered.age = seen.age;
     } else {
@@ -50,4 +50,4 @@ Task<Answered> answer_within(net::HeldBytes::Share* memory, const Definition& se
   }
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -8,14 +8,13 @@
 #include <coracle/runtime/duration_text.h>
 #include <coracle/runtime/quote.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 // A bound implies a local read, unless the consistency is given. An empty value counts as none.
 template <class Find>
-std::optional<raft::ReadBounds> bounds_in(Find find, std::string_view consistency_name,
-                                          std::string_view age_name,
-                                          std::string_view position_name) {
+std::optional<ReadBounds> bounds_in(Find find, std::string_view consistency_name,
+                                    std::string_view age_name, std::string_view position_name) {
   const auto consistency = find(consistency_name).value_or("");
   const auto age = find(age_name).value_or("");
   const auto position = find(position_name).value_or("");
@@ -28,21 +27,21 @@ std::optional<raft::ReadBounds> bounds_in(Find find, std::string_view consistenc
     throw malformed(consistency_name, "local or linearizable", consistency);
   const std::optional<Duration> max_age = parse_duration(age);
   if (!age.empty() && !max_age) throw malformed(age_name, "a duration such as 5s or 250ms", age);
-  const std::optional<raft::WatchPosition> min_position = raft::WatchPosition::parse(position);
+  const std::optional<WatchPosition> min_position = WatchPosition::parse(position);
   if (!min_position) throw malformed(position_name, "the position of an earlier reply", position);
-  return raft::ReadBounds{.max_age = max_age, .min_position = *min_position};
+  return ReadBounds{.max_age = max_age, .min_position = *min_position};
 }
 
 }  // namespace
 
-std::optional<raft::ReadBounds> bounds_in_headers(const net::HttpRequest& request) {
+std::optional<ReadBounds> bounds_in_headers(const net::HttpRequest& request) {
   return bounds_in([&](std::string_view name) { return request.header(name); }, "Read-Consistency",
                    "Read-Max-Age", "Read-Min-Position");
 }
 
-std::optional<raft::ReadBounds> bounds_in_url(const net::HttpRequest& request) {
+std::optional<ReadBounds> bounds_in_url(const net::HttpRequest& request) {
   return bounds_in([&](std::string_view name) { return request.query(name); }, "consistency",
                    "max_age", "min_position");
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -36,7 +36,7 @@
 #include <coracle/runtime/shielded.h>
 #include <coracle/runtime/task_group.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 using runtime_detail::ScopeGuard;
 
@@ -54,8 +54,8 @@ Task<net::Address> address_of(net::HostPort own) {
   }
 }
 
-raft::Addresses member_addresses(const raft::ServerSetup& setup) {
-  raft::Addresses members;
+Addresses member_addresses(const ServerSetup& setup) {
+  Addresses members;
   for (const auto& [id, address] : setup.members) members[id] = address.to_string();
   return members;
 }
@@ -67,7 +67,7 @@ std::vector<net::Address> port_addresses(const std::optional<net::Address>& firs
   return extra;
 }
 
-std::vector<net::Address> addresses_of_all_ports(const raft::ServerSetup& setup) {
+std::vector<net::Address> addresses_of_all_ports(const ServerSetup& setup) {
   std::vector<net::Address> all = port_addresses(setup.listen, setup.extra_listen);
   for (const net::Address& each : port_addresses(setup.http, setup.extra_http)) all.push_back(each);
   for (const net::Address& each : port_addresses(setup.api, setup.extra_api)) all.push_back(each);
@@ -75,13 +75,13 @@ std::vector<net::Address> addresses_of_all_ports(const raft::ServerSetup& setup)
 }
 
 // Such a server is reached from outside only through a proxy, or by a web page.
-bool is_only_on_loopback(const raft::ServerSetup& setup) {
+bool is_only_on_loopback(const ServerSetup& setup) {
   return std::ranges::all_of(addresses_of_all_ports(setup), &net::Address::is_loopback);
 }
 
 // Debian and Ubuntu map a machine's own name to 127.0.1.1. This and the next mistake are only
 // warnings, because a cluster on one machine works with them.
-void warn_of_loopback(const raft::ServerSetup& setup) {
+void warn_of_loopback(const ServerSetup& setup) {
   const auto is_local = [](const auto& member) { return names_loopback(member.second); };
   if (!setup.listen->is_loopback() || std::ranges::all_of(setup.members, is_local)) return;
   log_warn(
@@ -91,7 +91,7 @@ void warn_of_loopback(const raft::ServerSetup& setup) {
       setup.listen->port());
 }
 
-void warn_of_wildcards(const raft::ServerSetup& setup) {
+void warn_of_wildcards(const ServerSetup& setup) {
   for (const auto& [id, place] : setup.members) {
     if (!names_wildcard(place)) continue;
     log_warn(
@@ -102,7 +102,7 @@ void warn_of_wildcards(const raft::ServerSetup& setup) {
   }
 }
 
-net::TcpListener listen_for_rpc(const raft::ServerSetup& setup) {
+net::TcpListener listen_for_rpc(const ServerSetup& setup) {
   auto listener = net::TcpListener::listen_all(port_addresses(setup.listen, setup.extra_listen));
   for (const net::Address& address : listener.local_addresses())
     log_info("node={} event=listens address={}", setup.id, address.to_string());
@@ -110,10 +110,10 @@ net::TcpListener listen_for_rpc(const raft::ServerSetup& setup) {
 }
 
 // The operator may count on going back.
-void check_keeps_release(const raft::Node& node, const raft::Options& options) {
-  const raft::Configurations& known = raft::NodeInternals::of(node).configurations();
+void check_keeps_release(const Node& node, const Options& options) {
+  const Configurations& known = NodeInternals::of(node).configurations();
   if (known.empty() && !known.is_restored()) return;  // a new server has no data to go back with
-  const raft::Status status = node.status();
+  const Status status = node.status();
   if (options.keep_behaviour > 0 && status.release.behaviour > options.keep_behaviour) {
     log_warn(
         "node={} event=keeps_no_behaviour behaviour={} note=\"--keep-behaviour {} comes too late: "
@@ -128,30 +128,29 @@ void check_keeps_release(const raft::Node& node, const raft::Options& options) {
 }
 
 // Whoever reaches a server without encryption can read and change everything.
-void check_is_safe(const raft::ServerSetup& setup, const net::Address& address) {
+void check_is_safe(const ServerSetup& setup, const net::Address& address) {
   if (setup.encryption != nullptr || address.is_loopback()) return;
   if (!setup.insecure) {
-    throw raft::MustNotRun(setup.data,
-                           "anyone who reaches " + address.to_string() +
-                               named(" could read its data: add --tls (see `coracle "
-                                     "certificates --help`), or --insecure if nobody else "
-                                     "can"));
+    throw MustNotRun(setup.data, "anyone who reaches " + address.to_string() +
+                                     named(" could read its data: add --tls (see `coracle "
+                                           "certificates --help`), or --insecure if nobody else "
+                                           "can"));
   }
   log_warn("event=insecure address={} note=\"anyone who reaches it can read the data\"",
            address.to_string());
 }
 
 // Without certificates, anybody can pose as a member, and so read and change everything.
-void check_can_enforce_rules(const Definition& service, const raft::ServerSetup& setup) {
+void check_can_enforce_rules(const Definition& service, const ServerSetup& setup) {
   if (setup.encryption != nullptr || setup.insecure || !service.needs_certificates()) return;
-  throw raft::MustNotRun(setup.data,
-                         named("the service has rules for its callers, which any process on this "
-                               "machine could bypass over RPC: add --tls (see `coracle "
-                               "certificates --help`), or --insecure for development"));
+  throw MustNotRun(setup.data,
+                   named("the service has rules for its callers, which any process on this "
+                         "machine could bypass over RPC: add --tls (see `coracle "
+                         "certificates --help`), or --insecure for development"));
 }
 
 // The other descriptors are for members, probes, the operator and the disk.
-std::size_t api_connections_max(const raft::ServerSetup& setup) {
+std::size_t api_connections_max(const ServerSetup& setup) {
   const std::uint64_t given = setup.connections_max > 0 ? setup.connections_max : SIZE_MAX;
   const std::optional<runtime_detail::ProcessUsage> usage =
       Loop::current().back_end().process_usage();
@@ -161,7 +160,7 @@ std::size_t api_connections_max(const raft::ServerSetup& setup) {
 }
 
 // JSON is longer than MessagePack: an escaped letter takes up to six bytes.
-net::HttpServerOptions api_options(const Definition& service, const raft::ServerSetup& setup) {
+net::HttpServerOptions api_options(const Definition& service, const ServerSetup& setup) {
   constexpr std::size_t kPassingMax = 256;
   net::HttpServerOptions api{.held_bytes_max = setup.memory_budget};
   api.body_bytes_max =
@@ -172,9 +171,8 @@ net::HttpServerOptions api_options(const Definition& service, const raft::Server
   return api;
 }
 
-raft::RpcTransportOptions transport_options(const Definition& service,
-                                            const raft::ServerSetup& setup) {
-  raft::RpcTransportOptions wire{.encryption = setup.encryption};
+RpcTransportOptions transport_options(const Definition& service, const ServerSetup& setup) {
+  RpcTransportOptions wire{.encryption = setup.encryption};
   if (setup.connections_max > 0) wire.connections_max = setup.connections_max;
   net::RpcServerOptions& rpc = wire.server;
   rpc.unread_bytes_max = rpc.partial_bytes_max = rpc.running_bytes_max = setup.memory_budget;
@@ -184,20 +182,20 @@ raft::RpcTransportOptions transport_options(const Definition& service,
 
 // Requests in progress need the node and the tasks of the service, so those stop after the API.
 Task<> serve_api(net::HttpServer& api, net::TcpListener listener, net::ServeOptions options,
-                 Event& stopping, TaskGroup& all) {
+                 coracle::Event& stopping, TaskGroup& all) {
   co_await when_any(api.serve(listener, options), stopping.wait());
   all.cancel();
 }
 
-Task<> set_when_canceled(Event& stopping) {
+Task<> set_when_canceled(coracle::Event& stopping) {
   const ScopeGuard at_end([&stopping] { stopping.set(); });
   co_await stopping.wait();
 }
 
 // Runs the node, the two ports for HTTP, and the tasks of the service.
-Task<> serve_all(const Definition& service, const raft::ServerSetup& setup,
-                 raft::ServiceServer& server, ServerObserver& observer, const ServerHooks& hooks,
-                 std::size_t connections_max, Event& stopping) {
+Task<> serve_all(const Definition& service, const ServerSetup& setup, ServiceServer& server,
+                 ServerObserver& observer, const ServerHooks& hooks, std::size_t connections_max,
+                 coracle::Event& stopping) {
   std::optional<net::TcpListener> http;
   std::optional<StatusPages> pages;
   net::ServeOptions options{.drain = std::chrono::seconds(1),
@@ -205,7 +203,7 @@ Task<> serve_all(const Definition& service, const raft::ServerSetup& setup,
                             .connections_max = connections_max};
   co_await task_group([&](TaskGroup& group) -> Task<> {
     std::optional<net::TcpListener> api;
-    raft::ServerSetup bound = setup;
+    ServerSetup bound = setup;
     if (setup.api) {
       api = net::TcpListener::listen_all(port_addresses(setup.api, setup.extra_api));
       const std::vector<net::Address> addresses = api->local_addresses();
@@ -250,7 +248,7 @@ Task<> serve_all(const Definition& service, const raft::ServerSetup& setup,
   });
 }
 
-void hang_up_at_death(LastWords& last_words, const raft::ServerSetup& setup) {
+void hang_up_at_death(LastWords& last_words, const ServerSetup& setup) {
   std::vector<std::uint16_t> ports;
   for (const net::Address& address : addresses_of_all_ports(setup)) ports.push_back(address.port());
   std::vector<int> shared;
@@ -258,22 +256,21 @@ void hang_up_at_death(LastWords& last_words, const raft::ServerSetup& setup) {
   last_words.hang_up_at_death(std::move(ports), shared);
 }
 
-raft::EventSink to_both(raft::EventSink one, const raft::EventSink& other) {
+EventSink to_both(EventSink one, const EventSink& other) {
   if (!other) return one;
-  return [one = std::move(one), &other](const raft::Event& event) {
+  return [one = std::move(one), &other](const Event& event) {
     one(event);
     other(event);
   };
 }
 
-std::shared_ptr<raft::ServiceServer> server_around(const Definition& service,
-                                                   const raft::ServerSetup& setup, raft::Node& node,
-                                                   raft::StateMachine& machine,
-                                                   net::RpcServer& rpc) {
+std::shared_ptr<ServiceServer> server_around(const Definition& service, const ServerSetup& setup,
+                                             Node& node, StateMachine& machine,
+                                             net::RpcServer& rpc) {
   const net::HttpServerOptions api = api_options(service, setup);
   auto server = service.make_server != nullptr
                     ? service.make_server(service, node, machine, rpc, api)
-                    : std::make_shared<raft::ServiceServer>(service, node, machine, rpc, api);
+                    : std::make_shared<ServiceServer>(service, node, machine, rpc, api);
   if (setup.encryption == nullptr && is_only_on_loopback(setup)) check_hosts(setup, server->api());
   admit_pages(setup, *server);
   server->access().guard_ports(setup);
@@ -285,22 +282,22 @@ std::shared_ptr<raft::ServiceServer> server_around(const Definition& service,
 
 }  // namespace
 
-raft::Options configured(const Definition& service, raft::Options options) {
+Options configured(const Definition& service, Options options) {
   for (const auto& change : service.configure) change(options);
   return options;
 }
 
-Task<> serve_configured(const Definition& service, raft::ServerSetup setup, bool owns_process) {
+Task<> serve_configured(const Definition& service, ServerSetup setup, bool owns_process) {
   setup.options = configured(service, setup.options);
   ServerHooks hooks;
   hooks.owns_process = owns_process;
   co_await run_server(service, setup, hooks);
 }
 
-Task<> run_server(const Definition& service, raft::ServerSetup setup, ServerHooks hooks) {
+Task<> run_server(const Definition& service, ServerSetup setup, ServerHooks hooks) {
   if (const std::string fault = validate(setup.options); !fault.empty())
-    throw raft::MustNotRun(setup.data, fault);
-  const raft::Addresses members = member_addresses(setup);
+    throw MustNotRun(setup.data, fault);
+  const Addresses members = member_addresses(setup);
   if (setup.auto_join) setup.options.joins = true;
 
   warn_of_wildcards(setup);
@@ -310,28 +307,28 @@ Task<> run_server(const Definition& service, raft::ServerSetup setup, ServerHook
   }
   for (const net::Address& address : addresses_of_all_ports(setup)) check_is_safe(setup, address);
   check_can_enforce_rules(service, setup);
-  raft::DiskLogOptions log;
+  DiskLogOptions log;
   for (const auto& change : service.configure_log) change(log);
-  raft::DiskStorage storage = co_await raft::DiskStorage::open(setup.data, setup.id, log);
-  const raft::RpcTransportOptions wire = transport_options(service, setup);
-  raft::RpcTransport rpc(listen_for_rpc(setup), wire);
+  DiskStorage storage = co_await DiskStorage::open(setup.data, setup.id, log);
+  const RpcTransportOptions wire = transport_options(service, setup);
+  RpcTransport rpc(listen_for_rpc(setup), wire);
   ServerObserver observer(setup.id);
-  raft::BreakableTransport transport(rpc, observer.messages());
-  const std::unique_ptr<raft::StateMachine> own_machine = service.make_machine(setup.data);
+  BreakableTransport transport(rpc, observer.messages());
+  const std::unique_ptr<StateMachine> own_machine = service.make_machine(setup.data);
   StallingStorage stalling_storage(storage, observer.stalls().disk);
   StallingMachine stalling_machine(*own_machine, observer.stalls().apply);
-  raft::Storage& disk = setup.breakable ? static_cast<raft::Storage&>(stalling_storage) : storage;
-  raft::StateMachine& machine =
-      setup.breakable ? static_cast<raft::StateMachine&>(stalling_machine) : *own_machine;
+  Storage& disk = setup.breakable ? static_cast<Storage&>(stalling_storage) : storage;
+  StateMachine& machine =
+      setup.breakable ? static_cast<StateMachine&>(stalling_machine) : *own_machine;
   const auto tap = hooks.wrap_transport ? hooks.wrap_transport(transport) : nullptr;
   const auto wrapped = hooks.wrap_machine ? hooks.wrap_machine(machine) : nullptr;
-  raft::Node node(disk, members, tap ? *tap : transport, wrapped ? *wrapped : machine,
-                  setup.options, to_both(observer.sink(), hooks.events),
-                  hooks.timeouts ? hooks.timeouts : observer.timeouts());
+  Node node(disk, members, tap ? *tap : transport, wrapped ? *wrapped : machine, setup.options,
+            to_both(observer.sink(), hooks.events),
+            hooks.timeouts ? hooks.timeouts : observer.timeouts());
   check_keeps_release(node, setup.options);
   std::optional<CallGuard> guard;
   if (hooks.owns_process) {
-    guard.emplace(setup.id, raft::NodeInternals::of(node).machine_call());
+    guard.emplace(setup.id, NodeInternals::of(node).machine_call());
     hang_up_at_death(guard->last_words(), setup);
   }
   const auto server = server_around(service, setup, node, *own_machine, rpc.server());
@@ -340,7 +337,7 @@ Task<> run_server(const Definition& service, raft::ServerSetup setup, ServerHook
   observer.serve(rpc.server(), node, transport, window ? &*window : nullptr);
   rpc.server().handle_reserved({.name = "tasks", .has_short_label = true}, tasks_as_text);
   if (hooks.assembled) hooks.assembled(*server, observer);
-  Event stopping;
+  coracle::Event stopping;
   Task<> serving =
       serve_all(service, setup, *server, observer, hooks, wire.connections_max, stopping);
   if (!setup.api) co_return co_await std::move(serving);
@@ -350,7 +347,7 @@ Task<> run_server(const Definition& service, raft::ServerSetup setup, ServerHook
   });
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail
 
 coracle::Task<> coracle::raft::Program::serve(const ServerSetup& setup) const {
   return service_detail::serve_configured(definition(), setup, /*owns_process=*/false);

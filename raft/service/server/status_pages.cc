@@ -18,7 +18,7 @@
 #include <coracle/runtime/task_group.h>
 #include <coracle/runtime/timeout.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 using net::HttpRequest;
@@ -43,7 +43,7 @@ const std::vector<PageLink> kOthers{
     {.path = "readyz", .content = "200 if this server can answer a read, else 503"},
 };
 
-Task<> try_a_read(raft::Node& node, std::optional<raft::ReadBounds> local) {
+Task<> try_a_read(Node& node, std::optional<ReadBounds> local) {
   if (local) {
     co_await node.read_local_state([] {}, *local);
   } else {
@@ -51,7 +51,7 @@ Task<> try_a_read(raft::Node& node, std::optional<raft::ReadBounds> local) {
   }
 }
 
-Task<HttpResponse> readiness_of(raft::Node& node, std::optional<raft::ReadBounds> local) {
+Task<HttpResponse> readiness_of(Node& node, std::optional<ReadBounds> local) {
   try {
     co_await with_timeout(kReadyTimeout, try_a_read(node, local));
     co_return HttpResponse("ready\n");
@@ -78,13 +78,13 @@ std::int64_t first_second(const StatusPagesSetup& setup,
 
 }  // namespace
 
-void add_health_checks(net::HttpServer& server, raft::Node& node) {
+void add_health_checks(net::HttpServer& server, Node& node) {
   server.get("/healthz", [](HttpRequest& /*request*/) { return HttpResponse("ok\n"); });
   server.get("/readyz",
              [&node](HttpRequest& request) { return readiness_of(node, bounds_in_url(request)); });
 }
 
-StatusPages::StatusPages(raft::Node& node, net::Metrics& metrics, const StatusPagesSetup& setup)
+StatusPages::StatusPages(Node& node, net::Metrics& metrics, const StatusPagesSetup& setup)
     : node_(node), setup_(setup), metrics_(metrics) {
   metrics_.add([setup](net::MetricWriter& out) {
     out.gauge("coracle_certificate_expiry_timestamp_seconds",
@@ -118,7 +118,7 @@ Task<> StatusPages::serve(net::TcpListener& listener, net::ServeOptions options)
 
 // Browsers never leave by themselves, and would use up the time that other requests have to finish.
 Task<> StatusPages::announce_end() {
-  Event never;
+  coracle::Event never;
   co_await with_cleanup(never.wait(), [this]() -> Task<> {
     stopping_.set();
     co_return;
@@ -127,7 +127,7 @@ Task<> StatusPages::announce_end() {
 
 void StatusPages::follow_members(LiveView& view) const {
   for (const auto& [id, address] : setup_.members) view.follow(id, address);
-  view.follow_members(members_of(raft::NodeInternals::of(node_).members()));
+  view.follow_members(members_of(NodeInternals::of(node_).members()));
 }
 
 // Each browser has a view of its own: nobody is asked while nobody looks.
@@ -162,4 +162,4 @@ Task<HttpResponse> StatusPages::show_tasks(HttpRequest& request) {
   co_return co_await view.answer_tasks(request);
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -22,7 +22,7 @@
 #include <coracle/runtime/event.h>
 #include <coracle/runtime/task.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 struct StatusPagesSetup {
   Members members{};  // that this server was started with
@@ -33,13 +33,13 @@ struct StatusPagesSetup {
 
 // Adds /healthz and /readyz.
 //   Borrows    `node` as long as `server` serves.
-void add_health_checks(net::HttpServer& server, raft::Node& node);
+void add_health_checks(net::HttpServer& server, Node& node);
 
 class StatusPages {
  public:
   //   Borrows    everything except `setup` for its own life.
   //   Requires   the loop of `node` as the current one.
-  StatusPages(raft::Node& node, net::Metrics& metrics, const StatusPagesSetup& setup);
+  StatusPages(Node& node, net::Metrics& metrics, const StatusPagesSetup& setup);
 
   [[nodiscard]] net::HttpServer& server() { return server_; }
 
@@ -59,13 +59,13 @@ class StatusPages {
   Task<net::HttpResponse> show_tasks(net::HttpRequest& request);
   void follow_members(LiveView& view) const;
 
-  raft::Node& node_;
+  Node& node_;
   const StatusPagesSetup setup_;
   int browsers_ = 0;
   TimePoint next_tasks_;
-  Event stopping_;
+  coracle::Event stopping_;
   net::Metrics& metrics_;
   net::HttpServer server_;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -7,7 +7,7 @@
 #include <coracle/raft/service/server/interfaces.h>
 #include <coracle/runtime/quote.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 std::string host_name_in(std::string_view host) {
@@ -26,7 +26,7 @@ bool is_grpc_call(const net::HttpRequest& request) {
          (net::HttpExchange::of(request).has_grpc_route() || request.route().empty());
 }
 
-bool has_named_origin(const raft::ServerSetup& setup, const net::HttpRequest& request) {
+bool has_named_origin(const ServerSetup& setup, const net::HttpRequest& request) {
   const std::optional<std::string_view> origin = request.header("Origin");
   return origin && std::ranges::any_of(setup.api_origins, [&](const std::string& named) {
            return net::is_same_origin(named, *origin);
@@ -47,7 +47,7 @@ net::HttpResponse answer_preflight(const net::HttpRequest& request) {
 
 // A web page can have its own name point to this machine (DNS rebinding). Its requests then reach a
 // loopback address, but still name that host.
-void check_hosts(const raft::ServerSetup& setup, net::HttpServer& server) {
+void check_hosts(const ServerSetup& setup, net::HttpServer& server) {
   server.on_request([&setup](net::HttpRequest& request) -> std::optional<net::HttpResponse> {
     if (is_grpc_call(request)) return std::nullopt;
     const std::string name = host_name_in(request.header("Host").value_or(""));
@@ -65,7 +65,7 @@ bool is_preflight(const net::HttpRequest& request) {
   return request.method() == "OPTIONS" && request.header("Access-Control-Request-Method");
 }
 
-void admit_pages(const raft::ServerSetup& setup, raft::ServiceServer& server) {
+void admit_pages(const ServerSetup& setup, ServiceServer& server) {
   if (setup.api_origins.empty()) return;
   const auto list = std::make_shared<std::string>();  // the filter keeps it alive
   for (const std::string& origin : setup.api_origins) list->append(origin).append(",");
@@ -78,7 +78,7 @@ void admit_pages(const raft::ServerSetup& setup, raft::ServiceServer& server) {
       });
 }
 
-void let_pages_read(const raft::ServerSetup& setup, net::HttpServer& api) {
+void let_pages_read(const ServerSetup& setup, net::HttpServer& api) {
   if (setup.api_origins.empty()) return;
   api.on_response([&setup](const net::HttpRequest& request, net::HttpResponse& response) {
     response.add_header("Vary", "Origin");
@@ -92,4 +92,4 @@ void let_pages_read(const raft::ServerSetup& setup, net::HttpServer& api) {
   });
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -9,19 +9,17 @@
 #include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/sim/sim_process.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
-using raft::EventKind;
-using raft::ServerId;
-using raft::sim::SimulatedServer;
+using sim::SimulatedServer;
 
 TimePoint clock_of(const SimulatedServer& server) {
   return server.host.clock().shown_at(server.host.world().now());
 }
 
-const raft::Timing& timing_of(const SimulatedServer& server) {
-  return raft::NodeInternals::of(*server.node).options().timing;
+const Timing& timing_of(const SimulatedServer& server) {
+  return NodeInternals::of(*server.node).options().timing;
 }
 
 bool is_serving(const SimulatedServer& server) {
@@ -44,25 +42,25 @@ void AccountCheck::advance(Life& life) {
   if (idle > idle_max) life.resumed = life.server->host.world().now();
 }
 
-void AccountCheck::exchanges(ServerId server, const raft::sim::Message& message) {
+void AccountCheck::exchanges(ServerId server, const sim::Message& message) {
   Life& life = lives_[server];
   if (life.observer == nullptr || life.server->node == nullptr) return;
-  if (message.ignored || message.term != raft::NodeInternals::of(*life.server->node).term()) return;
+  if (message.ignored || message.term != NodeInternals::of(*life.server->node).term()) return;
   advance(life);
-  if (message.kind == raft::MessageKind::append_entries) {
+  if (message.kind == MessageKind::append_entries) {
     if (message.from == server) life.asked[message.request] = life.running;
     life.heard[message.from] = life.passed;
-  } else if (message.kind == raft::MessageKind::append_entries_reply && message.to == server) {
+  } else if (message.kind == MessageKind::append_entries_reply && message.to == server) {
     Duration& answered = life.answered[message.from];
     if (const auto asked = life.asked.extract(message.request))
       answered = std::max(answered, asked.mapped());
   }
 }
 
-void AccountCheck::happened(ServerId server, const raft::Event& event) {
+void AccountCheck::happened(ServerId server, const Event& event) {
   Life& life = lives_[server];
   if (life.observer == nullptr || life.server->node == nullptr) return;
-  if (subject_of(event.kind) != raft::Subject::election) return;
+  if (subject_of(event.kind) != Subject::election) return;
   advance(life);
   if (!truths_.empty()) note_world(truths_.rbegin()->first);
   if (life.leads != 0 && event.kind == EventKind::stepped_down) note_world(life.leads);
@@ -70,7 +68,7 @@ void AccountCheck::happened(ServerId server, const raft::Event& event) {
     life.leads = event.own_term;
     life.asked.clear();
     for (const ServerId peer :
-         raft::NodeInternals::of(*life.server->node).configuration().members_except(server))
+         NodeInternals::of(*life.server->node).configuration().members_except(server))
       life.answered[peer] = life.running;
     truths_[event.own_term].leader = server;
   }
@@ -80,7 +78,7 @@ void AccountCheck::happened(ServerId server, const raft::Event& event) {
 }
 
 bool AccountCheck::is_cut_off(const Life& leader) const {
-  const raft::NodeInternals& internals = raft::NodeInternals::of(*leader.server->node);
+  const NodeInternals& internals = NodeInternals::of(*leader.server->node);
   const auto answers = [&](ServerId voter) {
     const auto answered = leader.answered.find(voter);
     return voter == leader.server->id ||
@@ -91,7 +89,7 @@ bool AccountCheck::is_cut_off(const Life& leader) const {
 }
 
 // Notes what the simulator is doing to the leader of a term.
-void AccountCheck::note_world(raft::Term term) {
+void AccountCheck::note_world(Term term) {
   Truth& truth = truths_[term];
   const Life& leader = lives_[truth.leader];
   if (leader.leads != term || !is_serving(*leader.server)) {
@@ -99,15 +97,14 @@ void AccountCheck::note_world(raft::Term term) {
     return;
   }
   const SimulatedServer& server = *leader.server;
-  const Duration recently =
-      10 * std::max(timing_of(server).timeout_max, raft::Timing().timeout_max);
+  const Duration recently = 10 * std::max(timing_of(server).timeout_max, Timing().timeout_max);
   if (server.host.paused() || leader.resumed > server.host.world().now() - recently)
     truth.causes.insert(Cause::paused);
   if (is_cut_off(leader)) truth.causes.insert(Cause::lost_majority);
 }
 
 // Notes what a server has done with the last leader of its term, or of an earlier one.
-void AccountCheck::note_deed(const Life& life, const raft::Event& event) {
+void AccountCheck::note_deed(const Life& life, const Event& event) {
   const bool raises_term =
       event.kind == EventKind::became_candidate || event.kind == EventKind::adopted_term;
   const auto after = truths_.upper_bound(event.own_term - (raises_term ? 1 : 0));
@@ -118,18 +115,18 @@ void AccountCheck::note_deed(const Life& life, const raft::Event& event) {
   const SimulatedServer& server = *life.server;
   if (event.kind == EventKind::began_transfer) {
     const bool may_stop = server.was_told_to_stop || has_own_tasks_;
-    if (event.cause != raft::TransferCause::stopping || may_stop)
+    if (event.cause != TransferCause::stopping || may_stop)
       truth.offered[event.peer].insert({cause_of(event.cause), Cause::transfer});
   }
   if (event.kind == EventKind::accepted_transfer) truth.causes.merge(truth.offered[server.id]);
-  if (event.reason == raft::StepDown::higher_term && server.id == truth.leader)
+  if (event.reason == StepDown::higher_term && server.id == truth.leader)
     truth.causes.insert(Cause::later_term);
   if (event.kind == EventKind::accepted_transfer && !event.told_cause)
     truth.causes.insert(Cause::transfer);  // a script has made up the leader's request
   if (event.kind == EventKind::lost_leader && server.lost_by_firewall)
     truth.causes.insert({Cause::ended, Cause::lost_majority});  // until the leader tells
-  if (event.reason == raft::StepDown::stalled_disk) truth.causes.insert(Cause::slow_disk);
-  if (event.reason == raft::StepDown::unreadable || event.reason == raft::StepDown::refused)
+  if (event.reason == StepDown::stalled_disk) truth.causes.insert(Cause::slow_disk);
+  if (event.reason == StepDown::unreadable || event.reason == StepDown::refused)
     truth.causes.insert(Cause::stepped_down);
   if (!raises_term && event.kind != EventKind::began_pre_vote) return;
   const auto heard = life.heard.find(truth.leader);
@@ -158,8 +155,7 @@ void AccountCheck::check_all() {
   for (const Account& account : accounts_of(testimonies)) {
     const auto is_false = [this](const LedTerm& led) {
       const auto truth = truths_.find(led.term);
-      return led.server != raft::kNobody && truth != truths_.end() &&
-             truth->second.leader != led.server;
+      return led.server != kNobody && truth != truths_.end() && truth->second.leader != led.server;
     };
     const Cause cause = account.finding.cause;
     const auto truth = truths_.find(account.before.term);
@@ -171,4 +167,4 @@ void AccountCheck::check_all() {
   }
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -9,7 +9,7 @@
 #include <coracle/raft/service/elections/account.h>
 #include <coracle/raft/sim/simulated_server.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 class AccountCheck {
  public:
@@ -18,45 +18,45 @@ class AccountCheck {
 
   // A life of a server has begun or, with nullptr, has ended. The rest is called in that life.
   //   Borrows    both until the next call for this server.
-  void watch(const raft::sim::SimulatedServer& server, const ServerObserver* observer);
-  void exchanges(raft::ServerId server, const raft::sim::Message& message);
-  void happened(raft::ServerId server, const raft::Event& event);
+  void watch(const sim::SimulatedServer& server, const ServerObserver* observer);
+  void exchanges(ServerId server, const sim::Message& message);
+  void happened(ServerId server, const Event& event);
   // Checks the accounts if a leader has changed, as the servers that can answer now would give
   // them.
   //   Throws     if one is false.
-  void after_pass(raft::ServerId server);
+  void after_pass(ServerId server);
   // The cluster is restored, and may use its terms again.
   void start_over() { truths_.clear(); }
 
  private:
   struct Life {
-    const raft::sim::SimulatedServer* server = nullptr;
+    const sim::SimulatedServer* server = nullptr;
     const ServerObserver* observer = nullptr;
-    TimePoint passed{};                    // by its own clock
-    Duration running{};                    // the time between its passes, except for pauses
-    TimePoint resumed = TimePoint::min();  // the end of its last pause, by the clock of the world
-    std::map<raft::ServerId, TimePoint> heard{};            // each leader, by its own clock
-    std::unordered_map<raft::RequestId, Duration> asked{};  // as leader, by `running`
-    std::map<raft::ServerId, Duration> answered{};          // the newest of those, by each follower
-    raft::Term leads = 0;                                   // the last term that it has led
+    TimePoint passed{};                     // by its own clock
+    Duration running{};                     // the time between its passes, except for pauses
+    TimePoint resumed = TimePoint::min();   // the end of its last pause, by the clock of the world
+    std::map<ServerId, TimePoint> heard{};  // each leader, by its own clock
+    std::unordered_map<RequestId, Duration> asked{};  // as leader, by `running`
+    std::map<ServerId, Duration> answered{};          // the newest of those, by each follower
+    Term leads = 0;                                   // the last term that it has led
   };
   // How the term of a leader has ended, until another one was elected.
   struct Truth {
-    raft::ServerId leader = raft::kNobody;
+    ServerId leader = kNobody;
     std::set<Cause> causes{};
-    std::map<raft::ServerId, std::set<Cause>> offered{};  // by transfers to each successor
+    std::map<ServerId, std::set<Cause>> offered{};  // by transfers to each successor
   };
 
   static void advance(Life& life);
-  void note_world(raft::Term term);
-  void note_deed(const Life& life, const raft::Event& event);
+  void note_world(Term term);
+  void note_deed(const Life& life, const Event& event);
   [[nodiscard]] bool is_cut_off(const Life& leader) const;
   void check_all();
 
-  std::map<raft::ServerId, Life> lives_;
-  std::map<raft::Term, Truth> truths_;
+  std::map<ServerId, Life> lives_;
+  std::map<Term, Truth> truths_;
   const bool has_own_tasks_;
   bool is_due_ = false;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

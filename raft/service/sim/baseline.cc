@@ -14,7 +14,7 @@
 #include <coracle/raft/service/typed/migration_commands.h>
 #include <coracle/raft/service/typed/struct_machine.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 constexpr std::string_view kBaselineFormat = "coracle baseline 1";
@@ -69,8 +69,8 @@ void check_commands(const Definition& service, const Baseline& baseline) {
 
 // During an upgrade, a new server proposes fields that the old servers skip.
 //   Returns    the command, with random values for the fields that it has got since.
-raft::SharedBytes with_new_fields(const Definition& service, const Replica& replica,
-                                  const Logged& command) {
+SharedBytes with_new_fields(const Definition& service, const Replica& replica,
+                            const Logged& command) {
   constexpr int kDraws = 100;
   net::Unpacker old(command.data);
   const Method* const method =
@@ -79,7 +79,7 @@ raft::SharedBytes with_new_fields(const Definition& service, const Replica& repl
   if (method == nullptr || !old.array(fields) || fields >= method->request.shape().names.size())
     return command.data;
   for (int draw = 0; draw < kDraws; ++draw) {
-    const raft::ServiceRequest drawn = service.draw(replica.machine(), rng());
+    const ServiceRequest drawn = service.draw(replica.machine(), rng());
     if (service.find(*drawn.type) != method) continue;
     const Object request = object_in(drawn.packed, method->request);
     net::Unpacker again(command.data);
@@ -99,7 +99,7 @@ Task<Run> upgraded(const Definition& service, const std::vector<Logged>& log) {
   MigrationCommands commands(service);
   const auto& machine = static_cast<const StructMachine&>(replica.machine());
   for (;;) {
-    const raft::MigrationStatus status = machine.migration_status().value();
+    const MigrationStatus status = machine.migration_status().value();
     if (status.next == 0 || status.has_failed) co_return run;
     if (run.log.size() - log.size() >= kPartsMax && status.calls >= kCallsMax)
       throw Mistake(fmt::format("the migration to version {} has not finished after {} calls",
@@ -186,7 +186,7 @@ std::string make_baseline(const Definition& service, RunLogs runs) {
     }
   });
   if (!failure.empty()) throw Mistake(failure);
-  return std::string(raft::pack(baseline).text());
+  return std::string(pack(baseline).text());
 }
 
 std::string check_baseline(const Definition& service, std::string_view content, Author author,
@@ -248,4 +248,4 @@ bool mostly_lacks_states(std::string_view content) {
   return balance < 0;
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

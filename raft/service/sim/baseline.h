@@ -10,7 +10,7 @@
 
 #include <coracle/raft/service/sim/replica.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 using RunLogs = std::vector<std::vector<Logged>>;
 
@@ -32,4 +32,4 @@ enum class Author : std::uint8_t { release, same_program };
 // Returns    whether image() has given nothing after most commands.
 [[nodiscard]] bool mostly_lacks_states(std::string_view content);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -16,7 +16,7 @@
 #include <coracle/runtime/shielded.h>
 #include <coracle/runtime/sleep.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 constexpr std::string_view kSeedHasFailed = "all seeds must pass first: ";
@@ -123,4 +123,4 @@ Comparison compare_with_another_process(const Definition& service, std::uint64_t
           .failure = {}};
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -6,7 +6,7 @@
 
 #include <coracle/raft/service/typed/definition.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // Return     the exit code of --save-baseline, for the scripts of its seeds; and of --baseline.
 //   Require    no current loop.
@@ -28,4 +28,4 @@ struct Comparison {
                                                       std::uint64_t first_seed,
                                                       std::vector<std::string> arguments);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

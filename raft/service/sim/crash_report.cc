@@ -11,7 +11,7 @@
 #include <coracle/runtime/sim/sim_back_end.h>
 #include <coracle/runtime/sim/sim_process.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 constexpr std::string_view kReportMark = "\nthe simulation ends: ";
@@ -22,10 +22,10 @@ const Fiber* running_task() {
   return loop == nullptr ? nullptr : loop->running_fiber();
 }
 
-const sim::SimProcess* running_process() {
+const coracle::sim::SimProcess* running_process() {
   Loop* const loop = Loop::current_or_null();
   auto* const simulated =
-      loop == nullptr ? nullptr : dynamic_cast<sim::SimBackEnd*>(&loop->back_end());
+      loop == nullptr ? nullptr : dynamic_cast<coracle::sim::SimBackEnd*>(&loop->back_end());
   return simulated == nullptr ? nullptr : &simulated->process();
 }
 
@@ -42,7 +42,7 @@ CrashReport::CrashReport(std::string prefix, std::string history_path)
 
 CrashReport::~CrashReport() { report_of_thread = nullptr; }
 
-CrashReport::Activity::Activity(std::string what, std::optional<raft::LogIndex> last)
+CrashReport::Activity::Activity(std::string what, std::optional<LogIndex> last)
     : report_(report_of_thread),
       what_(std::move(what)),
       last_(last),
@@ -69,7 +69,7 @@ bool CrashReport::writes_history() {
   return report_of_thread != nullptr && !report_of_thread->history_path_.empty();
 }
 
-void CrashReport::set_command(raft::LogIndex index, std::string line, std::string history_line) {
+void CrashReport::set_command(LogIndex index, std::string line, std::string history_line) {
   if (report_of_thread != nullptr)
     report_of_thread->commands_[index] = {std::move(line), std::move(history_line)};
 }
@@ -137,4 +137,4 @@ std::string crash_report_in(std::string_view errors) {
                                      std::string(said.substr(said.rfind('\n') + 1)));
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -17,7 +17,7 @@ class SimProcess;
 }
 }  // namespace coracle
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 inline constexpr std::string_view kHistoryNotWritten = "cannot write the history to ";
 
@@ -43,7 +43,7 @@ class CrashReport {
    public:
     // The report shows the commands up to `last`. Without that, this is a client's request, which
     // is listed if the crashed task has no activity.
-    explicit Activity(std::string what, std::optional<raft::LogIndex> last = {});
+    explicit Activity(std::string what, std::optional<LogIndex> last = {});
     Activity(const Activity&) = delete;
     Activity& operator=(const Activity&) = delete;
     ~Activity();
@@ -53,17 +53,17 @@ class CrashReport {
 
     CrashReport* const report_;
     const std::string what_;
-    const std::optional<raft::LogIndex> last_;
-    const sim::SimProcess* const process_;
+    const std::optional<LogIndex> last_;
+    const coracle::sim::SimProcess* const process_;
     const Fiber* const task_;
   };
-  static constexpr raft::LogIndex kAllCommands = ~raft::LogIndex();
+  static constexpr LogIndex kAllCommands = ~LogIndex();
 
   static void made_progress();
   [[nodiscard]] static std::string latest_activity();
   [[nodiscard]] static bool writes_history();
   // Adds or replaces a command's line in the report, and its line in the history's file.
-  static void set_command(raft::LogIndex index, std::string line, std::string history_line);
+  static void set_command(LogIndex index, std::string line, std::string history_line);
 
  private:
   [[nodiscard]] const Activity* culprit() const;
@@ -72,7 +72,7 @@ class CrashReport {
   const std::string prefix_;
   const std::string history_path_;
   std::list<const Activity*> activities_;  // the newest first
-  std::map<raft::LogIndex, std::pair<std::string, std::string>> commands_;
+  std::map<LogIndex, std::pair<std::string, std::string>> commands_;
   LastWords last_words_{[this](std::string_view ending) { write(ending); }};
 };
 
@@ -80,4 +80,4 @@ class CrashReport {
 //            line; an empty text if there is none.
 [[nodiscard]] std::string crash_report_in(std::string_view errors);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -11,7 +11,7 @@
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/sleep.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 std::string_view field_in(std::string_view lines, std::string_view name) {
@@ -60,14 +60,14 @@ Task<> EventFollower::follow(net::HttpClient& client, net::HttpClientRequest req
 void EventFollower::take(std::string_view lines) {
   const std::string_view id = field_in(lines, "id: ");
   if (id.empty() || !history_.is_open()) return;
-  raft::WatchPosition position = raft::WatchPosition::parse(id).value_or(raft::WatchPosition());
+  WatchPosition position = WatchPosition::parse(id).value_or(WatchPosition());
   position.cluster = 0;
-  const std::vector<raft::WatchEvent>& all = history_.events();
+  const std::vector<WatchEvent>& all = history_.events();
   const auto after = static_cast<std::size_t>(
-      std::ranges::upper_bound(all, position, {}, &raft::WatchEvent::position) - all.begin());
+      std::ranges::upper_bound(all, position, {}, &WatchEvent::position) - all.begin());
   std::size_t before = after;  // the events before this message
   if (field_in(lines, "event: ").empty()) {
-    const auto is_it = [&](const raft::WatchEvent& event) {
+    const auto is_it = [&](const WatchEvent& event) {
       return event.position == position && event.key.starts_with(prefix_) &&
              field_in(lines, "data: ") == fmt::format(R"({{"key":{},"value":{}}})",
                                                       net::print_json(event.key),
@@ -86,11 +86,10 @@ void EventFollower::take(std::string_view lines) {
   id_ = id;
 }
 
-void EventFollower::complain(std::string_view what, const raft::WatchEvent& event,
-                             std::string_view id) {
+void EventFollower::complain(std::string_view what, const WatchEvent& event, std::string_view id) {
   history_.note(fmt::format(
       "the event stream {} the event {} of entry {}: after the id {} comes {}", what,
       quote(event.key), event.position.index + (event.position.offset > 0 ? 1 : 0), id_, id));
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

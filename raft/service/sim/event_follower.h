@@ -8,7 +8,7 @@
 #include <coracle/net/http_client.h>
 #include <coracle/raft/service/sim/service_history.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 class EventFollower {
  public:
@@ -35,7 +35,7 @@ class EventFollower {
   void take(std::string_view lines);
 
  private:
-  void complain(std::string_view what, const raft::WatchEvent& event, std::string_view id);
+  void complain(std::string_view what, const WatchEvent& event, std::string_view id);
 
   const Type& event_;
   ServiceHistory& history_;
@@ -45,4 +45,4 @@ class EventFollower {
   int status_ = 0;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

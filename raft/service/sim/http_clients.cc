@@ -13,7 +13,7 @@
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/timeout.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 using namespace std::chrono_literals;
@@ -29,11 +29,11 @@ struct ErrorBody {
 };
 CORACLE_FIELDS(ErrorBody, error, message)
 
-raft::Refused refusal_in(const net::HttpResponse& response) try {
+Refused refusal_in(const net::HttpResponse& response) try {
   const auto body = net::parse_json<ErrorBody>(response.body(), net::UnknownFields::skip);
-  return raft::Refused(body.error, body.message, response.status());
+  return Refused(body.error, body.message, response.status());
 } catch (const net::JsonError&) {
-  return raft::Refused("", "", response.status());
+  return Refused("", "", response.status());
 }
 
 std::string seal_of(const net::HttpResponse& response) {
@@ -70,7 +70,7 @@ void add_status(LowestStatuses& statuses, const std::string& kind, int status) {
 
 void ServiceClients::seal(const net::HttpRequest& /*request*/, net::HttpResponse& response) {
   response.set_header(kSeal, seal_of(response));
-  response.set_header(kCaller, net::print_json(raft::ServiceServer::caller().to_string()));
+  response.set_header(kCaller, net::print_json(ServiceServer::caller().to_string()));
 }
 
 // Only the limits of the servers count.
@@ -126,14 +126,13 @@ Task<std::optional<ServiceClients::Answer>> ServiceClients::call_by_http(net::Ht
   if (response->header(kSeal) != seal_of(*response)) co_return std::nullopt;
   if (response->status() == 200) {
     history_.identified(
-        number,
-        raft::Caller::parse(net::parse_json<std::string>(response->header(kCaller).value())));
+        number, Caller::parse(net::parse_json<std::string>(response->header(kCaller).value())));
     Answer answer{.reply = response->body().substr(0, response->body().find('\n'))};
     if (const auto position = response->header("Watch-Position"))
-      answer.read = raft::WatchPosition::parse(*position).value().index;
+      answer.read = WatchPosition::parse(*position).value().index;
     co_return answer;
   }
-  const raft::Refused refusal = refusal_in(*response);
+  const Refused refusal = refusal_in(*response);
   if (refusal.code() == "reply_dropped") co_return std::nullopt;
   if (refusal.code() == "content_too_large") note_limit(*operation.method, refusal.message(), true);
   if (refusal.code() == "idempotency_key_reused")
@@ -149,7 +148,7 @@ Task<std::optional<ServiceClients::Answer>> ServiceClients::call_by_http(net::Ht
 Task<> ServiceClients::use_routes(const SimulationPlan::RouteRequests& routes, Duration pause) {
   net::HttpClient client(http_options());
   net::HttpClientRequest request("GET", "/");
-  const std::function draw_request = [&](const raft::StateMachine& machine) {
+  const std::function draw_request = [&](const StateMachine& machine) {
     request = routes.draw(machine, rng());
   };
   while (!stopped_) {
@@ -178,7 +177,7 @@ Task<> ServiceClients::use_routes(const SimulationPlan::RouteRequests& routes, D
 // It changes its server when the stream ends or stalls, and now and then without a reason: also
 // between the events of one command. If it is denied, it tries another token and prefix.
 Task<> ServiceClients::follow_events(bool has_prefix) {
-  const std::vector<raft::WatchEvent>& events = history_.events();
+  const std::vector<WatchEvent>& events = history_.events();
   while (has_prefix && events.empty() && !stopped_) co_await rest(1s);
   const auto add_follower = [&](std::size_t prefix_bytes) {
     const std::string prefix = events.empty() ? "" : events.back().key.substr(0, prefix_bytes);
@@ -217,4 +216,4 @@ Task<> ServiceClients::finish(std::vector<net::HostPort> apis) {
   }
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -11,7 +11,7 @@
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/sleep.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 // Changes each part of a date.
@@ -40,7 +40,7 @@ std::string misplacement(const Definition& service, const Run& run, const Operat
 
 // Returns    the command of the first timer that is due before `end`.
 std::optional<Logged> next_timer(const Definition& service, Logged next,
-                                 const raft::TimersAndEvents& effects, Duration end) {
+                                 const TimersAndEvents& effects, Duration end) {
   const auto first = std::ranges::min_element(effects.timers(), {},
                                               [](const auto& each) { return each.second.due; });
   if (first == effects.timers().end() || first->second.due >= end) return std::nullopt;
@@ -134,7 +134,7 @@ class Judge::Model {
 
   Task<> apply(const Logged& command) {
     const bool has_image = !done_.empty() && done_.back().state;
-    std::unique_ptr<raft::StateImage> before;
+    std::unique_ptr<StateImage> before;
     if (has_image) before = co_await model_->image();
     Done done;
     std::string lost;
@@ -159,14 +159,14 @@ class Judge::Model {
     try {
       if (const Method* method = service_.find(command.method))
         static_cast<void>(reply_for(*method, done_.back().result));
-    } catch (const raft::Refused& refused) {
+    } catch (const Refused& refused) {
       if (refused.code() == kThrew)
         fail(name_of(command) + " has thrown " + quote(refused.message()));
       if (service_.state != nullptr) check_refusal(command, refused);
     }
   }
 
-  void check_refusal(const Logged& command, const raft::Refused& refused) const {
+  void check_refusal(const Logged& command, const Refused& refused) const {
     if (command.timer)
       fail(name_of(command) + " was " + text_of(refused),
            "\n  Nobody hears that. If a timer has nothing to do, return.");
@@ -182,7 +182,7 @@ class Judge::Model {
   // the model, that is the cause of whatever they say.
   Task<> compare_twin(const Logged& command) {
     const std::string broken = broken_invariant(command);
-    const std::optional<raft::Caller> caller = unrecorded_caller(command);
+    const std::optional<Caller> caller = unrecorded_caller(command);
     Logged sent = command;
     if (caller) sent.data = with_caller(command.data, *caller);
     const Done other = co_await twin_->apply_one(sent);
@@ -199,18 +199,18 @@ class Judge::Model {
   }
 
   // If the log has no callers, they must make no difference. So the twin is told of one.
-  [[nodiscard]] std::optional<raft::Caller> unrecorded_caller(const Logged& command) const {
+  [[nodiscard]] std::optional<Caller> unrecorded_caller(const Logged& command) const {
     const Method* const method = service_.find(command.method);
     if (service_.records_callers || service_.state == nullptr || command.timer ||
         method == nullptr || method->kind != Method::Kind::command)
       return std::nullopt;
-    if (method->is_internal) return raft::Caller::service();
-    if (run_.operations.empty()) return raft::Caller::anonymous();
+    if (method->is_internal) return Caller::service();
+    if (run_.operations.empty()) return Caller::anonymous();
     return run_.operations[Random(command.at.index).below(run_.operations.size())].caller;
   }
 
   // Returns if the twin differs from the model also without a caller.
-  Task<> blame_caller(const Logged& command, raft::Caller caller, const Done& other) {
+  Task<> blame_caller(const Logged& command, Caller caller, const Done& other) {
     Replica restored = co_await Replica::open(service_);
     if (state_before() && done_.size() > 1) co_await restored.restore(*state_before());
     const Done without = co_await restored.apply_one(command);
@@ -356,7 +356,7 @@ class Judge::Model {
   Judge& judge_;
   const Definition& service_;
   const Run& run_;
-  raft::TimersAndEvents effects_;
+  TimersAndEvents effects_;
   std::multimap<std::size_t, const Operation*> reads_;  // by position
   std::optional<Replica> model_;
   std::optional<Replica> twin_;
@@ -396,7 +396,7 @@ std::string reply_at(const Definition& service, const Run& run, std::size_t posi
 Task<> play_on(const Definition& service, std::vector<Logged>& log,
                std::optional<Logged>& unfinished) {
   constexpr int kFiredMax = 50;  // some are periodic
-  raft::TimersAndEvents effects(service);
+  TimersAndEvents effects(service);
   for (Logged& command : log) effects.applied(command.as_command(command.done.effects));
   if (effects.timers().empty() && !unfinished) co_return;
   Replica replica = co_await Replica::open(service);
@@ -417,4 +417,4 @@ Task<> play_on(const Definition& service, std::vector<Logged>& log,
   }
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

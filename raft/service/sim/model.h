@@ -10,14 +10,14 @@
 
 #include <coracle/raft/service/sim/replica.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // A command or query of a client. Positions count the commands of Run::log.
 struct Operation {
   const Method* method = nullptr;
-  raft::SharedBytes request{};
+  SharedBytes request{};
   std::string key{};  // its idempotency key, without the owner
-  raft::Caller caller{};
+  Caller caller{};
   std::string token{};          // if it goes by HTTP
   std::size_t seen_before = 0;  // the highest position of any server when it began,
   std::size_t seen_after = 0;   // and when it ended
@@ -82,4 +82,4 @@ class Judge {
   CheckingHost host_;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -8,7 +8,7 @@
 #include <coracle/net/encryption.h>
 #include <coracle/net/tcp.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 class NoEncryption final : public net::Encryption {
  public:
@@ -28,4 +28,4 @@ class NoEncryption final : public net::Encryption {
   std::function<void(std::uint16_t)> connected_;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

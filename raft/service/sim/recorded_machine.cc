@@ -8,10 +8,10 @@
 #include <coracle/runtime/event.h>
 #include <coracle/runtime/quote.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
-RecordedMachine::RecordedMachine(raft::StateMachine& own, ServiceHistory& history,
-                                 RunningMachines& running, raft::ServerId server)
+RecordedMachine::RecordedMachine(StateMachine& own, ServiceHistory& history,
+                                 RunningMachines& running, ServerId server)
     : own_(own),
       durable_(own.as_durable()),
       history_(history),
@@ -21,10 +21,9 @@ RecordedMachine::RecordedMachine(raft::StateMachine& own, ServiceHistory& histor
   running[server] = this;
 }
 
-Task<std::vector<raft::SharedBytes>> RecordedMachine::apply(
-    std::span<const raft::Command> commands) {
+Task<std::vector<SharedBytes>> RecordedMachine::apply(std::span<const raft::Command> commands) {
   is_busy_ = true;
-  std::vector<raft::SharedBytes> results;
+  std::vector<SharedBytes> results;
   while (results.size() < commands.size() && !history_.has_mistake()) {
     const auto rest = commands.subspan(results.size());
     std::size_t count = 1;
@@ -32,21 +31,21 @@ Task<std::vector<raft::SharedBytes>> RecordedMachine::apply(
     co_await apply_part(rest.first(count), results);
   }
   if (durable_ == nullptr) co_await end_change();
-  Event never;
+  coracle::Event never;
   if (history_.has_mistake()) co_await never.wait();
   co_return results;
 }
 
 // Saving the state is what takes most of the time, so the other servers do it only now and then.
 Task<> RecordedMachine::apply_part(std::span<const raft::Command> part,
-                                   std::vector<raft::SharedBytes>& results) {
-  constexpr raft::LogIndex kSaveEvery = 16;
-  const raft::LogIndex end = part.back().index;
+                                   std::vector<SharedBytes>& results) {
+  constexpr LogIndex kSaveEvery = 16;
+  const LogIndex end = part.back().index;
   must_save_ =
       must_save_ || !history_.has(end) || last_ == 0 || last_ / kSaveEvery != end / kSaveEvery;
   behaviour_ = part.back().behaviour;
   try {
-    const std::vector<raft::SharedBytes> own =
+    const std::vector<SharedBytes> own =
         co_await apply_named(own_, part, history_.begins(part.front()));
     for (std::size_t at = 0; at < part.size(); ++at)
       history_.applied(part[at], results.emplace_back(own[at]),
@@ -70,13 +69,13 @@ Task<> RecordedMachine::end_change() {
   is_busy_ = false;
 }
 
-Task<std::unique_ptr<raft::StateImage>> RecordedMachine::image() {
+Task<std::unique_ptr<StateImage>> RecordedMachine::image() {
   const CrashReport::Activity activity("image()", CrashReport::kAllCommands);
   co_return co_await own_.image();
 }
 
 // It may fail because of the disk. The model finds out whether it fails by itself.
-Task<> RecordedMachine::restore(raft::SnapshotReader& in) {
+Task<> RecordedMachine::restore(SnapshotReader& in) {
   const CrashReport::Activity activity("restore()", CrashReport::kAllCommands);
   is_busy_ = true;
   must_save_ = false;
@@ -85,15 +84,15 @@ Task<> RecordedMachine::restore(raft::SnapshotReader& in) {
   is_busy_ = durable_ != nullptr;
 }
 
-Task<std::vector<raft::SharedBytes>> RecordedMachine::load_progress() {
-  std::vector<raft::SharedBytes> records = co_await durable_->load_progress();
+Task<std::vector<SharedBytes>> RecordedMachine::load_progress() {
+  std::vector<SharedBytes> records = co_await durable_->load_progress();
   if (!records.empty())
     history_.note("without a directory, the state machine must get a new, empty database");
   is_busy_ = false;
   co_return records;
 }
 
-Task<> RecordedMachine::commit(const raft::ApplyProgress& progress) {
+Task<> RecordedMachine::commit(const ApplyProgress& progress) {
   const CrashReport::Activity activity("commit()", CrashReport::kAllCommands);
   is_busy_ = true;
   try {
@@ -105,4 +104,4 @@ Task<> RecordedMachine::commit(const raft::ApplyProgress& progress) {
   co_await end_change();
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

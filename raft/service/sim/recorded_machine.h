@@ -9,48 +9,48 @@
 #include <coracle/raft/durable_state_machine.h>
 #include <coracle/raft/service/sim/service_history.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 class RecordedMachine;
-using RunningMachines = std::map<raft::ServerId, const RecordedMachine*>;
+using RunningMachines = std::map<ServerId, const RecordedMachine*>;
 
 // The first server that gets a command applies it alone, so that a failure names that command. The
 // others apply their batches. After a mistake, apply() never returns: the node would break an
 // invariant of Raft, which says less than the model.
-class RecordedMachine final : public raft::DurableStateMachine {
+class RecordedMachine final : public DurableStateMachine {
  public:
   // It is in `running` while it lives.
   //   Borrows    everything for its lifetime.
-  RecordedMachine(raft::StateMachine& own, ServiceHistory& history, RunningMachines& running,
-                  raft::ServerId server);
+  RecordedMachine(StateMachine& own, ServiceHistory& history, RunningMachines& running,
+                  ServerId server);
   RecordedMachine(const RecordedMachine&) = delete;
   RecordedMachine& operator=(const RecordedMachine&) = delete;
   ~RecordedMachine() override { running_.erase(server_); }
 
-  Task<std::vector<raft::SharedBytes>> apply(std::span<const raft::Command> commands) override;
-  Task<std::unique_ptr<raft::StateImage>> image() override;
-  Task<> restore(raft::SnapshotReader& in) override;
+  Task<std::vector<SharedBytes>> apply(std::span<const raft::Command> commands) override;
+  Task<std::unique_ptr<StateImage>> image() override;
+  Task<> restore(SnapshotReader& in) override;
   [[nodiscard]] bool can_abandon_restore() const override { return own_.can_abandon_restore(); }
   DurableStateMachine* as_durable() override { return durable_ == nullptr ? nullptr : this; }
-  Task<std::vector<raft::SharedBytes>> load_progress() override;
-  Task<> commit(const raft::ApplyProgress& progress) override;
+  Task<std::vector<SharedBytes>> load_progress() override;
+  Task<> commit(const ApplyProgress& progress) override;
 
   // Returns    the service's state machine; nullptr while it changes.
-  [[nodiscard]] const raft::StateMachine* idle() const { return is_busy_ ? nullptr : &own_; }
+  [[nodiscard]] const StateMachine* idle() const { return is_busy_ ? nullptr : &own_; }
 
  private:
-  Task<> apply_part(std::span<const raft::Command> part, std::vector<raft::SharedBytes>& results);
+  Task<> apply_part(std::span<const raft::Command> part, std::vector<SharedBytes>& results);
   Task<> end_change();
 
-  raft::StateMachine& own_;
-  raft::DurableStateMachine* const durable_;
+  StateMachine& own_;
+  DurableStateMachine* const durable_;
   ServiceHistory& history_;
   RunningMachines& running_;
-  const raft::ServerId server_;
-  raft::LogIndex last_ = 0;  // that it has applied since its start or restore
+  const ServerId server_;
+  LogIndex last_ = 0;  // that it has applied since its start or restore
   std::uint64_t behaviour_ = 1;
   bool must_save_ = false;
   bool is_busy_;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -10,10 +10,10 @@
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/timeout.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
-class SnapshotInMemory final : public raft::SnapshotSink, public raft::SnapshotSource {
+class SnapshotInMemory final : public SnapshotSink, public SnapshotSource {
  public:
   Task<> write_block(std::span<const std::byte> block, bool /*is_last*/) override {
     bytes_.insert(bytes_.end(), block.begin(), block.end());
@@ -40,11 +40,11 @@ bool SavedState::operator==(const SavedState& other) const {
 }
 
 bool Done::agrees_with(const Done& other) const {
-  return result == other.result && raft::pack(effects) == raft::pack(other.effects) &&
+  return result == other.result && pack(effects) == pack(other.effects) &&
          (!state || !other.state || state == other.state);
 }
 
-raft::Command Logged::as_command(raft::CommandEffects& effects) const {
+raft::Command Logged::as_command(CommandEffects& effects) const {
   return {.index = at.index,
           .log_time = log_time,
           .data = data,
@@ -57,12 +57,12 @@ raft::Command Logged::as_command(raft::CommandEffects& effects) const {
           .effects = &effects};
 }
 
-Task<std::vector<raft::SharedBytes>> apply_named(raft::StateMachine& machine,
-                                                 std::span<const raft::Command> commands,
-                                                 std::string name) {
+Task<std::vector<SharedBytes>> apply_named(StateMachine& machine,
+                                           std::span<const raft::Command> commands,
+                                           std::string name) {
   if (commands.size() > 1) name += " or one after it";
   const CrashReport::Activity activity("apply() of " + name, commands.back().index);
-  std::vector<raft::SharedBytes> results;
+  std::vector<SharedBytes> results;
   try {
     results = co_await machine.apply(commands);
   } catch (const Canceled&) {
@@ -75,8 +75,7 @@ Task<std::vector<raft::SharedBytes>> apply_named(raft::StateMachine& machine,
   co_return results;
 }
 
-Task<std::unique_ptr<raft::StateImage>> image_or_none(raft::StateMachine& machine,
-                                                      std::string& failure) {
+Task<std::unique_ptr<StateImage>> image_or_none(StateMachine& machine, std::string& failure) {
   const CrashReport::Activity activity("image()", CrashReport::kAllCommands);
   try {
     co_return co_await machine.image();
@@ -97,8 +96,8 @@ Task<Replica> Replica::open(const Definition& service) {
   }
 }
 
-Task<> Replica::commit(raft::LogIndex index) {
-  const raft::ApplyProgress progress{.index = index};
+Task<> Replica::commit(LogIndex index) {
+  const ApplyProgress progress{.index = index};
   try {
     if (auto* const durable = machine_->as_durable()) co_await durable->commit(progress);
   } catch (const std::exception& thrown) {
@@ -132,16 +131,14 @@ Task<Done> Replica::apply_one(const Logged& command) {
   co_return done;
 }
 
-Task<std::string> Replica::answer(const Method& method, raft::SharedBytes request,
-                                  raft::Caller caller) {
+Task<std::string> Replica::answer(const Method& method, SharedBytes request, Caller caller) {
   const std::string name = "the query " + name_of(method, request);
   const CrashReport::Activity activity(name, CrashReport::kAllCommands);
   const Object asked = object_in(request, method.request);
   try {
-    const raft::SharedBytes reply =
-        co_await service_->answer(method, *machine_, asked.get(), caller);
+    const SharedBytes reply = co_await service_->answer(method, *machine_, asked.get(), caller);
     co_return text_of(reply, method.reply);
-  } catch (const raft::Refused& refused) {
+  } catch (const Refused& refused) {
     if (refused.code() != kThrew) co_return text_of(refused);
     throw Mistake(name + " has thrown " + quote(refused.message()));
   } catch (const Error& thrown) {
@@ -149,12 +146,12 @@ Task<std::string> Replica::answer(const Method& method, raft::SharedBytes reques
   }
 }
 
-Task<std::optional<SavedState>> Replica::write(std::unique_ptr<raft::StateImage> image,
+Task<std::optional<SavedState>> Replica::write(std::unique_ptr<StateImage> image,
                                                std::uint64_t behaviour) {
   if (image == nullptr) co_return std::nullopt;
   const CrashReport::Activity activity("StateImage::write()", CrashReport::kAllCommands);
   SnapshotInMemory memory;
-  raft::SnapshotWriter out(memory, behaviour);
+  SnapshotWriter out(memory, behaviour);
   try {
     co_await image->write(out);
   } catch (const std::exception& thrown) {
@@ -162,23 +159,23 @@ Task<std::optional<SavedState>> Replica::write(std::unique_ptr<raft::StateImage>
   }
   co_await out.finish();
   SavedState state{.behaviour = behaviour};
-  raft::SnapshotReader in(memory);
+  SnapshotReader in(memory);
   while (auto record = co_await in.read_encoded()) state.records.push_back(*std::move(record));
   co_return state;
 }
 
 Task<std::optional<SavedState>> Replica::save(std::uint64_t behaviour) {
-  std::unique_ptr<raft::StateImage> taken = co_await image();
+  std::unique_ptr<StateImage> taken = co_await image();
   co_return co_await write(std::move(taken), behaviour);
 }
 
 Task<> Replica::restore(const SavedState& state) {
   const CrashReport::Activity activity("restore()", CrashReport::kAllCommands);
   SnapshotInMemory memory;
-  raft::SnapshotWriter out(memory);
+  SnapshotWriter out(memory);
   for (const auto& record : state.records) co_await out.write_encoded(record);
   co_await out.finish();
-  raft::SnapshotReader in(memory, state.behaviour);
+  SnapshotReader in(memory, state.behaviour);
   try {
     co_await machine_->restore(in);
     co_await commit(0);
@@ -187,7 +184,7 @@ Task<> Replica::restore(const SavedState& state) {
   }
 }
 
-std::optional<raft::Migrations> Replica::migrations() const {
+std::optional<Migrations> Replica::migrations() const {
   if (service_->state == nullptr) return std::nullopt;
   return static_cast<const StructMachine&>(*machine_).migrations();
 }
@@ -203,10 +200,10 @@ std::string CheckingHost::run(const bool& pauses) {
   try {
     if (!world_.run_until(has_stopped, std::chrono::hours(24 * 365 * 50)))
       return "the state machine hangs";
-  } catch (const sim::Livelock&) {
+  } catch (const coracle::sim::Livelock&) {
     return CrashReport::latest_activity() + " hangs: it keeps yielding, and no time passes";
   }
   return host_.failure() == nullptr ? "" : describe_exception(host_.failure());
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -12,7 +12,7 @@
 #include <coracle/runtime/duration_text.h>
 #include <coracle/runtime/quote.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 constexpr std::size_t kShownBytes = 300;
@@ -24,11 +24,11 @@ std::string shortened(std::string_view text) {
   return shown;
 }
 
-raft::SharedBytes joined_pieces(const SavedState& state) {
+SharedBytes joined_pieces(const SavedState& state) {
   std::string bytes;
   for (const auto& record : state.records)
     bytes += std::get<0>(unpacked<std::tuple<std::string>>(record));
-  return raft::SharedBytes(bytes);
+  return SharedBytes(bytes);
 }
 
 std::string text_of_state(const Definition& service, const SavedState& state) {
@@ -55,7 +55,7 @@ std::string line_of(const Definition& service, const Logged& command, Progress p
 }
 
 struct HistoryLine {
-  raft::LogIndex entry = 0;
+  LogIndex entry = 0;
   std::chrono::milliseconds steady_ms{};
   std::string command;
   std::string reply;
@@ -65,7 +65,7 @@ CORACLE_FIELDS(HistoryLine, entry, steady_ms, command, reply, effects)
 
 }  // namespace
 
-std::string text_of(const raft::Refused& refused) {
+std::string text_of(const Refused& refused) {
   return fmt::format("refused ({}) {}", refused.status(), refused.what());
 }
 
@@ -79,16 +79,16 @@ bool is_same_reply(std::string_view one, std::string_view other) {
 }
 
 std::string text_of_result(const Definition& service, const Logged& command,
-                           const raft::SharedBytes& result) try {
+                           const SharedBytes& result) try {
   const Method* const method = service.find(command.method);
   if (method == nullptr) return text_of_bytes(result);
   if (const auto refused = refusal_in(*method, result)) return text_of(*refused);
   return text_of(reply_for(*method, result), method->reply);
-} catch (const raft::Refused& refused) {
+} catch (const Refused& refused) {
   return text_of(refused);
 }
 
-std::string text_of(const Definition& service, const raft::CommandEffects& effects) {
+std::string text_of(const Definition& service, const CommandEffects& effects) {
   std::string text;
   for (const auto& [key, after, command] : effects.timers) {
     text += after ? fmt::format("sets {} to {} in {}; ", quote(key),
@@ -107,7 +107,7 @@ std::string name_of(const Logged& command) {
   return fmt::format("entry {} ({})", command.at.index, shortened(command.text));
 }
 
-std::string name_of(const Method& method, const raft::SharedBytes& request) {
+std::string name_of(const Method& method, const SharedBytes& request) {
   return shortened(text_of(method, request));
 }
 
@@ -176,4 +176,4 @@ void name_timer(const Definition& service, std::string_view key, Logged& entry) 
     entry.method = method->name;
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

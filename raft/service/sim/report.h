@@ -7,7 +7,7 @@
 #include <coracle/raft/service/sim/replica.h>
 #include <coracle/raft/service/text/data_texts.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 inline constexpr std::string_view kAdviceOnDeterminism =
     "\n  It must not depend on a clock (use log_time or steady_time), on random numbers, on "
@@ -18,13 +18,13 @@ inline constexpr std::size_t kCommandsShown = 12;
 inline constexpr std::string_view kLatestCommands =
     "\n  the latest commands (`simulate --history FILE` writes all):";
 
-[[nodiscard]] std::string text_of(const raft::Refused& refused);
+[[nodiscard]] std::string text_of(const Refused& refused);
 // Take replies as text. Of a refusal only the code counts: RPC drops its status.
 [[nodiscard]] bool is_refusal(std::string_view reply);
 [[nodiscard]] bool is_same_reply(std::string_view one, std::string_view other);
 [[nodiscard]] std::string text_of_result(const Definition& service, const Logged& command,
-                                         const raft::SharedBytes& result);
-[[nodiscard]] std::string text_of(const Definition& service, const raft::CommandEffects& effects);
+                                         const SharedBytes& result);
+[[nodiscard]] std::string text_of(const Definition& service, const CommandEffects& effects);
 
 // Makes an entry, which has its data, that of a timer.
 void name_timer(const Definition& service, std::string_view key, Logged& entry);
@@ -32,7 +32,7 @@ void name_timer(const Definition& service, std::string_view key, Logged& entry);
 // Returns    `entry 7 (submit {"id":"a"})`.
 [[nodiscard]] std::string name_of(const Logged& command);
 // Returns    `submit {"id":"a"}`, or its beginning.
-[[nodiscard]] std::string name_of(const Method& method, const raft::SharedBytes& request);
+[[nodiscard]] std::string name_of(const Method& method, const SharedBytes& request);
 
 // Return     lines that show where two texts, or two outcomes of a command, begin to differ.
 [[nodiscard]] std::string contrast(std::string_view what, std::string_view one,
@@ -57,4 +57,4 @@ enum class Progress : std::uint8_t { begun, done };
 void keep_for_crash(const Definition& service, std::span<const Logged> log, const Logged& command,
                     Progress progress);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

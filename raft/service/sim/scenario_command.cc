@@ -23,7 +23,7 @@
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 constexpr std::size_t kEventsShown = 200;    // at the end of the trace, when a script fails
@@ -39,7 +39,7 @@ struct ScenarioFlags {
   bool records = false;
 };
 
-std::string trace_of(const raft::sim::ScenarioRun& run, const std::string& path) {
+std::string trace_of(const sim::ScenarioRun& run, const std::string& path) {
   std::ostringstream text;
   const coracle::sim::Trace& trace = run.cluster().world().trace();
   path.ends_with("json") ? trace.write_ndjson(text) : trace.write_text(text);
@@ -64,13 +64,13 @@ void print_record(std::string_view record) {
   std::fflush(stdout);
 }
 
-void explain_line(const raft::sim::Scenario& scenario, std::string_view line) {
+void explain_line(const sim::Scenario& scenario, std::string_view line) {
   if (line.starts_with("cluster")) fmt::print("{}\n\n", scenario.claim());
   fmt::print("            > {}\n", line);
 }
 
-void print_verdict(const raft::sim::Scenario& scenario, const raft::sim::Scenario::Outcome& outcome,
-                   raft::sim::ScenarioRun& stage) {
+void print_verdict(const sim::Scenario& scenario, const sim::Scenario::Outcome& outcome,
+                   sim::ScenarioRun& stage) {
   fmt::print("{} {}\n", outcome.passed ? "passed" : "FAILED", scenario.name());
   if (outcome.passed) return;
   if (mistake_or_all(outcome.failure) != outcome.failure) {  // which the events do not explain
@@ -86,20 +86,20 @@ void print_verdict(const raft::sim::Scenario& scenario, const raft::sim::Scenari
 // Plays one script.
 //   Returns    whether it passed.
 bool play_scenario(const ScenarioFlags& flags, const std::string& path, const std::string& text) {
-  const raft::sim::Scenario scenario(path == kStandard ? "script" : path, text);
-  raft::sim::Narrator narrator([](std::string_view sentence) { fmt::print("{}\n", sentence); });
+  const sim::Scenario scenario(path == kStandard ? "script" : path, text);
+  sim::Narrator narrator([](std::string_view sentence) { fmt::print("{}\n", sentence); });
   std::optional<CrashReport> report;
   if (!flags.service->make_workload && scenario.uses_service()) report.emplace("", flags.history);
   Recorder recorder(print_record);
-  const std::unique_ptr<raft::sim::Workload> clients = workload_of(*flags.service);
-  raft::sim::ClusterObserver* audience = nullptr;
+  const std::unique_ptr<sim::Workload> clients = workload_of(*flags.service);
+  sim::ClusterObserver* audience = nullptr;
   if (flags.explains) audience = &narrator;
   if (flags.records) audience = &recorder;
-  raft::sim::ScenarioRun stage(audience, clients.get());
+  sim::ScenarioRun stage(audience, clients.get());
   narrator.follow(stage);
   recorder.follow(stage, flags.records ? clients.get() : nullptr);
   const bool writes_trace = !flags.trace.empty() && flags.trace != kStandard;
-  stage.when_begun([&](raft::sim::RaftCluster& cluster) {
+  stage.when_begun([&](sim::RaftCluster& cluster) {
     if (!writes_trace) cluster.world().trace().keep_last(kEventsShown);
     if (flags.trace == kStandard) cluster.world().trace().observe(print_event);
   });
@@ -109,7 +109,7 @@ bool play_scenario(const ScenarioFlags& flags, const std::string& path, const st
     narrator.settle();
     explain_line(scenario, line);
   };
-  raft::sim::Scenario::Outcome outcome = scenario.run(stage, before_line);
+  sim::Scenario::Outcome outcome = scenario.run(stage, before_line);
   // A script need not ask for a service's mistakes, and they may be why it has failed.
   if (!flags.service->make_workload && !clients->verdict().empty())
     outcome = {.passed = false,
@@ -147,7 +147,7 @@ int run_scenarios(const ScenarioFlags& flags) {
   for (const std::string& path : flags.files) {
     try {
       if (play_scenario(flags, path, texts[path])) ++passed;
-    } catch (const raft::sim::ScriptError& error) {
+    } catch (const sim::ScriptError& error) {
       fmt::print("FAILED {}\n{}\n", path == kStandard ? "script" : path, error.what());
     }
     std::fflush(stdout);
@@ -180,8 +180,8 @@ void add_scenario(Flags& program, const Definition& service) {
       .excludes("--history");
   command.add("--records", flags->records, "Prints what the page shows as JSON lines").hidden();
   command.on_chosen([flags] { return run_scenarios(*flags); });
-  command.explain("Statements of a script:\n" + raft::sim::statement_usage() +
-                  "\n\nCONDITION is one of:\n" + std::string(raft::sim::condition_usage()));
+  command.explain("Statements of a script:\n" + sim::statement_usage() +
+                  "\n\nCONDITION is one of:\n" + std::string(sim::condition_usage()));
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -19,7 +19,7 @@
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 // `raft/lessons/04_split_vote.txt` is called `04_split_vote`.
@@ -80,8 +80,8 @@ Task<bool> write_scenario_page(std::string path, std::string text, std::string p
 //   Returns    nothing if it is not.
 std::optional<std::string> claim_of(const std::string& path, const std::string& text) {
   try {
-    return raft::sim::Scenario(path == "-" ? "script" : path, text).claim();
-  } catch (const raft::sim::ScriptError& error) {
+    return sim::Scenario(path == "-" ? "script" : path, text).claim();
+  } catch (const sim::ScriptError& error) {
     fmt::print("FAILED {}\n{}\n", path, error.what());
     return std::nullopt;
   }
@@ -142,4 +142,4 @@ int write_scenario_pages(const std::vector<std::string>& paths,
   return passed ? 0 : 1;
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // Plays scripts, and writes a page for each that replays it, even if it fails. `texts` has their
 // contents by path. One script is written to the file `to`; if `to` ends with `/`, it is a folder
@@ -17,4 +17,4 @@ namespace coracle::service_detail {
                                        const std::map<std::string, std::string>& texts,
                                        const std::string& to);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -15,7 +15,7 @@
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task_group.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 Task<> read_all(PipeReader& pipe, std::string& text) {
@@ -66,7 +66,7 @@ Task<> end_if_interrupted(ExitStatus status) {
   if (status.signal != SIGINT && status.signal != SIGTERM) co_return;
   co_await yield();  // throws if the signal has arrived here
   std::raise(status.signal);
-  Event never;
+  coracle::Event never;
   co_await never.wait();
 }
 
@@ -137,4 +137,4 @@ std::string failure_of(const PlayedScript& played) {
   return why.empty() ? "the process died" : why;
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -9,7 +9,7 @@
 #include <coracle/runtime/core/child.h>
 #include <coracle/runtime/task.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 struct PlayedScript {
   ExitStatus status{};
@@ -30,4 +30,4 @@ struct PlayedScript {
 //            empty text if it passed.
 [[nodiscard]] std::string failure_of(const PlayedScript& played);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

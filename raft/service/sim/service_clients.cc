@@ -11,11 +11,11 @@
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task_group.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 using namespace std::chrono_literals;
 
-Task<> ServiceClients::run(raft::sim::Clients clients) {
+Task<> ServiceClients::run(sim::Clients clients) {
   if (!service_.draw) throw Mistake("the service has no random_request()");
   if (!history_.is_open())
     throw Mistake("the clients of a service cannot run after `expect linearizable` or `restore`");
@@ -37,7 +37,7 @@ Task<> ServiceClients::run(raft::sim::Clients clients) {
 // lets its sessions expire. Tokens need more clients with HTTP.
 Task<> ServiceClients::run_client(std::size_t number, Duration pause) {
   const std::size_t manner = number % 4;
-  raft::ClientOptions options;
+  ClientOptions options;
   options.attempt_timeout = number % 2 == 0 ? 300ms : 100ms;
   options.limits.message_bytes_max = http_options().body_bytes_max;
   if (manner == 2) options.timeout = 150ms;
@@ -97,8 +97,8 @@ Task<> ServiceClients::rest(Duration mean) const {
 // ---- Drawing requests ----
 
 Task<> ServiceClients::with_state(std::string name,
-                                  const std::function<void(const raft::StateMachine&)>& use) {
-  std::vector<const raft::StateMachine*> idle;
+                                  const std::function<void(const StateMachine&)>& use) {
+  std::vector<const StateMachine*> idle;
   for (const auto& [server, machine] : machines_) {
     if (machine->idle() != nullptr) idle.push_back(machine->idle());
   }
@@ -114,9 +114,9 @@ Task<> ServiceClients::with_state(std::string name,
 
 Task<std::optional<Operation>> ServiceClients::draw() {
   std::optional<Operation> drawn;
-  const std::function use = [&](const raft::StateMachine& machine) {
+  const std::function use = [&](const StateMachine& machine) {
     const LossWatch watch;
-    const raft::ServiceRequest request = service_.draw(machine, rng());
+    const ServiceRequest request = service_.draw(machine, rng());
     if (const std::string lost = watch.mistake("a request of random_request()"); !lost.empty())
       return history_.note(lost);
     const Method* const method = service_.find(*request.type);
@@ -128,9 +128,8 @@ Task<std::optional<Operation>> ServiceClients::draw() {
     const Object read = object_in(request.packed, method->request);  // as a server will have it
     drawn = {.method = method,
              .request = Value(method->request, read.get()).packed(),
-             .caller = plan_.subjects.empty()
-                           ? raft::Caller::anonymous()
-                           : raft::Caller::with_certificate(any_of(plan_.subjects)),
+             .caller = plan_.subjects.empty() ? Caller::anonymous()
+                                              : Caller::with_certificate(any_of(plan_.subjects)),
              .token = any_of(plan_.tokens)};
     if (service_.state != nullptr && method->kind == Method::Kind::command)
       history_.encoded(*method, drawn->request,
@@ -140,7 +139,7 @@ Task<std::optional<Operation>> ServiceClients::draw() {
   co_return drawn;
 }
 
-Task<std::optional<raft::SharedBytes>> ServiceClients::random_command(bool in_session) {
+Task<std::optional<SharedBytes>> ServiceClients::random_command(bool in_session) {
   constexpr int kDraws = 20;
   for (int each = 0; each < kDraws && service_.draw && !has_only_tokens(); ++each) {
     const std::optional<Operation> drawn = co_await draw();
@@ -152,11 +151,10 @@ Task<std::optional<raft::SharedBytes>> ServiceClients::random_command(bool in_se
     try {
       const Object request = object_in(drawn->request, drawn->method->request);
       if (!is_permitted(*drawn->method, drawn->caller, request.get())) continue;
-      raft::SharedBytes command =
-          service_.command_for(*drawn->method, request.get(), drawn->caller);
+      SharedBytes command = service_.command_for(*drawn->method, request.get(), drawn->caller);
       if (in_session) history_.begin(*drawn);
       co_return command;
-    } catch (const raft::Refused& refusal) {
+    } catch (const Refused& refusal) {
       static_cast<void>(refused(*drawn, refusal));
     }
   }
@@ -185,29 +183,29 @@ Task<> ServiceClients::operate(ClientsByCaller& rpc, net::HttpClient* http, Oper
     on_write_(name, answer ? std::optional(answer->reply) : std::nullopt, now() - began);
 }
 
-Task<std::optional<ServiceClients::Answer>> ServiceClients::call_by_rpc(raft::Client& client,
+Task<std::optional<ServiceClients::Answer>> ServiceClients::call_by_rpc(Client& client,
                                                                         std::size_t number) {
   const Operation operation = history_.operation(number);
   const Method& method = *operation.method;
-  raft::WatchPosition position;
-  raft::WatchPosition* const read = method.kind == Method::Kind::query ? &position : nullptr;
+  WatchPosition position;
+  WatchPosition* const read = method.kind == Method::Kind::query ? &position : nullptr;
   try {
-    const raft::SharedBytes reply = co_await call_packed(client, method, operation.request, read);
+    const SharedBytes reply = co_await call_packed(client, method, operation.request, read);
     Answer answer{.reply = text_of(reply, method.reply)};
     if (read != nullptr) answer.read = position.index;
     co_return answer;
-  } catch (const raft::Refused& refusal) {
+  } catch (const Refused& refusal) {
     const Answer answer = refused(operation, refusal);
     if (read == nullptr || !method.permits) co_return answer;  // the model does not ask the rule
-  } catch (const raft::OutcomeUnknown&) {  // NOLINT(bugprone-empty-catch): it stays open
+  } catch (const OutcomeUnknown&) {  // NOLINT(bugprone-empty-catch): it stays open
   } catch (const TimedOut&) {
     history_.failed(number);
   } catch (const net::RpcError& error) {
     const net::RpcFault& fault = error.fault();
-    if (fault.code == raft::kDiskFull || fault.code == kForbidden) history_.failed(number);
+    if (fault.code == kDiskFull || fault.code == kForbidden) history_.failed(number);
     // Any other code is from the service's own middleware.
-    if (fault.code == raft::kBadCommand || fault.code == net::kTooLarge)
-      note_limit(method, fault.text, fault.code == raft::kBadCommand);
+    if (fault.code == kBadCommand || fault.code == net::kTooLarge)
+      note_limit(method, fault.text, fault.code == kBadCommand);
   }
   co_return std::nullopt;
 }
@@ -219,8 +217,7 @@ void ServiceClients::note_limit(const Method& method, std::string_view error,
                                                  : "raise_message_limit(), in on_start()"));
 }
 
-ServiceClients::Answer ServiceClients::refused(const Operation& operation,
-                                               const raft::Refused& refusal) {
+ServiceClients::Answer ServiceClients::refused(const Operation& operation, const Refused& refusal) {
   if (refusal.code() == kThrew) {
     history_.note((operation.method->kind == Method::Kind::query ? "the query " : "the command ") +
                   name_of(*operation.method, operation.request) + " has thrown " +
@@ -229,4 +226,4 @@ ServiceClients::Answer ServiceClients::refused(const Operation& operation,
   return {.reply = text_of(refusal)};
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

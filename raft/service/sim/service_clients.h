@@ -15,7 +15,7 @@
 #include <coracle/raft/service_simulation.h>
 #include <coracle/raft/sim/hosted_service.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // For each kind of HTTP request, the lowest status that it has got.
 using LowestStatuses = std::map<std::string, int>;
@@ -24,7 +24,7 @@ void add_status(LowestStatuses& statuses, const std::string& kind, int status);
 
 class ServiceClients {
  public:
-  using OnWrite = decltype(raft::sim::Workload::on_write);
+  using OnWrite = decltype(sim::Workload::on_write);
 
   //   Borrows    everything for its lifetime.
   ServiceClients(const Definition& service, const SimulationPlan& plan, ServiceHistory& history,
@@ -36,9 +36,9 @@ class ServiceClients {
         on_write_(on_write) {}
 
   // As in Workload and HostedService.
-  [[nodiscard]] Task<> run(raft::sim::Clients clients);
+  [[nodiscard]] Task<> run(sim::Clients clients);
   void stop() { stopped_ = true; }
-  [[nodiscard]] Task<std::optional<raft::SharedBytes>> random_command(bool in_session);
+  [[nodiscard]] Task<std::optional<SharedBytes>> random_command(bool in_session);
   // Has the followers of events read what they lack, from these addresses.
   [[nodiscard]] Task<> finish(std::vector<net::HostPort> apis);
   [[nodiscard]] const LowestStatuses& statuses() const { return statuses_; }
@@ -52,9 +52,9 @@ class ServiceClients {
  private:
   struct Answer {
     std::string reply;
-    std::optional<raft::LogIndex> read{};
+    std::optional<LogIndex> read{};
   };
-  using ClientsByCaller = std::map<std::string, raft::Client>;
+  using ClientsByCaller = std::map<std::string, Client>;
 
   // ---- service_clients.cc ----
   Task<> run_client(std::size_t number, Duration pause);
@@ -66,11 +66,11 @@ class ServiceClients {
   }
   Task<> rest(Duration mean) const;
   // Calls `use` with the state of some server; with an empty state if none can be read now.
-  Task<> with_state(std::string name, const std::function<void(const raft::StateMachine&)>& use);
+  Task<> with_state(std::string name, const std::function<void(const StateMachine&)>& use);
   Task<std::optional<Operation>> draw();
   Task<> operate(ClientsByCaller& rpc, net::HttpClient* http, Operation operation);
-  Task<std::optional<Answer>> call_by_rpc(raft::Client& client, std::size_t number);
-  [[nodiscard]] Answer refused(const Operation& operation, const raft::Refused& refusal);
+  Task<std::optional<Answer>> call_by_rpc(Client& client, std::size_t number);
+  [[nodiscard]] Answer refused(const Operation& operation, const Refused& refusal);
   void note_limit(const Method& method, std::string_view error, bool is_command_too_large);
 
   // ---- http_clients.cc ----
@@ -98,4 +98,4 @@ class ServiceClients {
   bool stopped_ = false;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

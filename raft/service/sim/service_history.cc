@@ -11,7 +11,7 @@
 #include <coracle/raft/service/typed/struct_machine.h>
 #include <coracle/runtime/quote.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 std::uint64_t digest_of(std::span<const std::byte> bytes, std::string_view method = {}) {
@@ -32,23 +32,23 @@ std::string without_simulated_owner(const std::string& key) {
 
 // ---- Servers ----
 
-void ServiceHistory::look_at(const raft::Log& log) {
-  for (raft::LogIndex index = log.last().index;
+void ServiceHistory::look_at(const Log& log) {
+  for (LogIndex index = log.last().index;
        index >= log.first_cached() && index > log.beginning().index; --index) {
     if (!origins_.empty() && origins_.rbegin()->first == log.at(index))
       return;  // as after most passes
     const auto [place, is_new] = origins_.try_emplace(log.at(index));
     if (!is_new) return;
-    const raft::Entry& entry = log.entry(index);
-    place->second.in_session = entry.kind == raft::EntryKind::session_command;
-    if (entry.kind != raft::EntryKind::keyed_command) continue;
-    if (const auto keyed = raft::decode_keyed(entry.data))
+    const Entry& entry = log.entry(index);
+    place->second.in_session = entry.kind == EntryKind::session_command;
+    if (entry.kind != EntryKind::keyed_command) continue;
+    if (const auto keyed = decode_keyed(entry.data))
       place->second = {.key = without_simulated_owner(keyed->key), .lifetime = keyed->lifetime};
   }
 }
 
-void ServiceHistory::encoded(const Method& method, const raft::SharedBytes& request,
-                             const raft::SharedBytes& command) {
+void ServiceHistory::encoded(const Method& method, const SharedBytes& request,
+                             const SharedBytes& command) {
   Encoding& encoding = encodings_[digest_of(command)];
   if (encoding.method == nullptr) encoding = {.method = &method, .text = text_of(method, request)};
   encoding.requests.insert(digest_of(request, method.name));
@@ -59,7 +59,7 @@ std::string ServiceHistory::describe(std::span<const std::byte> command) const {
   return known != encodings_.end() ? known->second.text : text_of_command(service_, command);
 }
 
-std::size_t ServiceHistory::position_at(raft::LogIndex index) const {
+std::size_t ServiceHistory::position_at(LogIndex index) const {
   const auto is_included = [index](const Logged& each) { return each.at.index <= index; };
   return static_cast<std::size_t>(std::ranges::partition_point(run_.log, is_included) -
                                   run_.log.begin());
@@ -71,7 +71,7 @@ Logged ServiceHistory::logged(const raft::Command& command) const {
                .steady_time = command.steady_time,
                .behaviour = command.behaviour,
                .fencing_token = command.fencing_token,
-               .data = raft::SharedBytes(command.data),
+               .data = SharedBytes(command.data),
                .cluster_version = command.cluster_version};
   if (command.timer) {
     name_timer(service_, *command.timer, entry);
@@ -96,8 +96,8 @@ std::string ServiceHistory::begins(const raft::Command& command) {
   return name_of(*unfinished_);
 }
 
-void ServiceHistory::applied(const raft::Command& command, const raft::SharedBytes& result,
-                             raft::LogIndex previous) {
+void ServiceHistory::applied(const raft::Command& command, const SharedBytes& result,
+                             LogIndex previous) {
   if (!is_open_) return;
   const std::size_t place = position_at(command.index - 1);
   const auto by_some = [this](const Logged& entry) {
@@ -145,7 +145,7 @@ void ServiceHistory::check_key(const Origin& origin) {
   positions.push_back(run_.log.size());
 }
 
-void ServiceHistory::saved(raft::LogIndex index, SavedState state) {
+void ServiceHistory::saved(LogIndex index, SavedState state) {
   if (!is_open_) return;
   const std::size_t place = position_at(index - 1);
   Done& first = run_.log[place].done;
@@ -182,8 +182,7 @@ std::vector<std::size_t> ServiceHistory::candidates_for(const Operation& operati
   return positions;
 }
 
-void ServiceHistory::answered(std::size_t number, std::string reply,
-                              std::optional<raft::LogIndex> read) {
+void ServiceHistory::answered(std::size_t number, std::string reply, std::optional<LogIndex> read) {
   if (!is_open_) return;
   Operation& ended = run_.operations[number];
   ended.seen_after = run_.log.size();
@@ -264,4 +263,4 @@ std::string ServiceHistory::lines() const {
   return lines;
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

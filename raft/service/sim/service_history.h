@@ -16,7 +16,7 @@
 #include <coracle/raft/service/sim/model.h>
 #include <coracle/raft/watch.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // The keys of simulated clients begin with this, and are unique among all callers.
 inline constexpr std::string_view kSimulatedKey = "simulated-";
@@ -28,19 +28,17 @@ class ServiceHistory {
 
   // ---- Servers ----
   // Remembers which of the latest entries have a session or a key.
-  void look_at(const raft::Log& log);
+  void look_at(const Log& log);
   // A request has become these bytes.
-  void encoded(const Method& method, const raft::SharedBytes& request,
-               const raft::SharedBytes& command);
-  [[nodiscard]] bool has(raft::LogIndex index) const {
+  void encoded(const Method& method, const SharedBytes& request, const SharedBytes& command);
+  [[nodiscard]] bool has(LogIndex index) const {
     return is_open_ && !run_.log.empty() && index <= run_.log.back().at.index;
   }
   // Returns    the name of a command that a server is about to apply.
   [[nodiscard]] std::string begins(const raft::Command& command);
   // `previous` is the server's command before it, or 0 if that is not known.
-  void applied(const raft::Command& command, const raft::SharedBytes& result,
-               raft::LogIndex previous);
-  void saved(raft::LogIndex index, SavedState state);
+  void applied(const raft::Command& command, const SharedBytes& result, LogIndex previous);
+  void saved(LogIndex index, SavedState state);
 
   // ---- Clients ----
   // Returns    the number of an operation that begins now.
@@ -49,8 +47,8 @@ class ServiceHistory {
     return run_.operations[number];
   }
   // `read` is the last entry that a query has seen, if the server says so.
-  void answered(std::size_t number, std::string reply, std::optional<raft::LogIndex> read = {});
-  void identified(std::size_t number, raft::Caller caller) {
+  void answered(std::size_t number, std::string reply, std::optional<LogIndex> read = {});
+  void identified(std::size_t number, Caller caller) {
     run_.operations[number].caller = std::move(caller);
   }
   void failed(std::size_t number) { run_.operations[number].has_failed = true; }
@@ -76,7 +74,7 @@ class ServiceHistory {
 
   [[nodiscard]] const std::vector<Logged>& log() const { return run_.log; }
   // Returns    all events, with positions that name no cluster.
-  [[nodiscard]] const std::vector<raft::WatchEvent>& events() const { return events_; }
+  [[nodiscard]] const std::vector<WatchEvent>& events() const { return events_; }
   [[nodiscard]] std::string lines() const;
   [[nodiscard]] std::string describe(std::span<const std::byte> command) const;
 
@@ -93,7 +91,7 @@ class ServiceHistory {
     std::set<std::uint64_t> requests{};  // hashes
   };
 
-  [[nodiscard]] std::size_t position_at(raft::LogIndex index) const;
+  [[nodiscard]] std::size_t position_at(LogIndex index) const;
   [[nodiscard]] Logged logged(const raft::Command& command) const;
   void append(Logged entry);
   void check_key(const Origin& origin);
@@ -104,8 +102,8 @@ class ServiceHistory {
   const Definition& service_;
   Run run_;
   std::optional<Logged> unfinished_;  // begun, and applied nowhere
-  std::vector<raft::WatchEvent> events_;
-  std::map<raft::LogPosition, Origin> origins_;
+  std::vector<WatchEvent> events_;
+  std::map<LogPosition, Origin> origins_;
   std::map<std::uint64_t, Encoding> encodings_;            // by the hash of the command
   std::map<std::string, std::vector<std::size_t>> keyed_;  // positions, by key
   std::map<std::size_t, const Encoding*> unclaimed_;       // commands of sessions, by position
@@ -116,4 +114,4 @@ class ServiceHistory {
   bool has_own_code_ = false;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -29,10 +29,10 @@
 #include <coracle/runtime/run_on_threads.h>
 #include <coracle/runtime/task_group.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
-using raft::sim::RandomScript;
+using sim::RandomScript;
 
 constexpr double kOperations = 20;  // a second, unless --operations says otherwise
 
@@ -60,7 +60,7 @@ struct SimulateFlags {
         .between(1, 15);
     command.add("--time", time, "How long to inject faults, in simulated time");
     command.add("--faults", faults,
-                "Faults to inject: all, none, or some of " + raft::sim::all_fault_names());
+                "Faults to inject: all, none, or some of " + sim::all_fault_names());
     command
         .add("--operations", operations,
              "Maximum reads and writes per second, by all clients together; 0: no clients")
@@ -91,7 +91,7 @@ struct SimulateFlags {
 
   //   Throws     FlagError for flags that cannot be combined.
   void check() const {
-    if (!raft::sim::parse_fault_kinds(faults)) {
+    if (!sim::parse_fault_kinds(faults)) {
       throw FlagError("--faults", "`" + faults + "` is not a list of faults");
     }
     if (prints && !html.empty()) {
@@ -118,9 +118,9 @@ struct SimulateFlags {
 
   [[nodiscard]] RandomScript drawn(std::uint64_t from_seed) const {
     return script_for(*service, {.seed = from_seed,
-                                 .servers = nodes.value_or(raft::sim::servers_of_seed(from_seed)),
+                                 .servers = nodes.value_or(sim::servers_of_seed(from_seed)),
                                  .time = time,
-                                 .kinds = *raft::sim::parse_fault_kinds(faults),
+                                 .kinds = *sim::parse_fault_kinds(faults),
                                  .operations_per_second = operations});
   }
 
@@ -467,4 +467,4 @@ void add_simulate(Flags& program, const Definition& service) {
   });
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

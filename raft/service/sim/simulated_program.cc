@@ -7,9 +7,9 @@
 #include <coracle/raft/service/typed/migration_commands.h>
 #include <coracle/raft/sim/script/scenario.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
-std::unique_ptr<raft::sim::Workload> workload_of(const Definition& service) {
+std::unique_ptr<sim::Workload> workload_of(const Definition& service) {
   return service.make_workload ? service.make_workload()
                                : std::make_unique<SimulatedService>(service);
 }
@@ -22,28 +22,28 @@ std::string why_not_simulated(const Definition& service) {
   return fault.empty() ? "" : "after configure(), with the defaults of all flags, " + fault;
 }
 
-raft::sim::RandomScript script_for(const Definition& service, raft::sim::RandomSetup setup) {
-  using raft::sim::FaultKind;
-  if (service.make_workload) return raft::sim::RandomScript(setup);
+sim::RandomScript script_for(const Definition& service, sim::RandomSetup setup) {
+  using sim::FaultKind;
+  if (service.make_workload) return sim::RandomScript(setup);
   setup.is_service = true;
   setup.has_outside = !service.on_simulation.empty();
   setup.migrates = service.find(name_of_migration(service.version)) != nullptr;
-  const raft::Options options = configured(service, {});
+  const Options options = configured(service, {});
   if (!options.pre_vote || !options.check_quorum || !options.sticky_leader)
     setup.kinds.erase(FaultKind::cut);
   if (!options.passes_on) setup.kinds.erase(FaultKind::restore);
-  return raft::sim::RandomScript(setup);
+  return sim::RandomScript(setup);
 }
 
 std::string seed_prefix(std::uint64_t seed) { return "seed " + std::to_string(seed) + ": "; }
 
-std::string play_here(std::uint64_t seed, std::string_view script, raft::sim::Workload& workload) {
+std::string play_here(std::uint64_t seed, std::string_view script, sim::Workload& workload) {
   const bool is_service = dynamic_cast<SimulatedService*>(&workload) != nullptr;
   std::optional<CrashReport> report;
   if (is_service) report.emplace(seed_prefix(seed));
-  raft::sim::ScenarioRun stage(nullptr, &workload);
-  stage.when_begun([](raft::sim::RaftCluster& cluster) { cluster.world().trace().keep_last(1); });
-  std::string failure = raft::sim::Scenario("script", script).run(stage).failure;
+  sim::ScenarioRun stage(nullptr, &workload);
+  stage.when_begun([](sim::RaftCluster& cluster) { cluster.world().trace().keep_last(1); });
+  std::string failure = sim::Scenario("script", script).run(stage).failure;
   if (is_service && !workload.verdict().empty())
     failure = workload.verdict().substr(kMistakeMark.size());
   return failure.empty() ? "" : seed_prefix(seed) + failure;
@@ -55,7 +55,7 @@ std::string mistake_or_all(const std::string& failure) {
   return begin == std::string::npos ? failure : failure.substr(begin + mark.size());
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail
 
 namespace coracle::raft {
 

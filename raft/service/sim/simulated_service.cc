@@ -17,12 +17,11 @@
 #include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/duration_text.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 using runtime_detail::ScopeGuard;
 
-static_assert(raft::sim::kApiDrain == kApiDrain,
-              "random scripts must wait for a server that stops");
+static_assert(sim::kApiDrain == kApiDrain, "random scripts must wait for a server that stops");
 
 namespace {
 
@@ -42,21 +41,21 @@ SimulatedService::SimulatedService(const Definition& service) : service_(service
     return service.make_machine("");
   };
   service_.configure_log.emplace_back(
-      [](raft::DiskLogOptions& log) { log.segment_bytes = raft::sim::kSegmentBytes; });
+      [](DiskLogOptions& log) { log.segment_bytes = sim::kSegmentBytes; });
   if (!service.simulates_on_start) service_.on_start.clear();
   service_.pause_between_parts = kPauseBetweenParts;
   for (Method& method : service_.methods) {
     if (!method.encode) continue;
     method.encode = [this, &method, encode = method.encode](const void* request,
-                                                            const raft::Caller& caller) {
-      raft::SharedBytes command = encode(request, caller);
+                                                            const Caller& caller) {
+      SharedBytes command = encode(request, caller);
       history_.encoded(method, Value(method.request, request).packed(), command);
       return command;
     };
   }
 }
 
-SimulatedService::Kind SimulatedService::begin(raft::sim::RaftCluster& cluster) {
+SimulatedService::Kind SimulatedService::begin(sim::RaftCluster& cluster) {
   cluster_ = &cluster;
   plan_.random = Random(~cluster.world().seed());  // other numbers than the script's
   for (const auto& [id, address] : cluster.addresses(cluster.ids())) {
@@ -82,9 +81,9 @@ SimulatedService::Kind SimulatedService::begin(raft::sim::RaftCluster& cluster) 
 
 // A script's small snapshots and batches are faults, so they stay. Its timeouts are like flags,
 // which configure() may change; but that may count on their defaults.
-raft::Options SimulatedService::options_for(const raft::Options& given) const {
-  const raft::Options usual;
-  raft::Options options = configured(service_, given);
+Options SimulatedService::options_for(const Options& given) const {
+  const Options usual;
+  Options options = configured(service_, given);
   if (!validate(options).empty()) {
     options = given;
     options.timing = usual.timing;
@@ -102,40 +101,40 @@ raft::Options SimulatedService::options_for(const raft::Options& given) const {
 }
 
 // Faults end a server, too: before it is assembled, or through its node.
-Task<> SimulatedService::run_server(raft::sim::SimulatedServer& server, raft::Options options) {
-  const raft::ServerSetup setup{.id = server.id,
-                                .members = server.members,
-                                .listen = server.address(),
-                                .api = server.address().with_port(kApiPort),
-                                .data = server.directory,
-                                .options = options,
-                                .encryption = plan_.subjects.empty() ? nullptr : &kNoEncryption,
-                                .insecure = true,
-                                .auto_join = options.joins ? server.auto_join : std::nullopt};
-  raft::sim::WireTap* wire = nullptr;
+Task<> SimulatedService::run_server(sim::SimulatedServer& server, Options options) {
+  const ServerSetup setup{.id = server.id,
+                          .members = server.members,
+                          .listen = server.address(),
+                          .api = server.address().with_port(kApiPort),
+                          .data = server.directory,
+                          .options = options,
+                          .encryption = plan_.subjects.empty() ? nullptr : &kNoEncryption,
+                          .insecure = true,
+                          .auto_join = options.joins ? server.auto_join : std::nullopt};
+  sim::WireTap* wire = nullptr;
   bool is_to_blame = false;
   const ScopeGuard at_end([&] { accounts_.watch(server, nullptr); });
   ServerHooks hooks;
-  hooks.wrap_transport = [&](raft::Transport& transport) {
+  hooks.wrap_transport = [&](Transport& transport) {
     auto tap = server.wire_tap_on(transport);
     wire = tap.get();
     return tap;
   };
-  hooks.wrap_machine = [&](raft::StateMachine& own) {
-    return std::make_unique<raft::sim::SimulatedMachine>(
+  hooks.wrap_machine = [&](StateMachine& own) {
+    return std::make_unique<sim::SimulatedMachine>(
         server, std::make_unique<RecordedMachine>(own, history_, machines_, server.id));
   };
-  hooks.events = [&, tell = server.events()](const raft::Event& event) {
+  hooks.events = [&, tell = server.events()](const Event& event) {
     accounts_.happened(server.id, event);
     tell(event);
   };
   hooks.timeouts = server.timeout_source();
-  hooks.assembled = [&](raft::ServiceServer& whole, const ServerObserver& observer) {
+  hooks.assembled = [&](ServiceServer& whole, const ServerObserver& observer) {
     accounts_.watch(server, &observer);
     whole.api().on_response(ServiceClients::seal);
     is_to_blame = true;
   };
-  hooks.run_node = [&](raft::Node& node) -> Task<> {
+  hooks.run_node = [&](Node& node) -> Task<> {
     try {
       co_await server.run(node, *wire, nullptr);
     } catch (const std::exception&) {
@@ -174,11 +173,11 @@ void SimulatedService::watch_log(coracle::sim::Host& host, bool is_server) {
   };
 }
 
-void SimulatedService::after_pass(const raft::sim::SimulatedServer* server) {
+void SimulatedService::after_pass(const sim::SimulatedServer* server) {
   history_.let_model_follow();
   if (history_.has_mistake()) throw Mistake("the service has made a mistake");
   if (server != nullptr && server->node != nullptr)
-    history_.look_at(raft::NodeInternals::of(*server->node).log());
+    history_.look_at(NodeInternals::of(*server->node).log());
   if (server != nullptr) accounts_.after_pass(server->id);
   CrashReport::made_progress();
 }
@@ -203,7 +202,7 @@ void SimulatedService::add_hosts() {
       if (plan_.subjects.empty()) return {};
       return {.subject = is_outside ? plan_.subjects.front() : clients_.take_subject(peer.port())};
     }
-    return {.subject = "CN=member", .name = std::string(raft::RpcTransportOptions().member_name)};
+    return {.subject = "CN=member", .name = std::string(RpcTransportOptions().member_name)};
   });
 }
 
@@ -219,11 +218,11 @@ Task<> SimulatedService::run_host(std::string name, const std::function<Task<>()
 
 // ---- The end ----
 
-raft::LogIndex SimulatedService::last_command() const {
+LogIndex SimulatedService::last_command() const {
   return log().empty() ? 0 : log().back().at.index;
 }
 
-const raft::StateMachine* SimulatedService::machine_at(raft::LogIndex index) const {
+const StateMachine* SimulatedService::machine_at(LogIndex index) const {
   for (const auto& [id, machine] : machines_) {
     if (machine->idle() != nullptr && cluster_->is_up(id) &&
         cluster_->state(id).applied_index() >= index)
@@ -232,10 +231,10 @@ const raft::StateMachine* SimulatedService::machine_at(raft::LogIndex index) con
   return nullptr;
 }
 
-void SimulatedService::settle(const std::vector<raft::ServerId>& servers) {
+void SimulatedService::settle(const std::vector<ServerId>& servers) {
   if (!history_.is_open()) return;
-  const raft::LogIndex last = last_command();
-  for (const raft::ServerId id : servers) {
+  const LogIndex last = last_command();
+  for (const ServerId id : servers) {
     const auto has_all = [&] {
       return cluster_->is_up(id) && cluster_->state(id).applied_index() >= last;
     };
@@ -249,7 +248,7 @@ void SimulatedService::settle(const std::vector<raft::ServerId>& servers) {
     if (const Method* const migration = service_.find(name_of_migration(version)))
       service_.pause_between_parts =
           std::min(kPauseBetweenParts, migration->calls_per_part * kPauseBetweenParts / 1000);
-    const auto has_finished = [version](const raft::StateMachine& machine) {
+    const auto has_finished = [version](const StateMachine& machine) {
       const std::uint64_t next =
           static_cast<const StructMachine&>(machine).migration_status().value().next;
       return next == 0 || next > version;
@@ -263,7 +262,7 @@ void SimulatedService::check_at_end(const SimulationPlan::FinalCheck& check) {
   const std::string name = "the check " + quote(check.rule);
   const TimePoint end = deadline_after(cluster_->now(), check.within);
   for (;; cluster_->run_for(100ms)) {
-    const raft::StateMachine* machine = nullptr;
+    const StateMachine* machine = nullptr;
     const auto can_read = [&] { return (machine = machine_at(last_command())) != nullptr; };
     if (!cluster_->run_until(can_read, cluster_->stretched(15s)))
       throw std::runtime_error("no server has applied all commands");
@@ -295,10 +294,10 @@ std::string SimulatedService::describe_command(std::span<const std::byte> comman
   return cluster_ == nullptr ? "" : history_.describe(command);
 }
 
-std::string SimulatedService::describe_server(raft::ServerId server) const {
-  const raft::StateMachine* const machine = machines_.at(server)->idle();
+std::string SimulatedService::describe_server(ServerId server) const {
+  const StateMachine* const machine = machines_.at(server)->idle();
   const std::string text = machine == nullptr ? "" : summary_of(service_, *machine);
   return text.empty() ? "..." : text;
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -12,47 +12,45 @@
 #include <coracle/raft/service/sim/service_clients.h>
 #include <coracle/runtime/sim/host.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // A verdict about a service begins with this.
 inline constexpr std::string_view kMistakeMark = "mistake: ";
 
-class SimulatedService final : public raft::sim::HostedService {
+class SimulatedService final : public sim::HostedService {
  public:
   //   Borrows    `service` for its lifetime.
   explicit SimulatedService(const Definition& service);
   SimulatedService(const SimulatedService&) = delete;
   SimulatedService& operator=(const SimulatedService&) = delete;
 
-  Kind begin(raft::sim::RaftCluster& cluster) override;
-  [[nodiscard]] raft::Options options_for(const raft::Options& given) const override;
-  Task<> run_server(raft::sim::SimulatedServer& server, raft::Options options) override;
-  [[nodiscard]] std::unique_ptr<raft::StateMachine> make_machine() const override {
+  Kind begin(sim::RaftCluster& cluster) override;
+  [[nodiscard]] Options options_for(const Options& given) const override;
+  Task<> run_server(sim::SimulatedServer& server, Options options) override;
+  [[nodiscard]] std::unique_ptr<StateMachine> make_machine() const override {
     return service_.make_machine("");
   }
-  Task<std::optional<raft::SharedBytes>> random_command(bool in_session) override {
+  Task<std::optional<SharedBytes>> random_command(bool in_session) override {
     return clients_.random_command(in_session);
   }
-  void exchanges(raft::ServerId server, const raft::sim::Message& message) override {
+  void exchanges(ServerId server, const sim::Message& message) override {
     accounts_.exchanges(server, message);
   }
-  void after_pass(const raft::sim::SimulatedServer* server) override;
-  void settle(const std::vector<raft::ServerId>& servers) override;
+  void after_pass(const sim::SimulatedServer* server) override;
+  void settle(const std::vector<ServerId>& servers) override;
   void end_history() override {
     history_.close();
     accounts_.start_over();
   }
 
-  Task<> run(raft::sim::Clients clients, Servers /*servers*/) override {
-    return clients_.run(clients);
-  }
+  Task<> run(sim::Clients clients, Servers /*servers*/) override { return clients_.run(clients); }
   void stop() override { clients_.stop(); }
   Task<> finish(Servers servers) override;
   [[nodiscard]] std::string history_lines() const override { return history_.lines(); }
   // Later commands are not judged: a script may go on to restore the cluster.
   [[nodiscard]] std::string verdict() const override;
   [[nodiscard]] std::string describe_command(std::span<const std::byte> command) const override;
-  [[nodiscard]] std::string describe_server(raft::ServerId server) const override;
+  [[nodiscard]] std::string describe_server(ServerId server) const override;
 
   [[nodiscard]] const std::vector<Logged>& log() const { return history_.log(); }
   [[nodiscard]] const LowestStatuses& statuses() const { return clients_.statuses(); }
@@ -62,9 +60,9 @@ class SimulatedService final : public raft::sim::HostedService {
   Task<> run_host(std::string name, const std::function<Task<>()>& main);
   void watch_log(coracle::sim::Host& host, bool is_server);
   // Returns    a state machine that has applied this entry; nullptr if none can be read now.
-  [[nodiscard]] const raft::StateMachine* machine_at(raft::LogIndex index) const;
+  [[nodiscard]] const StateMachine* machine_at(LogIndex index) const;
   void check_at_end(const SimulationPlan::FinalCheck& check);
-  [[nodiscard]] raft::LogIndex last_command() const;
+  [[nodiscard]] LogIndex last_command() const;
 
   Definition service_;  // as its simulated servers get it
   mutable ServiceHistory history_{service_};
@@ -72,7 +70,7 @@ class SimulatedService final : public raft::sim::HostedService {
   RunningMachines machines_;
   AccountCheck accounts_{service_.simulates_on_start && !service_.on_start.empty()};
   ServiceClients clients_{service_, plan_, history_, machines_, on_write};
-  raft::sim::RaftCluster* cluster_ = nullptr;
+  sim::RaftCluster* cluster_ = nullptr;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -11,7 +11,7 @@
 #include <coracle/raft/service/typed/struct_machine.h>
 #include <coracle/runtime/quote.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 constexpr std::size_t kPageTextBytes = 120;
@@ -31,14 +31,13 @@ bool is_request_of(const Method& method, std::span<const std::byte> command) {
 
 }  // namespace
 
-std::optional<std::span<const std::byte>> command_in(const raft::Entry& entry) {
+std::optional<std::span<const std::byte>> command_in(const Entry& entry) {
   const std::span<const std::byte> data = entry.data;
   switch (entry.kind) {
-    case raft::EntryKind::command: return data;
-    case raft::EntryKind::session_command:
-      return data.subspan(std::min(data.size(), raft::kSessionCommandBytes));
-    case raft::EntryKind::keyed_command:
-      return raft::decode_keyed(data).value_or(raft::KeyedCommand()).command;
+    case EntryKind::command: return data;
+    case EntryKind::session_command:
+      return data.subspan(std::min(data.size(), kSessionCommandBytes));
+    case EntryKind::keyed_command: return decode_keyed(data).value_or(KeyedCommand()).command;
     default: return std::nullopt;
   }
 }
@@ -55,7 +54,7 @@ const Method* take_request(const Definition& service, std::span<const std::byte>
 }
 
 std::string text_of_bytes(std::span<const std::byte> bytes) {
-  return quote(raft::SharedBytes(bytes).text(), std::string::npos);
+  return quote(SharedBytes(bytes).text(), std::string::npos);
 }
 
 std::string text_of(std::span<const std::byte> packed, const Type& type) try {
@@ -69,12 +68,12 @@ std::string text_of(const Method& method, std::span<const std::byte> request) {
 }
 
 std::string text_of_command(const Definition& service, std::span<const std::byte> command) {
-  if (service.describe_command) return service.describe_command(raft::SharedBytes(command));
+  if (service.describe_command) return service.describe_command(SharedBytes(command));
   const Method* const method = take_request(service, command);
   return method == nullptr ? text_of_bytes(command) : text_of(*method, command);
 }
 
-std::string summary_of(const Definition& service, const raft::StateMachine& machine) try {
+std::string summary_of(const Definition& service, const StateMachine& machine) try {
   if (service.describe_state) return for_page(service.describe_state(machine));
   if (!service.has_struct()) return {};
   std::vector<std::byte> packed;
@@ -102,4 +101,4 @@ std::string for_page(std::string_view text) {
   return shown;
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

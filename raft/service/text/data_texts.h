@@ -8,10 +8,10 @@
 #include <coracle/raft/log/entry.h>
 #include <coracle/raft/service/typed/definition.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // Returns    the command of a client in an entry; nothing for other entries.
-[[nodiscard]] std::optional<std::span<const std::byte>> command_in(const raft::Entry& entry);
+[[nodiscard]] std::optional<std::span<const std::byte>> command_in(const Entry& entry);
 // Shortens a command to its packed request.
 //   Returns    its method; nullptr if that cannot be told.
 [[nodiscard]] const Method* take_request(const Definition& service,
@@ -33,7 +33,7 @@ inline constexpr std::string_view kTooLargeToShow = "(too large)";
 // Returns    the beginning of the state, or kTooLargeToShow; an empty text if the service does not
 // say how.
 //   Requires   that nothing changes the state machine meanwhile.
-[[nodiscard]] std::string summary_of(const Definition& service, const raft::StateMachine& machine);
+[[nodiscard]] std::string summary_of(const Definition& service, const StateMachine& machine);
 
 // Returns    any bytes as a JSON string of printable text.
 [[nodiscard]] std::string json_string(std::string_view bytes);
@@ -41,4 +41,4 @@ inline constexpr std::string_view kTooLargeToShow = "(too large)";
 // Returns    one short line of printable text.
 [[nodiscard]] std::string for_page(std::string_view text);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -2,7 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 using JsonValue = nlohmann::ordered_json;
@@ -51,4 +51,4 @@ std::string Json::print(int indentation) const {
   return value_->dump(indentation, ' ', false, JsonValue::error_handler_t::replace);
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 class Json {
  public:
@@ -50,4 +50,4 @@ struct Json::Field {
   Json value;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -9,14 +9,11 @@
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/run/run_aside.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 using runtime_detail::WorkerPool;
 
 namespace {
-
-using raft::Refused;
-using raft::SharedBytes;
 
 // Packs into a buffer that is used again, unless it has become large.
 template <class Write>
@@ -39,8 +36,8 @@ SharedBytes bytes_written_by(Write write) {
 }
 
 // An Error is of this server's disk or database, so the client asks another.
-[[noreturn]] void fail_query(const Definition& service, const Method& method,
-                             raft::MachineCall* call, const std::exception& thrown) {
+[[noreturn]] void fail_query(const Definition& service, const Method& method, MachineCall* call,
+                             const std::exception& thrown) {
   if (dynamic_cast<const Refused*>(&thrown) != nullptr) refuse_for(thrown);
   if (call != nullptr) ++call->exceptions[method.name];
   if (dynamic_cast<const Error*>(&thrown) != nullptr) throw;
@@ -110,16 +107,16 @@ const Method* Definition::find(const Type& request) const {
   return nullptr;
 }
 
-Task<SharedBytes> Definition::answer(const Method& method, raft::StateMachine& machine,
-                                     const void* request, const raft::Caller& caller,
-                                     raft::MachineCall* call) const {
+Task<SharedBytes> Definition::answer(const Method& method, StateMachine& machine,
+                                     const void* request, const Caller& caller,
+                                     MachineCall* call) const {
   BegunAnswer begun = co_await begin_answer(method, machine, request, caller, call);
   co_return co_await finish_answer(method, begun, call);
 }
 
-Task<BegunAnswer> Definition::begin_answer(const Method& method, raft::StateMachine& machine,
-                                           const void* request, const raft::Caller& caller,
-                                           raft::MachineCall* call) const {
+Task<BegunAnswer> Definition::begin_answer(const Method& method, StateMachine& machine,
+                                           const void* request, const Caller& caller,
+                                           MachineCall* call) const {
   if (call != nullptr) call->set_name(method.name.c_str());
   BegunAnswer begun;
   try {
@@ -145,11 +142,11 @@ Task<BegunAnswer> Definition::begin_answer(const Method& method, raft::StateMach
 }
 
 Task<SharedBytes> Definition::finish_answer(const Method& method, BegunAnswer& begun,
-                                            raft::MachineCall* call) const {
+                                            MachineCall* call) const {
   if (!begun.rest) co_return std::exchange(begun.reply, {});
   try {
     co_return co_await run_aside(WorkerPool::state, [&] {
-      const raft::MachineCall::LongRead named(call, method.name.c_str());
+      const MachineCall::LongRead named(call, method.name.c_str());
       return std::exchange(begun.rest, nullptr)();  // its copies are freed here, too
     });
   } catch (const std::exception& thrown) {
@@ -172,25 +169,25 @@ bool Definition::lacks_watch_rule() const {
   });
 }
 
-bool Definition::may_watch(const raft::Caller& caller, std::string_view prefix) const try {
+bool Definition::may_watch(const Caller& caller, std::string_view prefix) const try {
   return !permits_watch || permits_watch(caller, prefix);
 } catch (const std::exception& thrown) {
   refuse_for(thrown);
 }
 
-bool is_permitted(const Method& method, const raft::Caller& caller, const void* request) try {
+bool is_permitted(const Method& method, const Caller& caller, const void* request) try {
   return !method.permits || method.permits(caller, request);
 } catch (const std::exception& thrown) {
   refuse_for(thrown);
 }
 
-const raft::Caller& caller_in(const raft::Step& step) { return step.caller; }
+const Caller& caller_in(const raft::Step& step) { return step.caller; }
 
 // The caller comes last. Before cluster version 4, it is not read.
 SharedBytes Definition::command_for(const Method& method, const void* request,
-                                    const raft::Caller& caller) const try {
+                                    const Caller& caller) const try {
   if (method.encode) return method.encode(request, caller);
-  const bool has_caller = records_callers && caller != raft::Caller();
+  const bool has_caller = records_callers && caller != Caller();
   SharedBytes command = bytes_written_by([&](net::Packer& out) {
     out.array(has_caller ? 4 : 3);
     out.string(method.name);
@@ -218,4 +215,4 @@ SharedBytes reply_for(const Method& method, SharedBytes result) {
   }
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

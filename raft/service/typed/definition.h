@@ -19,7 +19,7 @@ namespace coracle::raft::sim {
 class Workload;  // sim/workload.h
 }
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // The prefix of Refused::code() in RPC, so that no code of a service means something to clients.
 inline constexpr std::string_view kRefusedPrefix = "refused.";
@@ -41,25 +41,25 @@ using Object = std::unique_ptr<void, void (*)(void*)>;
 
 // One MessagePack value, as a parameter or result of RPC.
 struct Encoded {
-  raft::SharedBytes bytes;
+  SharedBytes bytes;
 };
 
 struct DemoCommand {
   std::string usage;
   std::string about;
-  raft::Program::DemoAction act;
+  Program::DemoAction act;
 };
 
 struct Invariant {
   std::string rule;
-  std::function<bool(const raft::StateMachine& before, const raft::StateMachine& after,
-                     const raft::TimersAndEvents& effects)>
+  std::function<bool(const StateMachine& before, const StateMachine& after,
+                     const TimersAndEvents& effects)>
       holds;
 };
 
 // The packed reply to a query, or the work that is left to get it.
 struct BegunAnswer {
-  raft::SharedBytes reply{};
+  SharedBytes reply{};
   RestOfQuery rest{};
 };
 
@@ -71,20 +71,20 @@ struct Definition {
   // Returns    the packed reply to a query. `call` learns its name, and counts an exception.
   //   Throws     Refused.
   //   Borrows    everything until it returns.
-  [[nodiscard]] Task<raft::SharedBytes> answer(const Method& method, raft::StateMachine& machine,
-                                               const void* request, const raft::Caller& caller,
-                                               raft::MachineCall* call = nullptr) const;
+  [[nodiscard]] Task<SharedBytes> answer(const Method& method, StateMachine& machine,
+                                         const void* request, const Caller& caller,
+                                         MachineCall* call = nullptr) const;
   // The same in two steps, of which only the first reads the state machine.
-  [[nodiscard]] Task<BegunAnswer> begin_answer(const Method& method, raft::StateMachine& machine,
-                                               const void* request, const raft::Caller& caller,
-                                               raft::MachineCall* call) const;
-  [[nodiscard]] Task<raft::SharedBytes> finish_answer(const Method& method, BegunAnswer& begun,
-                                                      raft::MachineCall* call) const;
+  [[nodiscard]] Task<BegunAnswer> begin_answer(const Method& method, StateMachine& machine,
+                                               const void* request, const Caller& caller,
+                                               MachineCall* call) const;
+  [[nodiscard]] Task<SharedBytes> finish_answer(const Method& method, BegunAnswer& begun,
+                                                MachineCall* call) const;
 
   // Returns    a request as a command for the log.
   //   Throws     Refused.
-  [[nodiscard]] raft::SharedBytes command_for(const Method& method, const void* request,
-                                              const raft::Caller& caller) const;
+  [[nodiscard]] SharedBytes command_for(const Method& method, const void* request,
+                                        const Caller& caller) const;
 
   // Returns    whether anything but `allows` may refuse a caller.
   [[nodiscard]] bool has_caller_rules() const;
@@ -95,7 +95,7 @@ struct Definition {
   // Returns    whether a query has permit(), but the events, which may show the same, have no rule.
   [[nodiscard]] bool lacks_watch_rule() const;
   //   Throws     Refused, for whatever the rule throws.
-  [[nodiscard]] bool may_watch(const raft::Caller& caller, std::string_view prefix) const;
+  [[nodiscard]] bool may_watch(const Caller& caller, std::string_view prefix) const;
 
   [[nodiscard]] bool has_struct() const { return state != nullptr && !open_database; }
 
@@ -103,69 +103,67 @@ struct Definition {
   std::string about;
   std::string version_line;
   bool handles_any_data = false;  // in `backup` and `restore`
-  raft::Program::MakeMachine make_machine;
+  Program::MakeMachine make_machine;
   std::list<Method> methods;
   const Type* event = nullptr;
 
   const Type* state = nullptr;  // of a struct; net::Packed for a DatabaseState
-  std::function<std::shared_ptr<raft::DatabaseState>(const std::string&)> open_database;
-  void* (*data_in)(raft::DatabaseState&) = nullptr;
+  std::function<std::shared_ptr<DatabaseState>(const std::string&)> open_database;
+  void* (*data_in)(DatabaseState&) = nullptr;
   std::uint64_t version = 1;
   bool runs_on_thread = false;
-  raft::Migrations& (*migrations_in)(void* state) = nullptr;  // if the state has that member
-  Duration pause_between_parts{};                             // of a migration, for the simulator
+  Migrations& (*migrations_in)(void* state) = nullptr;  // if the state has that member
+  Duration pause_between_parts{};                       // of a migration, for the simulator
   std::uint64_t retired = 1;  // the data must have finished the migrations up to this version
   std::multimap<std::uint64_t, std::uint64_t> without_migration;  // first and last versions
   std::set<std::pair<std::string, std::string>> renamed_fields;   // old and new names
 
   // Set if a function of `on_start` needs a ServerOf<Data>.
-  std::shared_ptr<raft::ServiceServer> (*make_server)(const Definition&, raft::Node&,
-                                                      raft::StateMachine&, net::RpcServer&,
-                                                      const net::HttpServerOptions&) = nullptr;
-  std::vector<std::function<void(raft::ServiceServer&)>> on_start;
-  std::vector<std::function<void(raft::Options&)>> configure;
-  std::vector<std::function<void(raft::DiskLogOptions&)>> configure_log;
+  std::shared_ptr<ServiceServer> (*make_server)(const Definition&, Node&, StateMachine&,
+                                                net::RpcServer&,
+                                                const net::HttpServerOptions&) = nullptr;
+  std::vector<std::function<void(ServiceServer&)>> on_start;
+  std::vector<std::function<void(Options&)>> configure;
+  std::vector<std::function<void(DiskLogOptions&)>> configure_log;
   std::vector<std::function<void(net::HttpServerOptions&)>> configure_api;
   std::vector<std::function<void(net::RpcServerOptions&)>> configure_rpc;
   std::function<bool(std::string_view client, std::string_view method)> allows;
-  std::function<bool(const raft::Caller&, std::string_view prefix)> permits_watch;
-  std::function<Task<std::optional<raft::TokenOwner>>(raft::ServiceServer&, const std::string&)>
-      verify_token;
+  std::function<bool(const Caller&, std::string_view prefix)> permits_watch;
+  std::function<Task<std::optional<TokenOwner>>(ServiceServer&, const std::string&)> verify_token;
   bool records_callers = false;
   Duration key_lifetime = std::chrono::hours(1);
 
   std::vector<std::function<void(Flags&)>> add_flags;
   std::vector<std::function<void(Flags&)>> add_commands;
   std::vector<DemoCommand> demo_commands;
-  std::function<std::string(const raft::SharedBytes&)> describe_command;
-  std::function<std::string(const raft::StateMachine&)> describe_state;
+  std::function<std::string(const SharedBytes&)> describe_command;
+  std::function<std::string(const StateMachine&)> describe_state;
   // For `replay`: the result of a command whose method cannot be told; nothing if it is malformed.
-  std::function<std::optional<std::string>(const raft::SharedBytes&)> json_of_result;
+  std::function<std::optional<std::string>(const SharedBytes&)> json_of_result;
 
-  std::function<raft::ServiceRequest(const raft::StateMachine&, Random&)> draw;
+  std::function<ServiceRequest(const StateMachine&, Random&)> draw;
   std::vector<Invariant> invariants;
   bool simulates_on_start = false;
   std::vector<std::function<void(SimulationPlan&)>> on_simulation;
   // Has the simulator run its own servers (raft/sim/) with these clients, instead of the service.
-  std::function<std::unique_ptr<raft::sim::Workload>()> make_workload;
+  std::function<std::unique_ptr<sim::Workload>()> make_workload;
 };
 
 //   Throws     Refused, for whatever the method's rule throws.
-[[nodiscard]] bool is_permitted(const Method& method, const raft::Caller& caller,
-                                const void* request);
+[[nodiscard]] bool is_permitted(const Method& method, const Caller& caller, const void* request);
 
 // Returns    the packed reply in the result of a command.
 //   Throws     Refused.
-[[nodiscard]] raft::SharedBytes reply_for(const Method& method, raft::SharedBytes result);
+[[nodiscard]] SharedBytes reply_for(const Method& method, SharedBytes result);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail
 
 template <>
-struct coracle::net::Codec<coracle::service_detail::Encoded> {
-  static void pack(Packer& out, const service_detail::Encoded& value) {
-    out.packed(service_detail::or_nil(value.bytes));
+struct coracle::net::Codec<coracle::raft::service_detail::Encoded> {
+  static void pack(Packer& out, const raft::service_detail::Encoded& value) {
+    out.packed(raft::service_detail::or_nil(value.bytes));
   }
-  static bool unpack(Unpacker& in, service_detail::Encoded& value) {
+  static bool unpack(Unpacker& in, raft::service_detail::Encoded& value) {
     std::span<const std::byte> view;
     if (!in.packed(view)) return false;
     value.bytes = raft::SharedBytes(view);

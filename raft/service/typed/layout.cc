@@ -14,7 +14,7 @@
 #include <coracle/raft/service/typed/migration_commands.h>
 #include <coracle/runtime/check.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 constexpr const char* kVersionKey = "coracle.version";
@@ -226,21 +226,21 @@ std::string unreadable_choice(const Definition& service, const Layout& released)
   return {};
 }
 
-raft::LayoutRules layout_rules_of(const Definition& service) {
-  raft::DataLayout own{.description = raft::pack(layout_of(service))};
-  CORACLE_CHECK(own.description.size() <= raft::kLayoutBytesMax,
+LayoutRules layout_rules_of(const Definition& service) {
+  DataLayout own{.description = pack(layout_of(service))};
+  CORACLE_CHECK(own.description.size() <= kLayoutBytesMax,
                 "the description of a service's stored types must have at most 8 MiB");
   const std::string_view text = own.description.text();
   own.hash = XXH3_64bits(text.data(), text.size()) | 1U;
   const auto check = [&service, hash = own.hash](std::uint64_t behaviour,
-                                                 const raft::DataLayout& stored) -> std::string {
+                                                 const DataLayout& stored) -> std::string {
     if (behaviour < service.retired) return needs_retired_migration(service);
     if (stored.hash == 0 || stored.hash == hash) return {};
-    const std::optional<Layout> parts = raft::unpack<Layout>(stored.description);
+    const std::optional<Layout> parts = unpack<Layout>(stored.description);
     const std::string why = parts ? misfit(service, *parts) : "its layout cannot be read";
     return why.empty() ? why : "this binary does not fit the data: " + why;
   };
   return {.own = std::move(own), .misfit = check};
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -8,7 +8,7 @@
 #include <coracle/raft/log/data_layout.h>
 #include <coracle/raft/service/typed/definition.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // Each part of the stored types: its path by position, with its kind; and its path by name. If the
 // state has `migrations`, also the service version, and the last migration that is retired.
@@ -25,6 +25,6 @@ using Layout = std::map<std::string, std::string>;
 [[nodiscard]] std::string unreadable_choice(const Definition& service, const Layout& released);
 
 //   Borrows    `service` for the lifetime of the result.
-[[nodiscard]] raft::LayoutRules layout_rules_of(const Definition& service);
+[[nodiscard]] LayoutRules layout_rules_of(const Definition& service);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

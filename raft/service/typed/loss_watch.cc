@@ -2,7 +2,7 @@
 
 #include <spdlog/fmt/fmt.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 thread_local LossWatch* loss_watch_of_thread = nullptr;
@@ -38,4 +38,4 @@ std::string LossWatch::mistake(const std::string& where) const {
             "so it comes back empty. Wrap the inner type in a struct, or use a std::variant.");
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -5,7 +5,7 @@
 
 #include <coracle/raft/service/typed/method.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // While it lives, watch_for_loss() reports to it.
 //   Requires   no other one on this thread.
@@ -27,4 +27,4 @@ class LossWatch {
   Loss loss_;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

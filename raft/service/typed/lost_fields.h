@@ -15,7 +15,7 @@
 #include <coracle/net/json/shape.h>
 #include <coracle/runtime/core/build_mode.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 struct Loss {
   enum class Cause : bool { looks_empty, own_codec };
@@ -118,4 +118,4 @@ bool is_lost([[maybe_unused]] const T& value, [[maybe_unused]] Loss& loss) {
   }
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -24,7 +24,7 @@ template <class Key, class Value, class Less>
 class StateTable;
 }  // namespace coracle::raft
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 using net::json_detail::Shape;
 
@@ -61,7 +61,7 @@ struct Value {
   explicit Value(const T& value) : type(TypeOf<T>::kType), address(std::addressof(value)) {}
   Value(const Type& of, const void* at) : type(of), address(at) {}
 
-  [[nodiscard]] raft::SharedBytes packed() const;
+  [[nodiscard]] SharedBytes packed() const;
 
   const Type& type;
   const void* address;
@@ -72,7 +72,7 @@ void watch_for_loss(Value value);
 
 // Value::packed(), but on a worker thread if the value turns out large.
 //   Borrows    the value, which must not change, until it returns.
-[[nodiscard]] Task<raft::SharedBytes> pack_aside(Value value);
+[[nodiscard]] Task<SharedBytes> pack_aside(Value value);
 
 // No bytes stand for nil.
 //   Throws     Error if they are not a value of this type.
@@ -89,28 +89,28 @@ T unpacked([[maybe_unused]] std::span<const std::byte> bytes) {
 
 // The part of a query that runs on a thread while commands are applied. It returns the packed
 // reply.
-using RestOfQuery = std::function<raft::SharedBytes()>;
+using RestOfQuery = std::function<SharedBytes()>;
 
 template <class Reply>
-RestOfQuery rest_of_query(raft::LongRead<Reply> read) {
+RestOfQuery rest_of_query(LongRead<Reply> read) {
   return [read = std::move(read)] { return Value(read.get()).packed(); };
 }
 template <class Key, class Mapped, class Less>
-RestOfQuery rest_of_query(const raft::StateTable<Key, Mapped, Less>& table) {
+RestOfQuery rest_of_query(const StateTable<Key, Mapped, Less>& table) {
   return [table] { return Value(table).packed(); };
 }
 
 template <class T>
 inline constexpr bool kHasRest = false;
 template <class Reply>
-inline constexpr bool kHasRest<raft::LongRead<Reply>> = true;
+inline constexpr bool kHasRest<LongRead<Reply>> = true;
 template <class Key, class Mapped, class Less>
-inline constexpr bool kHasRest<raft::StateTable<Key, Mapped, Less>> = true;
+inline constexpr bool kHasRest<StateTable<Key, Mapped, Less>> = true;
 
 template <class T>
 struct ReplyIn : std::type_identity<T> {};
 template <class Reply>
-struct ReplyIn<raft::LongRead<Reply>> : std::type_identity<Reply> {};
+struct ReplyIn<LongRead<Reply>> : std::type_identity<Reply> {};
 
 struct Method {
   enum class Kind : std::uint8_t { command, timer, query };
@@ -127,20 +127,18 @@ struct Method {
   bool (*run)(void* state, net::Unpacker& request, raft::Step* step, net::Packer& reply) = nullptr;
 
   // Of a StateMachine: a request as a command, a result as a packed reply, and a query.
-  std::function<raft::SharedBytes(const void* request, const raft::Caller&)> encode{};
-  std::function<raft::SharedBytes(const raft::SharedBytes& result)> decode{};
-  std::function<Task<raft::SharedBytes>(raft::StateMachine& machine, const void* request,
-                                        const raft::Caller&)>
+  std::function<SharedBytes(const void* request, const Caller&)> encode{};
+  std::function<SharedBytes(const SharedBytes& result)> decode{};
+  std::function<Task<SharedBytes>(StateMachine& machine, const void* request, const Caller&)>
       read{};
 
   // Of a struct's query with a reply: calls query(). The reply may refer to both arguments.
-  std::shared_ptr<const void> (*ask)(void* state, void* request, const raft::Caller&) = nullptr;
+  std::shared_ptr<const void> (*ask)(void* state, void* request, const Caller&) = nullptr;
 
   // Of any query that returns a LongRead or a StateTable, in place of the functions above.
-  std::function<RestOfQuery(raft::StateMachine& machine, void* request, const raft::Caller&)>
-      begin_query{};
+  std::function<RestOfQuery(StateMachine& machine, void* request, const Caller&)> begin_query{};
 
-  std::function<bool(const raft::Caller&, const void* request)> permits{};
+  std::function<bool(const Caller&, const void* request)> permits{};
   bool is_internal = false;
 
   // Of a migration, whose version is `since`: one call of its function, which advances the cursor.
@@ -155,7 +153,7 @@ struct Method {
 struct Definition;
 
 // Returns    the struct in the state machine of a service whose state is one.
-[[nodiscard]] const void* struct_in(const raft::StateMachine& machine);
+[[nodiscard]] const void* struct_in(const StateMachine& machine);
 
 template <class State, class Request>
 concept HasApply = requires(State& state, Request request, raft::Step& step) {
@@ -164,10 +162,9 @@ concept HasApply = requires(State& state, Request request, raft::Step& step) {
 
 // The braces keep a template with any second parameter from counting.
 template <class State, class Request>
-concept HasQueryWithCaller =
-    requires(const State& state, Request request, const raft::Caller& caller) {
-      state.query(std::move(request), {caller});
-    };
+concept HasQueryWithCaller = requires(const State& state, Request request, const Caller& caller) {
+  state.query(std::move(request), {caller});
+};
 
 template <class State, class Request>
 concept HasQuery =
@@ -176,7 +173,7 @@ concept HasQuery =
 
 template <class State, class Request>
 decltype(auto) call_query(const State& state, Request& request,
-                          [[maybe_unused]] const raft::Caller& caller) {
+                          [[maybe_unused]] const Caller& caller) {
   if constexpr (HasQueryWithCaller<State, Request>) {
     return state.query(std::move(request), caller);
   } else {
@@ -186,7 +183,7 @@ decltype(auto) call_query(const State& state, Request& request,
 
 // Calls `function`, with the caller as its last argument if it needs that.
 template <class Function, class... Argument>
-decltype(auto) offer_caller([[maybe_unused]] const raft::Caller& caller, const Function& function,
+decltype(auto) offer_caller([[maybe_unused]] const Caller& caller, const Function& function,
                             Argument&... argument) {
   if constexpr (std::is_invocable_v<const Function&, Argument&...>) {
     return function(argument...);
@@ -195,7 +192,7 @@ decltype(auto) offer_caller([[maybe_unused]] const raft::Caller& caller, const F
   }
 }
 
-[[nodiscard]] const raft::Caller& caller_in(const raft::Step& step);
+[[nodiscard]] const Caller& caller_in(const raft::Step& step);
 
 template <class State, class Request>
 decltype(auto) dispatch(State& state, Request& request, raft::Step* step) {
@@ -234,7 +231,7 @@ bool run_method(void* state, net::Unpacker& in, raft::Step* step,
 }
 
 template <class State, class Request>
-std::shared_ptr<const void> ask_query(void* state, void* request, const raft::Caller& caller) {
+std::shared_ptr<const void> ask_query(void* state, void* request, const Caller& caller) {
   using Reply = ReplyOf<State, Request>;
   const auto ask = [&]() -> decltype(auto) {
     return service_detail::call_query(*static_cast<State*>(state), *static_cast<Request*>(request),
@@ -255,4 +252,4 @@ struct ValueOfTask<Task<T>> : std::type_identity<T> {};
 template <class T>
 concept IsCoroutine = requires { typename T::promise_type; };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

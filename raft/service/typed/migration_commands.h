@@ -8,7 +8,7 @@
 
 #include <coracle/raft/service/typed/definition.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // The cluster began with this version, or with the version in force if that is lower.
 inline constexpr std::string_view kFirstVersionCommand = "coracle.first_version";
@@ -38,10 +38,10 @@ void check_all_versions_named(const Definition& service);
 
 // Returns    MigrationStatus::next. That of a migration which has begun, even if this binary lacks
 //            it: to go on without it would lose data.
-[[nodiscard]] std::uint64_t next_migration(const Definition& service, const raft::Migrations& done);
+[[nodiscard]] std::uint64_t next_migration(const Definition& service, const Migrations& done);
 
 // Returns    the command with which a new cluster's log begins; no bytes if it needs none.
-[[nodiscard]] raft::SharedBytes first_command_of(const Definition& service);
+[[nodiscard]] SharedBytes first_command_of(const Definition& service);
 
 // Makes the commands for one leader, or for a rehearsal.
 class MigrationCommands {
@@ -51,7 +51,7 @@ class MigrationCommands {
 
   // The parts begin with one call, and double. So a test with few records has several parts, too.
   //   Requires   a `status.next`.
-  [[nodiscard]] raft::SharedBytes next(const raft::MigrationStatus& status);
+  [[nodiscard]] SharedBytes next(const MigrationStatus& status);
 
  private:
   const Definition& service_;
@@ -59,4 +59,4 @@ class MigrationCommands {
   std::uint64_t calls_ = 0;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

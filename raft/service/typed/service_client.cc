@@ -9,34 +9,34 @@
 #include <coracle/raft/service/typed/definition.h>
 #include <coracle/raft/service/typed/trailing_defaults.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 void throw_if_refused(const net::RpcFault& fault) {
   if (!fault.code.starts_with(kRefusedPrefix)) return;
-  constexpr std::string_view kMark = raft::client_detail::kNotAppendedMark;
+  constexpr std::string_view kMark = client_detail::kNotAppendedMark;
   std::string_view text = fault.text;
   if (text.ends_with(kMark)) text.remove_suffix(kMark.size());
-  throw raft::Refused(fault.code.substr(kRefusedPrefix.size()), text);
+  throw Refused(fault.code.substr(kRefusedPrefix.size()), text);
 }
 
 // A command or query. It has all its fields until a server refuses that: a default may be another
 // one in each process, such as the name of its host.
-class MethodCall final : public raft::client_detail::Call {
+class MethodCall final : public client_detail::Call {
  public:
-  MethodCall(const Method& method, raft::SharedBytes request, bool wants_position,
-             std::optional<raft::ReadBounds> local = {})
+  MethodCall(const Method& method, SharedBytes request, bool wants_position,
+             std::optional<ReadBounds> local = {})
       : method_(method),
         request_{std::move(request)},
         wants_position_(wants_position),
         local_(local) {}
 
-  Task<> send(net::RpcClient& server, const raft::SessionCommand& once) override {
-    using Positioned = std::pair<Encoded, raft::WatchPosition>;
-    using Aged = std::tuple<Encoded, raft::WatchPosition, std::optional<Duration>>;
+  Task<> send(net::RpcClient& server, const SessionCommand& once) override {
+    using Positioned = std::pair<Encoded, WatchPosition>;
+    using Aged = std::tuple<Encoded, WatchPosition, std::optional<Duration>>;
     const std::string& name = method_.name;
     for (;;) {
-      const raft::client_detail::CommandAttempt attempt{
+      const client_detail::CommandAttempt attempt{
           once.session, once.sequence, once.lowest_unanswered, std::exchange(was_sent_, true)};
       try {
         if (local_) {
@@ -63,13 +63,13 @@ class MethodCall final : public raft::client_detail::Call {
   [[nodiscard]] bool is_typed() const override { return !is_read(); }
 
   Encoded reply;
-  raft::Freshness freshness;
+  Freshness freshness;
 
  private:
   // Returns    whether that changes the request.
   bool omit_unknown_fields(const net::RpcFault& refusal) {
     if (refusal.code != std::string(kRefusedPrefix) + "bad_request") return false;
-    const raft::SharedBytes sent = request_.bytes;
+    const SharedBytes sent = request_.bytes;
     request_.bytes = without_unknown_defaults(sent, method_.request, refusal.text);
     return request_.bytes != sent;
   }
@@ -77,7 +77,7 @@ class MethodCall final : public raft::client_detail::Call {
   const Method& method_;
   Encoded request_;
   const bool wants_position_;
-  const std::optional<raft::ReadBounds> local_;
+  const std::optional<ReadBounds> local_;
   bool was_sent_ = false;
 };
 
@@ -94,8 +94,8 @@ const Method& method_with(const Definition& service, const Type& request, const 
   return *method;
 }
 
-Task<raft::SharedBytes> call_packed(raft::Client& client, const Method& method,
-                                    raft::SharedBytes request, raft::WatchPosition* position) {
+Task<SharedBytes> call_packed(Client& client, const Method& method, SharedBytes request,
+                              WatchPosition* position) {
   MethodCall call(method, std::move(request), position != nullptr);
   try {
     if (call.is_read()) {
@@ -111,9 +111,8 @@ Task<raft::SharedBytes> call_packed(raft::Client& client, const Method& method,
   co_return std::move(call.reply.bytes);
 }
 
-Task<raft::SharedBytes> call_packed_locally(raft::Client& client, const Method& method,
-                                            raft::SharedBytes request, raft::ReadBounds bounds,
-                                            raft::Freshness* freshness) {
+Task<SharedBytes> call_packed_locally(Client& client, const Method& method, SharedBytes request,
+                                      ReadBounds bounds, Freshness* freshness) {
   if (method.kind != Method::Kind::query)
     throw std::logic_error(method.name + " is a command: only a query can be a local read");
   MethodCall query(method, std::move(request), /*wants_position=*/true, bounds);
@@ -121,8 +120,8 @@ Task<raft::SharedBytes> call_packed_locally(raft::Client& client, const Method& 
     co_await query.read_with(client, "call " + method.name);
   } catch (const net::RpcError& error) {
     const net::RpcFault& fault = error.fault();
-    if (fault.code == raft::kLocalReadRefused) throw raft::LocalReadRefused(fault.text);
-    if (fault.code == raft::kForeignPosition) throw raft::ForeignPosition(bounds.min_position);
+    if (fault.code == kLocalReadRefused) throw LocalReadRefused(fault.text);
+    if (fault.code == kForeignPosition) throw ForeignPosition(bounds.min_position);
     throw_if_refused(fault);
     throw;
   }
@@ -130,4 +129,4 @@ Task<raft::SharedBytes> call_packed_locally(raft::Client& client, const Method& 
   co_return query.reply.bytes;
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

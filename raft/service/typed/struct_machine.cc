@@ -15,14 +15,11 @@
 #include <coracle/runtime/run/run_aside.h>
 #include <coracle/runtime/sleep.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 using runtime_detail::WorkerPool;
 
 namespace {
-
-using raft::Refused;
-using raft::SharedBytes;
 
 // No MessagePack value begins with it, and so no reply.
 constexpr std::byte kRefusalMark{0xc1};
@@ -68,16 +65,15 @@ const Method* take_method(const Definition& service, net::Unpacker& command) {
   return take_head(service, command).method;
 }
 
-raft::Caller recorded_caller(std::span<const std::byte> command) {
+Caller recorded_caller(std::span<const std::byte> command) {
   net::Unpacker in(command);
   std::uint32_t parts = 0;
   std::string_view text;
-  if (in.array(parts) && parts > 3 && in.skip(3) && in.string(text))
-    return raft::Caller::parse(text);
+  if (in.array(parts) && parts > 3 && in.skip(3) && in.string(text)) return Caller::parse(text);
   return {};
 }
 
-SharedBytes with_caller(std::span<const std::byte> command, const raft::Caller& caller) {
+SharedBytes with_caller(std::span<const std::byte> command, const Caller& caller) {
   net::Unpacker in(command);
   std::uint32_t parts = 0;
   if (!in.array(parts) || parts != 3) return SharedBytes(command);
@@ -109,14 +105,14 @@ StructMachine::StructMachine(const Definition& service, const std::string& direc
     state_ = make_object(*service.state);
     return;
   }
-  const std::shared_ptr<raft::DatabaseState> database = service.open_database(directory);
+  const std::shared_ptr<DatabaseState> database = service.open_database(directory);
   database_ = database.get();
   state_ = {database, service.data_in(*database)};
 }
 
-raft::LayoutRules StructMachine::layout_rules() const { return layout_rules_of(service_); }
+LayoutRules StructMachine::layout_rules() const { return layout_rules_of(service_); }
 
-const void* struct_in(const raft::StateMachine& machine) {
+const void* struct_in(const StateMachine& machine) {
   return static_cast<const StructMachine&>(machine).state();
 }
 
@@ -188,13 +184,13 @@ SharedBytes StructMachine::apply_one(const raft::Command& command) {
   if (service_.retired > 1 && name != kFirstVersionCommand) demand_retired_migrations();
   if (call_ != nullptr) call_->narrow(command.index, command.index, method->name.c_str());
   try {
-    const raft::table_detail::ReplacedCells replaced;
+    const table_detail::ReplacedCells replaced;
     raft::Step step(service_, command);
     if (method->run == nullptr) {
       migrate(*method, in, step);
       return {};
     }
-    if (has_caller && !command.timer && raft::reads_callers({.number = command.cluster_version}))
+    if (has_caller && !command.timer && reads_callers({.number = command.cluster_version}))
       step.caller = recorded_caller(command.data);
     return run(*method, in, &step);
   } catch (const Refused& refused) {
@@ -226,7 +222,7 @@ SharedBytes StructMachine::run(const Method& method, net::Unpacker& request, raf
 }
 
 Task<SharedBytes> StructMachine::query(const Method& method, SharedBytes request,
-                                       const raft::Caller& caller) {
+                                       const Caller& caller) {
   if (!service_.runs_on_thread && method.ask != nullptr) {
     const Object asked = object_in(request, method.request);
     const std::shared_ptr<const void> reply = method.ask(state_.get(), asked.get(), caller);
@@ -242,10 +238,10 @@ Task<SharedBytes> StructMachine::query(const Method& method, SharedBytes request
 // ---- Snapshots ----
 
 // Nothing is applied meanwhile. Tables are only copied now, and encoded later.
-Task<std::unique_ptr<raft::StateImage>> StructMachine::image() {
+Task<std::unique_ptr<StateImage>> StructMachine::image() {
   co_return co_await run_aside(WorkerPool::state, [this] {
     if (database_ != nullptr) {
-      raft::SavedFields fields;
+      SavedFields fields;
       database_->save(fields);
       return std::move(fields).image();
     }
@@ -256,7 +252,7 @@ Task<std::unique_ptr<raft::StateImage>> StructMachine::image() {
   });
 }
 
-Task<> StructMachine::restore(raft::SnapshotReader& in) {
+Task<> StructMachine::restore(SnapshotReader& in) {
   Task<> restoring = database_ == nullptr ? restore_struct(in) : restore_database(in);
   co_await std::move(restoring);
   demand_retired_migrations();
@@ -264,11 +260,11 @@ Task<> StructMachine::restore(raft::SnapshotReader& in) {
 }
 
 // The node has verified the snapshot, and lets nobody read meanwhile. So the old state goes first.
-Task<> StructMachine::restore_struct(raft::SnapshotReader& in) {
+Task<> StructMachine::restore_struct(SnapshotReader& in) {
   const Type& type = *service_.state;
   co_await replace_struct(make_object(type));
   std::optional<PieceReader> reader(std::in_place, type.shape());
-  co_await raft::free_aside_if_it_fails(reader->read(in, service_.runs_on_thread), reader);
+  co_await free_aside_if_it_fails(reader->read(in, service_.runs_on_thread), reader);
   std::shared_ptr<void> restored = make_object(type);
   co_await run_aside(WorkerPool::state, [&] {
     reader->finish([&](net::Unpacker& rest) { return type.unpack(rest, restored.get()); });
@@ -287,8 +283,8 @@ void StructMachine::join_transaction() {
   if (database_ != nullptr && !std::exchange(is_in_transaction_, true)) database_->begin();
 }
 
-Task<> StructMachine::restore_database(raft::SnapshotReader& in) {
-  raft::RestoredFields fields;
+Task<> StructMachine::restore_database(SnapshotReader& in) {
+  RestoredFields fields;
   co_await run_aside(WorkerPool::state, [&] {
     join_transaction();
     if (service_.migrations_in != nullptr)
@@ -307,7 +303,7 @@ Task<std::vector<SharedBytes>> StructMachine::load_progress() {
   co_return records;
 }
 
-Task<> StructMachine::commit(const raft::ApplyProgress& progress) {
+Task<> StructMachine::commit(const ApplyProgress& progress) {
   co_await run_aside(WorkerPool::state, [&] {
     join_transaction();
     commit_with_migrations(progress);
@@ -315,4 +311,4 @@ Task<> StructMachine::commit(const raft::ApplyProgress& progress) {
   });
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

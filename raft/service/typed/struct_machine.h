@@ -13,62 +13,61 @@
 #include <coracle/raft/service/typed/definition.h>
 #include <coracle/runtime/log_throttle.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // Other servers apply this command, so to go on would lose data.
 class WrongBinary final : public std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-class StructMachine final : public raft::DurableStateMachine {
+class StructMachine final : public DurableStateMachine {
  public:
   //   Throws     std::logic_error if a command is newer than the service, or as
   //              check_all_versions_named().
   //   Borrows    `service` for its lifetime.
   StructMachine(const Definition& service, const std::string& directory);
 
-  Task<std::vector<raft::SharedBytes>> apply(std::span<const raft::Command> commands) override;
-  Task<std::unique_ptr<raft::StateImage>> image() override;
-  Task<> restore(raft::SnapshotReader& in) override;
+  Task<std::vector<SharedBytes>> apply(std::span<const raft::Command> commands) override;
+  Task<std::unique_ptr<StateImage>> image() override;
+  Task<> restore(SnapshotReader& in) override;
   [[nodiscard]] bool can_abandon_restore() const override { return true; }
   [[nodiscard]] std::uint64_t newest_behaviour() const override { return service_.version; }
   [[nodiscard]] std::string state_machine_name() const override { return service_.name; }
-  [[nodiscard]] raft::StateMachineKind state_machine_kind() const override {
-    return raft::StateMachineKind::typed;
+  [[nodiscard]] StateMachineKind state_machine_kind() const override {
+    return StateMachineKind::typed;
   }
-  [[nodiscard]] raft::LayoutRules layout_rules() const override;
+  [[nodiscard]] LayoutRules layout_rules() const override;
 
   DurableStateMachine* as_durable() override { return database_ == nullptr ? nullptr : this; }
-  Task<std::vector<raft::SharedBytes>> load_progress() override;
-  Task<> commit(const raft::ApplyProgress& progress) override;
+  Task<std::vector<SharedBytes>> load_progress() override;
+  Task<> commit(const ApplyProgress& progress) override;
 
   //   Requires   no other call in progress.
-  [[nodiscard]] Task<raft::SharedBytes> query(const Method& method, raft::SharedBytes request,
-                                              const raft::Caller& caller);
+  [[nodiscard]] Task<SharedBytes> query(const Method& method, SharedBytes request,
+                                        const Caller& caller);
   [[nodiscard]] const void* state() const { return state_.get(); }
   // From now on, `call` learns of each command, of its exceptions, and of migrations.
-  void report_to(raft::MachineCall& call) {
+  void report_to(MachineCall& call) {
     call_ = &call;
     report_migrations();
   }
   // Return     nothing if the state has no member `migrations`.
   //   Requires   no other call in progress.
-  [[nodiscard]] std::optional<raft::Migrations> migrations() const;
-  [[nodiscard]] std::optional<raft::MigrationStatus> migration_status() const;
+  [[nodiscard]] std::optional<Migrations> migrations() const;
+  [[nodiscard]] std::optional<MigrationStatus> migration_status() const;
 
  private:
   struct Failure {
     std::string_view command;
-    raft::LogIndex index;
+    LogIndex index;
     std::string why;
   };
 
-  [[nodiscard]] raft::SharedBytes apply_one(const raft::Command& command);
-  [[nodiscard]] raft::SharedBytes run(const Method& method, net::Unpacker& request,
-                                      raft::Step* step);
+  [[nodiscard]] SharedBytes apply_one(const raft::Command& command);
+  [[nodiscard]] SharedBytes run(const Method& method, net::Unpacker& request, raft::Step* step);
   void join_transaction();
-  [[nodiscard]] Task<> restore_struct(raft::SnapshotReader& in);
-  [[nodiscard]] Task<> restore_database(raft::SnapshotReader& in);
+  [[nodiscard]] Task<> restore_struct(SnapshotReader& in);
+  [[nodiscard]] Task<> restore_database(SnapshotReader& in);
   [[nodiscard]] Task<> replace_struct(std::shared_ptr<void> other);
 
   // ---- struct_migrations.cc ----
@@ -79,14 +78,14 @@ class StructMachine final : public raft::DurableStateMachine {
   //   Throws     WrongBinary.
   void demand_retired_migrations() const;
   // A database keeps `migrations` in a progress record, which the node does not see.
-  void take_migrations_from(std::vector<raft::SharedBytes>& records);
-  void commit_with_migrations(const raft::ApplyProgress& progress);
+  void take_migrations_from(std::vector<SharedBytes>& records);
+  void commit_with_migrations(const ApplyProgress& progress);
 
   const Definition& service_;
   std::shared_ptr<void> state_;
-  raft::DatabaseState* database_ = nullptr;  // the same object, if it is one
+  DatabaseState* database_ = nullptr;  // the same object, if it is one
   bool is_in_transaction_ = false;
-  raft::MachineCall* call_ = nullptr;
+  MachineCall* call_ = nullptr;
   std::vector<std::string_view> uncounted_;  // commands that have thrown
   std::vector<std::byte> reply_;
   Duration busy_for_{};  // since other tasks had a turn, at most
@@ -95,7 +94,7 @@ class StructMachine final : public raft::DurableStateMachine {
   LogThrottle failures_;
   std::uint32_t calls_left_ = 0;  // of the part of a migration that is being applied
   std::string migration_failure_;
-  raft::Migrations stored_migrations_;  // in the database
+  Migrations stored_migrations_;  // in the database
 };
 
 // Reads a command up to its request.
@@ -103,18 +102,17 @@ class StructMachine final : public raft::DurableStateMachine {
 [[nodiscard]] const Method* take_method(const Definition& service, net::Unpacker& command);
 
 // Returns    the caller in a command; an unknown one if there is none.
-[[nodiscard]] raft::Caller recorded_caller(std::span<const std::byte> command);
+[[nodiscard]] Caller recorded_caller(std::span<const std::byte> command);
 
 // Returns    a command that has no caller, with this one.
-[[nodiscard]] raft::SharedBytes with_caller(std::span<const std::byte> command,
-                                            const raft::Caller& caller);
+[[nodiscard]] SharedBytes with_caller(std::span<const std::byte> command, const Caller& caller);
 
 // Returns    the answer to a command that is newer than the cluster.
-[[nodiscard]] raft::Refused refusal_before_upgrade();
+[[nodiscard]] Refused refusal_before_upgrade();
 
 // Returns    the Refused that a result of this state machine stands for, if any. The same as
 //            reply_for() throws, unless the service has a state machine of its own.
-[[nodiscard]] std::optional<raft::Refused> refusal_in(const Method& method,
-                                                      std::span<const std::byte> result);
+[[nodiscard]] std::optional<Refused> refusal_in(const Method& method,
+                                                std::span<const std::byte> result);
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -7,7 +7,7 @@
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/log.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 // The node's own records begin with a length, and none is as long as these letters would say.
@@ -25,7 +25,7 @@ Request request_in(net::Unpacker& in) {
 
 // A part comes here once for each of its calls, so that apply() can let other tasks run in between.
 void StructMachine::migrate(const Method& method, net::Unpacker& request, raft::Step& step) {
-  raft::Migrations& progress = service_.migrations_in(state_.get());
+  Migrations& progress = service_.migrations_in(state_.get());
   if (!method.migrate) {
     const std::uint64_t first = std::min(request_in<FirstVersion>(request).version, step.behaviour);
     if (progress.running == 0) progress.finished = std::max(progress.finished, first);
@@ -39,7 +39,7 @@ void StructMachine::migrate(const Method& method, net::Unpacker& request, raft::
 
 // The cursor is encoded between any two calls, so a server that has restarted gets the same one.
 void StructMachine::call_migration(const Method& method, raft::Step& step) {
-  raft::Migrations& progress = service_.migrations_in(state_.get());
+  Migrations& progress = service_.migrations_in(state_.get());
   const std::uint32_t calls_left = std::exchange(calls_left_, 0) - 1;
   const Object cursor = make_object(*method.cursor);
   net::Unpacker in(progress.cursor.bytes);
@@ -47,7 +47,7 @@ void StructMachine::call_migration(const Method& method, raft::Step& step) {
     throw WrongBinary("this binary cannot read the cursor of the migration to version " +
                       std::to_string(method.since) + ", so its type has changed: " + in.error());
   }
-  step.caller = raft::Caller::service();
+  step.caller = Caller::service();
   bool is_last = false;
   try {
     is_last = method.migrate(state_.get(), cursor.get(), step);
@@ -61,7 +61,7 @@ void StructMachine::call_migration(const Method& method, raft::Step& step) {
     progress = {.finished = method.since};
     return;
   }
-  const raft::SharedBytes packed = Value(*method.cursor, cursor.get()).packed();
+  const SharedBytes packed = Value(*method.cursor, cursor.get()).packed();
   const std::span<const std::byte> bytes = packed;
   progress.cursor.bytes.assign(bytes.begin(), bytes.end());
   progress.running = method.since;
@@ -76,19 +76,19 @@ void StructMachine::demand_retired_migrations() const {
     throw WrongBinary(needs_retired_migration(service_));
 }
 
-std::optional<raft::Migrations> StructMachine::migrations() const {
+std::optional<Migrations> StructMachine::migrations() const {
   if (service_.migrations_in == nullptr) return std::nullopt;
   return service_.migrations_in(state_.get());
 }
 
-std::optional<raft::MigrationStatus> StructMachine::migration_status() const {
+std::optional<MigrationStatus> StructMachine::migration_status() const {
   if (service_.migrations_in == nullptr) return std::nullopt;
-  const raft::Migrations& progress = service_.migrations_in(state_.get());
-  return raft::MigrationStatus{.finished = progress.finished,
-                               .next = next_migration(service_, progress),
-                               .calls = progress.calls,
-                               .has_failed = progress.has_failed,
-                               .failure = progress.has_failed ? migration_failure_ : ""};
+  const Migrations& progress = service_.migrations_in(state_.get());
+  return MigrationStatus{.finished = progress.finished,
+                         .next = next_migration(service_, progress),
+                         .calls = progress.calls,
+                         .has_failed = progress.has_failed,
+                         .failure = progress.has_failed ? migration_failure_ : ""};
 }
 
 void StructMachine::report_migrations() {
@@ -97,29 +97,28 @@ void StructMachine::report_migrations() {
 
 // ---- With a database ----
 
-void StructMachine::take_migrations_from(std::vector<raft::SharedBytes>& records) {
-  const auto is_own = [](const raft::SharedBytes& record) {
+void StructMachine::take_migrations_from(std::vector<SharedBytes>& records) {
+  const auto is_own = [](const SharedBytes& record) {
     return record.text().starts_with(kMigrationsRecordMark);
   };
   const auto latest = std::find_if(records.rbegin(), records.rend(), is_own);
   if (latest == records.rend()) return;
-  stored_migrations_ =
-      unpacked<raft::Migrations>(latest->view().subspan(kMigrationsRecordMark.size()));
+  stored_migrations_ = unpacked<Migrations>(latest->view().subspan(kMigrationsRecordMark.size()));
   if (service_.migrations_in != nullptr) service_.migrations_in(state_.get()) = stored_migrations_;
   std::erase_if(records, is_own);
 }
 
 // Nothing is added before the first migration is due, so an earlier binary can still start.
-void StructMachine::commit_with_migrations(const raft::ApplyProgress& progress) {
+void StructMachine::commit_with_migrations(const ApplyProgress& progress) {
   if (service_.migrations_in == nullptr) return database_->commit(progress);
-  const raft::Migrations& current = service_.migrations_in(state_.get());
+  const Migrations& current = service_.migrations_in(state_.get());
   if (progress.replaces) stored_migrations_ = {};
   if (current == stored_migrations_) return database_->commit(progress);
-  raft::ApplyProgress extended = progress;
+  ApplyProgress extended = progress;
   extended.records.emplace_back(
       std::string(kMigrationsRecordMark).append(Value(current).packed().text()));
   database_->commit(extended);
   stored_migrations_ = current;
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -10,23 +10,23 @@
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/run/run_aside.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 using runtime_detail::WorkerPool;
 
 namespace {
 
-constexpr std::size_t kPieceBytes = raft::SnapshotWriter::kBlockBytes;
+constexpr std::size_t kPieceBytes = SnapshotWriter::kBlockBytes;
 
 void append_bytes(std::vector<std::byte>& to, std::span<const std::byte> bytes) {
   to.insert(to.end(), bytes.begin(), bytes.end());
 }
 
-class PiecesImage final : public raft::StateImage {
+class PiecesImage final : public StateImage {
  public:
   explicit PiecesImage(Outline state) { levels_.front().outline = std::move(state); }
 
-  Task<> write(raft::SnapshotWriter& out) override {
+  Task<> write(SnapshotWriter& out) override {
     while (depth_ > 0) {
       co_await run_aside(WorkerPool::state, [this] { make_piece(); });
       if (!piece_.empty()) co_await out.write(piece_);
@@ -84,7 +84,7 @@ class PiecesImage final : public raft::StateImage {
 
 }  // namespace
 
-std::unique_ptr<raft::StateImage> image_in_pieces(Outline state) {
+std::unique_ptr<StateImage> image_in_pieces(Outline state) {
   return std::make_unique<PiecesImage>(std::move(state));
 }
 
@@ -93,7 +93,7 @@ PieceReader::PieceReader(const Shape& shape, SinkOfField sink_of_field)
 
 // Tables are filled by the thread that applies commands. malloc() has a heap for each thread, so
 // another one could not use the memory that the old state has left.
-Task<> PieceReader::read(raft::SnapshotReader& in, bool sinks_block) {
+Task<> PieceReader::read(SnapshotReader& in, bool sinks_block) {
   constexpr std::size_t kOnLoopBytesMax = std::size_t{1} << 20;
   constexpr std::size_t kSliceBytes = 1024;
   while (const auto piece = co_await in.read<std::vector<std::byte>>()) {
@@ -205,4 +205,4 @@ void PieceReader::fail(const std::string& why) const {
   throw Error(EBADMSG, "decode", text + why + ")");
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -15,7 +15,7 @@
 #include <coracle/net/msgpack/outline.h>
 #include <coracle/raft/snapshot.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 using net::outline_detail::ItemSink;
 using net::outline_detail::Outline;
@@ -26,7 +26,7 @@ inline constexpr std::string_view kAdviceOnFields =
     "keep the order and the types of the others";
 
 // Its sources are used, and destroyed, on worker threads.
-[[nodiscard]] std::unique_ptr<raft::StateImage> image_in_pieces(Outline state);
+[[nodiscard]] std::unique_ptr<StateImage> image_in_pieces(Outline state);
 
 // Makes an Outline of the pieces: each item of a table is decoded as soon as it is complete.
 class PieceReader {
@@ -40,7 +40,7 @@ class PieceReader {
 
   // Reads all records. Calls sinks on a worker thread if they may block, or an item is large.
   //   Throws     Error of `in`, or because the pieces do not fit; what a sink throws.
-  [[nodiscard]] Task<> read(raft::SnapshotReader& in, bool sinks_block);
+  [[nodiscard]] Task<> read(SnapshotReader& in, bool sinks_block);
   // Then has `unpack` decode the outline, and frees it. For any thread.
   //   Throws     Error if that fails.
   void finish(const std::function<bool(net::Unpacker&)>& unpack);
@@ -70,4 +70,4 @@ class PieceReader {
   bool is_complete_ = false;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

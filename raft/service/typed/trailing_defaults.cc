@@ -11,7 +11,7 @@
 #include <coracle/raft/service/typed/definition.h>
 #include <coracle/runtime/quote.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 struct UnknownTail {
@@ -77,7 +77,7 @@ void copy_without(UnknownTail tail, net::Unpacker& in, const Shape& outer, net::
 }
 
 // Returns    the value as its type encodes it; nothing if it cannot be decoded.
-std::optional<raft::SharedBytes> encoded_again(std::span<const std::byte> bytes, const Type& type) {
+std::optional<SharedBytes> encoded_again(std::span<const std::byte> bytes, const Type& type) {
   const Object value = make_object(type);
   net::Unpacker in(bytes);
   if (!type.unpack(in, value.get())) return std::nullopt;
@@ -86,16 +86,16 @@ std::optional<raft::SharedBytes> encoded_again(std::span<const std::byte> bytes,
 
 }  // namespace
 
-raft::SharedBytes without_unknown_defaults(const raft::SharedBytes& request, const Type& type,
-                                           std::string_view refusal) {
+SharedBytes without_unknown_defaults(const SharedBytes& request, const Type& type,
+                                     std::string_view refusal) {
   const UnknownTail tail = unknown_tail_in(refusal, type.shape());
   if (tail.fields == 0) return request;
   std::vector<std::byte> shorter;
   net::Packer out(shorter);
   net::Unpacker in(request);
   copy_without(tail, in, type.shape(), out);
-  const std::optional<raft::SharedBytes> value = encoded_again(shorter, type);
-  return value && value == encoded_again(request, type) ? raft::SharedBytes(shorter) : request;
+  const std::optional<SharedBytes> value = encoded_again(shorter, type);
+  return value && value == encoded_again(request, type) ? SharedBytes(shorter) : request;
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

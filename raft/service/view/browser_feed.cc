@@ -6,7 +6,7 @@
 #include <coracle/raft/service/view/counted.h>
 #include <coracle/runtime/sleep.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 constexpr std::array<std::size_t, 3> kJournalMax{4000, 4000, 20'000};  // by Worth
@@ -53,4 +53,4 @@ Task<> BrowserFeed::show(net::HttpResponseStream& browser, const std::string& st
   }
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -15,7 +15,7 @@
 #include <coracle/runtime/condition.h>
 #include <coracle/runtime/task.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // How long a record is worth keeping: until all browsers have it; as a sentence of the timeline,
 // for those that come later; or as a fact that they need.
@@ -58,4 +58,4 @@ class BrowserFeed {
   Condition news_;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

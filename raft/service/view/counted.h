@@ -1,7 +1,7 @@
 // Counts something for as long as it lives.
 #pragma once
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 class Counted {
  public:
@@ -14,4 +14,4 @@ class Counted {
   int& count_;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -15,10 +15,8 @@
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/timeout.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
-
-using raft::ServerId;
 
 // How often a server is asked although nothing happens: with and without an audience.
 constexpr Duration kShownEvery = std::chrono::milliseconds(100);
@@ -32,17 +30,17 @@ constexpr std::int64_t kDriftMax = 50;
 
 }  // namespace
 
-Json picture_after(const ObservedEvent& event, ServerId server, raft::Term term) {
+Json picture_after(const ObservedEvent& event, ServerId server, Term term) {
   Json fields{{"id", server}, {"role", event.role}, {"term", event.term}};
   if (event.term > term) {  // its vote and its leader are those of an earlier term
     const bool stands = event.role == "candidate" || event.role == "leader";
-    fields.update({{"vote", stands ? server : raft::kNobody}, {"leader", raft::kNobody}});
+    fields.update({{"vote", stands ? server : kNobody}, {"leader", kNobody}});
   }
   return fields;
 }
 
 struct LiveView::Server {
-  ServerId id = raft::kNobody;
+  ServerId id = kNobody;
   net::HostPort address;
   ServerPicture picture{};
   PageTime pictured = 0;  // when the picture has changed
@@ -170,10 +168,10 @@ void LiveView::take(Server& server, const Observation& seen) {
 }
 
 // Only the leader's word counts: others may not have heard of the latest change.
-void LiveView::take_members(const std::vector<raft::MemberInfo>& members) {
+void LiveView::take_members(const std::vector<MemberInfo>& members) {
   open_gap_.set_voters(ids_with_role(members, "voter"));
   for (const auto& [id, server] : servers_) {
-    const bool is_member = std::ranges::count(members, id, &raft::MemberInfo::id) > 0;
+    const bool is_member = std::ranges::count(members, id, &MemberInfo::id) > 0;
     if (!std::exchange(server->is_member, is_member) || is_member) continue;
     set_state(*server, "removed");
     server->is_watched = false;
@@ -221,7 +219,7 @@ void LiveView::take_messages(Server& server, const std::vector<ObservedLink>& li
     const bool is_new = before.messages.size() != link.messages.size();
     for (std::size_t kind = 0; kind < link.messages.size() && !is_new; ++kind) {
       const std::uint64_t times = link.messages[kind] - before.messages[kind];
-      const std::string_view name = to_string(static_cast<raft::MessageKind>(kind));
+      const std::string_view name = to_string(static_cast<MessageKind>(kind));
       if (times == 0 || name.empty() || name.find("vote") != std::string_view::npos) continue;
       const bool is_reply = name.ends_with("_reply");
       Json fields{{"kind", name},
@@ -235,8 +233,8 @@ void LiveView::take_messages(Server& server, const std::vector<ObservedLink>& li
   }
 }
 
-void LiveView::follow_members(const std::vector<raft::MemberInfo>& members) {
-  for (const raft::MemberInfo& member : members) {
+void LiveView::follow_members(const std::vector<MemberInfo>& members) {
+  for (const MemberInfo& member : members) {
     const std::optional<net::HostPort> address = net::HostPort::parse(member.address);
     const auto known = servers_.find(member.id);
     const bool is_watched = known != servers_.end() && known->second->is_watched;
@@ -326,7 +324,7 @@ void LiveView::breaks_link(ServerId one, ServerId other, bool cut, Duration dela
   }
   const std::string link =
       "The link between servers " + std::to_string(one) + " and " + std::to_string(other);
-  note("fault", raft::kNobody,
+  note("fault", kNobody,
        link + (cut    ? " is cut."
                : slow ? " delays messages by " + print_duration(delay) + "."
                       : " is mended."));
@@ -334,7 +332,7 @@ void LiveView::breaks_link(ServerId one, ServerId other, bool cut, Duration dela
 
 void LiveView::note(std::string_view about, ServerId server, std::string_view text) {
   Json fields{{"about", about}, {"text", text}};
-  if (server != raft::kNobody) fields.update({{"server", server}});
+  if (server != kNobody) fields.update({{"server", server}});
   feed_.tell(Worth::story, "note", time_now(), fields);
 }
 
@@ -385,7 +383,7 @@ net::HttpResponse page_response() {
 
 Task<net::HttpResponse> LiveView::answer_tasks(net::HttpRequest& request) {
   const std::string id = request.parameter("id");
-  ServerId server = raft::kNobody;
+  ServerId server = kNobody;
   std::from_chars(id.data(), id.data() + id.size(), server);
   std::string text = co_await tasks(server);
   co_return text;
@@ -409,4 +407,4 @@ void LiveView::add_to(net::HttpServer& server, Check check) {
   });
 }
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

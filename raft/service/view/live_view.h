@@ -29,7 +29,7 @@
 #include <coracle/runtime/task.h>
 #include <coracle/runtime/task_group.h>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 
 // Another page of the same server.
 struct PageLink {
@@ -44,13 +44,11 @@ struct LiveViewOptions {
   // Of the connections to the servers; must outlive the view. nullptr: none.
   const net::Encryption* encryption = nullptr;
   // Gets each answer of a server, and how many microseconds the clock of this process is ahead.
-  std::function<void(raft::ServerId server, const Observation& seen, std::int64_t clock)>
-      on_answer{};
+  std::function<void(ServerId server, const Observation& seen, std::int64_t clock)> on_answer{};
 };
 
 // Returns    the fields of the record `server` after an event of a server that was in `term`.
-[[nodiscard]] Json picture_after(const ObservedEvent& event, raft::ServerId server,
-                                 raft::Term term);
+[[nodiscard]] Json picture_after(const ObservedEvent& event, ServerId server, Term term);
 
 // Returns    the page itself.
 [[nodiscard]] net::HttpResponse page_response();
@@ -91,41 +89,41 @@ class LiveView {
   [[nodiscard]] Task<net::HttpResponse> answer_tasks(net::HttpRequest& request);
 
   // Watches those members that it does not watch yet.
-  void follow_members(const std::vector<raft::MemberInfo>& members);
+  void follow_members(const std::vector<MemberInfo>& members);
 
   // ---- What only the demo knows ----
   // Begins to watch a server, or watches it at another address.
-  void follow(raft::ServerId server, const net::HostPort& address);
+  void follow(ServerId server, const net::HostPort& address);
   // Its process was started.
-  void started(raft::ServerId server);
+  void started(ServerId server);
   // All servers are about to start again, which is not a time without a leader.
   void starts_over() { open_gap_.start_over(); }
   // The demo is about to do something to a server; see the record `gap` for causes.
-  void fails(raft::ServerId server, std::string_view cause);
-  void recovers(raft::ServerId server);
+  void fails(ServerId server, std::string_view cause);
+  void recovers(ServerId server);
   // Its process has ended, for whatever reason.
-  void ended(raft::ServerId server);
+  void ended(ServerId server);
   // The link between two servers was cut, or delays messages, or neither.
-  void breaks_link(raft::ServerId one, raft::ServerId other, bool cut, Duration delay);
+  void breaks_link(ServerId one, ServerId other, bool cut, Duration delay);
   // A client has sent a request, or has its answer; a steady load begins or ends.
   void tell(const ClientPicture& client) {
     feed_.at(Worth::passing, time_now()).add(time_now(), client);
   }
   void tell_load(bool is_on) { feed_.tell(Worth::fact, "load", time_now(), {{"on", is_on}}); }
   // Adds a sentence to the timeline.
-  void note(std::string_view about, raft::ServerId server, std::string_view text);
+  void note(std::string_view about, ServerId server, std::string_view text);
 
   // The time at which a server fell silent, by its own clock (ServerObserver).
-  void fell_silent(raft::ServerId server, std::int64_t at);
+  void fell_silent(ServerId server, std::int64_t at);
 
   // Waits until there is a leader that all others follow if they can.
   //   Returns    that leader.
   //   Canceled   throws.
   //   Borrows    this view.
-  [[nodiscard]] Task<raft::ServerId> settled();
+  [[nodiscard]] Task<ServerId> settled();
 
   // Returns    whether the others are a majority that can elect a successor of `leader`.
-  [[nodiscard]] bool can_replace(raft::ServerId leader) const;
+  [[nodiscard]] bool can_replace(ServerId leader) const;
 
   // Waits for the next change of anything that the page shows.
   //   Canceled   throws.
@@ -138,7 +136,7 @@ class LiveView {
  private:
   struct Server;
 
-  [[nodiscard]] Task<std::string> tasks(raft::ServerId server);
+  [[nodiscard]] Task<std::string> tasks(ServerId server);
   [[nodiscard]] PageTime time_now() const;
   [[nodiscard]] PageTime time_of(std::int64_t microseconds) const;
   Task<> watch(std::shared_ptr<Server> server);
@@ -149,20 +147,20 @@ class LiveView {
   void take(Server& server, const ObservedEvent& event);
   void take(Server& server, const ObservedVote& vote);
   void take_messages(Server& server, const std::vector<ObservedLink>& links);
-  void take_members(const std::vector<raft::MemberInfo>& members);
+  void take_members(const std::vector<MemberInfo>& members);
   void loses(Server& server);
   void set_state(Server& server, std::string_view state);
   void add_gap();
 
   const LiveViewOptions options_;
   const std::int64_t begun_;  // as microseconds_now()
-  std::map<raft::ServerId, std::shared_ptr<Server>> servers_;
-  Condition followed_;               // there is a server without a watcher
-  raft::Timing timing_{{}, {}, {}};  // none yet
+  std::map<ServerId, std::shared_ptr<Server>> servers_;
+  Condition followed_;         // there is a server without a watcher
+  Timing timing_{{}, {}, {}};  // none yet
   LeaderGaps open_gap_;
   std::vector<LeaderGap> gaps_;
   EntryTexts texts_{nullptr};  // a server that has started again does not know them
   BrowserFeed feed_;
 };
 
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail

@@ -3,10 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace coracle::app {
-
-using namespace service_detail;
-
+namespace coracle::raft::service_detail {
 namespace {
 
 // Three servers that follow server 1 in term 4.
@@ -140,4 +137,4 @@ TEST(LeaderGaps, StartsOver) {
 }
 
 }  // namespace
-}  // namespace coracle::app
+}  // namespace coracle::raft::service_detail

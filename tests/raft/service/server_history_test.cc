@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-namespace coracle::service_detail {
+namespace coracle::raft::service_detail {
 namespace {
 
 class ServerHistoryTest : public testing::Test {
@@ -69,4 +69,4 @@ TEST_F(ServerHistoryTest, HasABoundWhateverThePeersAreCalled) {
 }
 
 }  // namespace
-}  // namespace coracle::service_detail
+}  // namespace coracle::raft::service_detail
