@@ -391,7 +391,7 @@ coracle_library(program
     service/elections/leader_changes.cc
     service/elections/measurement.cc
     service/elections/measurement_report.cc
-    service/elections/testimony.cc
+    service/elections/server_reports.cc
     service/elections/timeout_advice.cc
     service/flags/members_flag.cc
     service/flags/program_name.cc
@@ -436,8 +436,8 @@ coracle_library(program
 # The same with the simulator.
 coracle_library(service
   COLD_SOURCES
-    service/recorder/cables.cc
     service/recorder/fault_sentences.cc
+    service/recorder/link_states.cc
     service/recorder/messages_in_flight.cc
     service/recorder/recorder.cc
     service/recorder/recording.cc

@@ -253,9 +253,9 @@ void Datagrams::trace_lost(const Kernel* host, std::string_view why, const Datag
 
 // --- faults ------------------------------------------------------------------------------------
 
-void Datagrams::lose_under_way(const Path& cable) {
+void Datagrams::lose_under_way(const Path& link) {
   std::erase_if(flights_, [&](const std::unique_ptr<Flight>& flight) {
-    if (&flight->path() != &cable) return false;
+    if (&flight->path() != &link) return false;
     ++fabric_.counters().datagrams_cut;
     trace_lost(nullptr, "cut", flight->datagram_);
     fabric_.agenda().cancel(*flight);

@@ -44,7 +44,7 @@ class Datagrams {
                          Address to);
 
   // ---- Faults ----
-  void lose_under_way(const Path& cable);
+  void lose_under_way(const Path& link);
   void machine_stopped(const Kernel& kernel);
 
  private:

@@ -23,7 +23,7 @@ void Fabric::trace(std::string_view host, std::string_view event,
   world_.trace().add(world_.now(), host, event, facts);
 }
 
-// --- machines and cables -----------------------------------------------------------------------
+// --- machines and links -----------------------------------------------------------------------
 
 Kernel& Fabric::kernel_of(const coracle::sim::Host& host) {
   const std::size_t number = host.number();
@@ -106,17 +106,17 @@ void Fabric::for_each_connection(Act act) {
 // --- faults ------------------------------------------------------------------------------------
 
 void Fabric::cut(Kernel& from, Kernel& to) {
-  Path& cable = path(from, &to);
-  if (cable.cut()) return;
-  cable.set_cut(true);
-  datagrams_.lose_under_way(cable);
+  Path& link = path(from, &to);
+  if (link.cut()) return;
+  link.set_cut(true);
+  datagrams_.lose_under_way(link);
   for_each_connection([&](Connection& connection) {
     Flow& request = connection.request();
     Flow& answer = connection.answer();
-    if (&request.there() == &cable) {
+    if (&request.there() == &link) {
       request.lose_segments();
       answer.lose_acks();
-    } else if (&answer.there() == &cable) {
+    } else if (&answer.there() == &link) {
       answer.lose_segments();
       request.lose_acks();
     }
@@ -125,9 +125,9 @@ void Fabric::cut(Kernel& from, Kernel& to) {
 }
 
 void Fabric::heal() {
-  for (auto& [ends, cable] : paths_) {
-    cable.set_cut(false);
-    cable.set_rejecting(false);
+  for (auto& [ends, link] : paths_) {
+    link.set_cut(false);
+    link.set_rejecting(false);
   }
 }
 

@@ -1,4 +1,4 @@
-// All kernels, cables and connections of a simulated network. Mechanism.
+// All kernels, links and connections of a simulated network. Mechanism.
 #pragma once
 
 #include <cstdint>
@@ -39,7 +39,7 @@ class Fabric {
   void trace(std::string_view host, std::string_view event,
              std::initializer_list<coracle::sim::Fact> facts);
 
-  // ---- Machines and cables ----
+  // ---- Machines and links ----
   [[nodiscard]] Kernel& kernel_of(const coracle::sim::Host& host);
   // Returns    nullptr if no host has this address in 10.0.0.0/16.
   [[nodiscard]] Kernel* kernel_at(const Address& address);

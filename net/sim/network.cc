@@ -37,7 +37,7 @@ void Network::link(Host& a, Host& b, const Link& link) {
 }
 
 void Network::link_one_way(Host& from, Host& to, const Link& link) {
-  CORACLE_CHECK(&from != &to, "a cable must connect two different hosts");
+  CORACLE_CHECK(&from != &to, "a link must connect two different hosts");
   check(link);
   fabric_->path(fabric_->kernel_of(from), &fabric_->kernel_of(to)).set_link(link);
 }
@@ -48,7 +48,7 @@ void Network::set_default_link(const Link& link) {
 }
 
 void Network::cut(Host& from, Host& to) {
-  CORACLE_CHECK(&from != &to, "a cable must connect two different hosts");
+  CORACLE_CHECK(&from != &to, "a link must connect two different hosts");
   fabric_->trace("", "cut", {{"from", from.name()}, {"to", to.name()}});
   fabric_->cut(fabric_->kernel_of(from), fabric_->kernel_of(to));
 }
@@ -85,7 +85,7 @@ bool Network::rejects(const Host& from, const Host& to) const {
 }
 
 void Network::reject(Host& from, Host& to, bool on) {
-  CORACLE_CHECK(&from != &to, "a cable must connect two different hosts");
+  CORACLE_CHECK(&from != &to, "a link must connect two different hosts");
   fabric_->trace("", on ? "rejecting" : "admitting", {{"from", from.name()}, {"to", to.name()}});
   fabric_->path(fabric_->kernel_of(from), &fabric_->kernel_of(to)).set_rejecting(on);
 }

@@ -48,7 +48,7 @@ struct GivingUp {
 // Shared by all operations of a client, so that they share their questions, too.
 class AttemptWatch {
  public:
-  //   Borrows    both for its own life.
+  //   Borrows    both for its lifetime.
   AttemptWatch(KnownServers& servers, const ClientOptions& options)
       : servers_(servers), options_(options) {}
 

@@ -16,7 +16,7 @@ namespace coracle::raft {
 
 class EntryReader {
  public:
-  // Borrows the storage for its own life.
+  // Borrows the storage for its lifetime.
   explicit EntryReader(Storage& storage) : storage_(storage) {}
 
   // Serves the reads, one after another.

@@ -29,7 +29,7 @@ class HardStateFile {
   [[nodiscard]] static Task<HardStateFile> open(std::string_view directory, ServerId self,
                                                 std::uint64_t new_directory = 0);
 
-  // Begins a life: counts this start, and draws its random number.
+  // Begins an incarnation: counts this start, and draws its random number.
   //   Returns    when this would survive any crash.
   //   Throws, Canceled   like save().
   //   Requires   that it is called once, before the first save.
@@ -67,8 +67,8 @@ class HardStateFile {
   [[nodiscard]] Task<> save(const std::vector<KnownStart>& starts, ChangeNumber change,
                             ChangeNumber log_change);
 
-  // Ends a life: records how far the log is durable, in all four slots. So no damage can pass for
-  // a torn write at the next start. (D4)
+  // Ends an incarnation: records how far the log is durable, in all four slots. So no damage can
+  // pass for a torn write at the next start. (D4)
   //   Throws, Canceled   like save().
   //   Requires   no save in progress, and none that has failed; one may have been canceled.
   [[nodiscard]] Task<> stop(ChangeNumber log_change);

@@ -68,11 +68,11 @@ std::vector<ServerId> Bootstrap::awaited() const {
   for (const auto& [id, address] : members_) {
     if (obstacle(id) != Obstacle::none) awaited.push_back(id);
   }
-  if (awaited.empty() && !members_.empty() && founder() != self_) awaited.push_back(founder());
+  if (awaited.empty() && !members_.empty() && initiator() != self_) awaited.push_back(initiator());
   return awaited;
 }
 
-ServerId Bootstrap::founder() const {
+ServerId Bootstrap::initiator() const {
   const auto has_data = [this](const auto& member) {
     return newcomer(member.first).restored.has_value();
   };
@@ -82,7 +82,7 @@ ServerId Bootstrap::founder() const {
 
 bool Bootstrap::is_due() const { return !members_.empty() && awaited().empty(); }
 
-Membership Bootstrap::found(ClusterId cluster) const {
+Membership Bootstrap::first_configuration(ClusterId cluster) const {
   CORACLE_CHECK(is_due(), "all members of a new cluster must have met");
   const bool is_restored = about_self_.restored.has_value();
   Membership first{

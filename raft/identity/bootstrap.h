@@ -42,11 +42,11 @@ class Bootstrap {
     friend bool operator==(const Newcomer&, const Newcomer&) = default;
   };
 
-  // For the server `self`. Without `members` there is nothing to found.
+  // For the server `self`. Without `members` there is nothing to bootstrap.
   Bootstrap(ServerId self, const Newcomer& about_self, Addresses members)
       : self_(self), about_self_(about_self), members_(std::move(members)) {}
 
-  // Return     the members that are to found it, and their ids.
+  // Return     the members that are to bootstrap it, and their ids.
   [[nodiscard]] const Addresses& members() const { return members_; }
   [[nodiscard]] std::vector<ServerId> ids() const;
   [[nodiscard]] const std::optional<Origin>& restored() const { return about_self_.restored; }
@@ -64,10 +64,11 @@ class Bootstrap {
   [[nodiscard]] std::string problem() const;
 
   // Returns    the servers that this one still waits for: those with an obstacle; and then the
-  //            founder, unless that is this server.
+  //            one that bootstraps the cluster, unless that is this server.
   [[nodiscard]] std::vector<ServerId> awaited() const;
 
-  // Returns    whether this server must found the cluster now. The one with the lowest id does, of
+  // Returns    whether this server must bootstrap the cluster now. The one with the lowest id does,
+  // of
   //            those with data if there are any.
   [[nodiscard]] bool is_due() const;
   // Returns    the first configuration, with the newest release that all members accept. If some
@@ -76,7 +77,7 @@ class Bootstrap {
   //            more. And it has the addresses where the members have answered: those in the data
   //            may belong to the old cluster.
   //   Requires   is_due().
-  [[nodiscard]] Membership found(ClusterId cluster) const;
+  [[nodiscard]] Membership first_configuration(ClusterId cluster) const;
 
  private:
   struct Answer {
@@ -90,7 +91,7 @@ class Bootstrap {
   [[nodiscard]] const Newcomer& newcomer(ServerId member) const {
     return member == self_ ? about_self_ : met_.at(member).newcomer;
   }
-  [[nodiscard]] ServerId founder() const;
+  [[nodiscard]] ServerId initiator() const;
   [[nodiscard]] bool fits(const Newcomer& other, const std::vector<ServerId>& members) const;
   bool note(ServerId member, Answer answer);
 

@@ -35,7 +35,7 @@ HelloReply answer_unknown(const Hello& request, HelloReply reply, const Server& 
   const Membership& committed = committed_members_of(server);
   if (committed.find(caller) == nullptr && request.version < committed.version) {
     server.report(caller, MessageFault::removed);
-    reply.welcome = Welcome::removed;
+    reply.status = HelloStatus::removed;
     reply.is_final = server.has_leader;
   } else if (server.peers.find(caller) != nullptr) {
     server.peers.expect(caller, request.header.incarnation.directory, request.version);
@@ -60,7 +60,7 @@ void Handshake::start(const Addresses& started_with, const Recovered& recovered,
   for (const auto& [id, address] : started_with) started_with_.push_back(id);
   if (const std::optional<ClusterId>& cluster = recovered.first_release_cluster) {
     std::string advice = release_0_0::fault_of(started_with, self, recovered.hard_state);
-    if (!advice.empty()) return dismiss({MessageFault::other_members, advice}, self, server);
+    if (!advice.empty()) return refuse_fatally({MessageFault::other_members, advice}, self, server);
     server.join(release_0_0::first_members(*cluster, started_with), std::nullopt);
   }
   const Configurations& found = server.configurations;
@@ -70,12 +70,12 @@ void Handshake::start(const Addresses& started_with, const Recovered& recovered,
     // The entries after the snapshot may need a migration that this binary has retired.
     served.release = found.at(std::max(recovered.snapshot.index, found.first_index())).release;
     if (!objection) objection = version_.objection_to(served);
-    if (objection) dismiss(*objection, self, server);
+    if (objection) refuse_fatally(*objection, self, server);
   }
   if (std::ranges::count(recovered.starts.known, self, &KnownStart::server) > 0) {
-    dismiss(Objection::to_old_copy(), self, server);
+    refuse_fatally(Objection::to_old_copy(), self, server);
   }
-  if (!verdict_.dismissal().empty()) return;
+  if (!verdict_.fatal_refusal().empty()) return;
   if (const ServerId accuser = recovered.starts.accuser; accuser != kNobody) {
     verdict_.raise(accuser, Objection::to_old_copy());
     server.emit({.kind = EventKind::objection_raised,
@@ -99,9 +99,9 @@ std::optional<Objection> Handshake::objection_to(const Membership& members,
   return version_.objection_to(members);
 }
 
-void Handshake::dismiss(const Objection& why, ServerId witness, const Server& server) {
-  if (!verdict_.dismissal().empty()) return;
-  verdict_.dismiss(why.advice);
+void Handshake::refuse_fatally(const Objection& why, ServerId witness, const Server& server) {
+  if (!verdict_.fatal_refusal().empty()) return;
+  verdict_.refuse_fatally(why.advice);
   server.emit({.kind = EventKind::dismissed, .peer = witness, .fault = why.fault});
 }
 
@@ -127,7 +127,7 @@ Hello Handshake::compose(const RequestHeader& header, const Server& server) cons
 
 std::optional<HelloReply> Handshake::answer(const Hello& request, const ReplyHeader& header,
                                             const Server& server) {
-  if (!verdict_.dismissal().empty()) return std::nullopt;
+  if (!verdict_.fatal_refusal().empty()) return std::nullopt;
   const RequestHeader& caller = request.header;
   const ServerId self = server.identity.self;
   HelloReply reply = describe_self(HelloReply{.header = header}, server);
@@ -139,7 +139,7 @@ std::optional<HelloReply> Handshake::answer(const Hello& request, const ReplyHea
   MessageFault fault = caller.to == self ? MessageFault::none : MessageFault::wrong_addressee;
   if (caller.from == self || caller.from == kNobody) fault = MessageFault::own_id;
   if (bootstrap_ && fault == MessageFault::none) {
-    reply.welcome = Welcome::new_server;
+    reply.status = HelloStatus::new_server;
     reply.started_with = bootstrap_->ids();
     reply.restored = bootstrap_->restored();
     return reply;
@@ -174,7 +174,7 @@ std::optional<HelloReply> Handshake::answer_member(const Hello& request, HelloRe
       reply.header.incarnation = {};
     }
     const bool is_copy = fault == MessageFault::old_copy;
-    reply.welcome = is_copy ? Welcome::old_copy : Welcome::lost_directory;
+    reply.status = is_copy ? HelloStatus::old_copy : HelloStatus::lost_directory;
     reply.known = server.peers.member(caller.from).known;
     reply.is_final = is_copy ? server.leads : server.has_leader;
     return reply;
@@ -183,7 +183,7 @@ std::optional<HelloReply> Handshake::answer_member(const Hello& request, HelloRe
   is_checkpoint_due_ = is_checkpoint_due_ || request.has_copy.value_or(false);
   if (server.peers.is_outdated(caller.from, committed.release)) {
     server.report(caller.from, MessageFault::outdated);
-    reply.welcome = Welcome::outdated;
+    reply.status = HelloStatus::outdated;
     reply.needs = committed.release;
     reply.is_final = server.has_leader;
   } else if (caller.cluster == 0) {
@@ -206,7 +206,7 @@ std::optional<HelloReply> Handshake::answer_copy(const Hello& request, HelloRepl
   const bool counts_checkpoints = caller.checkpoint() > 0;  // else nothing can be proved
   if (counts_checkpoints && own_.lacks(caller.last_known())) return std::nullopt;
   is_checkpoint_due_ = true;
-  reply.welcome = Welcome::copy;
+  reply.status = HelloStatus::copy;
   reply.is_final = counts_checkpoints;
   return reply;
 }
@@ -215,7 +215,7 @@ HelloReply Handshake::refuse_copy(const Hello& request, const ReplyHeader& heade
                                   const Server& server) const {
   server.report(request.header.from, MessageFault::old_copy);
   HelloReply reply = describe_self(HelloReply{.header = header}, server);
-  reply.welcome = Welcome::copy;
+  reply.status = HelloStatus::copy;
   reply.is_final = server.leads;
   // It may have been removed while its original was asked.
   if (const Peer* const peer = server.peers.find(request.header.from)) reply.known = peer->known;
@@ -224,18 +224,18 @@ HelloReply Handshake::refuse_copy(const Hello& request, const ReplyHeader& heade
 
 Meeting Handshake::handle(const HelloReply& reply, const Server& server) {
   const ServerId peer = reply.header.from;
-  if (!verdict_.dismissal().empty()) return Meeting::refused;
+  if (!verdict_.fatal_refusal().empty()) return Meeting::refused;
   // Its objections do not count, unless it is the original of this server's directory. (U7)
   if (reply.knows && is_too_old(*reply.knows) && peer != server.identity.self) {
     server.report(peer, MessageFault::too_old);
-    if (reply.welcome == Welcome::new_server) meet_new_server(reply, server);  // for the status
+    if (reply.status == HelloStatus::new_server) meet_new_server(reply, server);  // for the status
     return Meeting::refused;
   }
-  if (reply.welcome == Welcome::new_server) {
+  if (reply.status == HelloStatus::new_server) {
     meet_new_server(reply, server);
     return Meeting::waits;
   }
-  if (reply.welcome != Welcome::member) {
+  if (reply.status != HelloStatus::member) {
     hear_objection(reply, server);
     return Meeting::refused;
   }
@@ -293,7 +293,7 @@ void Handshake::hear_objection(const HelloReply& reply, const Server& server) {
         KnownStart{.server = server.identity.self, .directory = own.directory, .start = own.start},
         server.now);
   }
-  if (is_final || is_original) return dismiss(objection, peer, server);
+  if (is_final || is_original) return refuse_fatally(objection, peer, server);
   if (verdict_.accuser() != accuser) store_own_record(server);
   if (!is_news) return;
   server.emit({.kind = EventKind::objection_raised,
@@ -304,11 +304,12 @@ void Handshake::hear_objection(const HelloReply& reply, const Server& server) {
 
 bool Handshake::counts(const HelloReply& refusal, const Server& server) const {
   if (fault_of_sender(refusal, server) == MessageFault::old_copy) return false;  // a stale process
-  switch (refusal.welcome) {
-    case Welcome::lost_directory:  // not while it waits to be added, or for a hello from then (M8)
+  switch (refusal.status) {
+    case HelloStatus::lost_directory:  // not while it waits to be added, or for a hello from then
+                                       // (M8)
       return bootstrap_ ? !server.options.joins : refusal.header.cluster != 0;
-    case Welcome::removed: return refusal.version > members_of(server).version;
-    case Welcome::old_copy: return own_.lacks(refusal.known);
+    case HelloStatus::removed: return refusal.version > members_of(server).version;
+    case HelloStatus::old_copy: return own_.lacks(refusal.known);
     default: return true;
   }
 }
@@ -361,7 +362,7 @@ void Handshake::begin_bootstrap(const Addresses& started_with, const Server& ser
     own.restored =
         Origin{.source = found.source(), .last = {.term = server.term, .index = server.last.index}};
     own.needs = found.at(server.last.index).release;
-    members = found.founders();
+    members = found.bootstrap_members();
     // If this server has moved, the addresses in the data may be those of a cluster that still
     // runs.
     const bool has_moved = started_with.contains(self) && members.contains(self) &&
@@ -405,7 +406,7 @@ void Handshake::bootstrap_when_due(const Server& server) {
   if (bootstrap_->is_due()) {
     ClusterId cluster = 0;
     while (cluster == 0) cluster = server.random.next();
-    Membership first = version_.with_own_layout(bootstrap_->found(cluster));
+    Membership first = version_.with_own_layout(bootstrap_->first_configuration(cluster));
     end_bootstrap(std::move(first), std::nullopt, server);
     return server.emit({.kind = EventKind::founded_cluster, .position = server.last});
   }
@@ -421,7 +422,7 @@ bool Handshake::join(const HelloReply& reply, const Server& server) {
   const Member* const own = members ? members->find(server.identity.self) : nullptr;
   if (own == nullptr || own->directory != own_.current().directory) return false;
   if (const std::optional<Objection> objection = objection_to(*members, server)) {
-    dismiss(*objection, reply.header.from, server);
+    refuse_fatally(*objection, reply.header.from, server);
     return false;
   }
   const std::optional<Term> term = members->version > 0 ? std::optional(reply.term) : std::nullopt;

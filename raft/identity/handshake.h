@@ -101,7 +101,7 @@ class Handshake {
     if (bootstrap_) bootstrap_->leave(peer);
   }
   // The server must end. `witness` is who says so: a member, or the server itself.
-  void dismiss(const Objection& why, ServerId witness, const Server& server);
+  void refuse_fatally(const Objection& why, ServerId witness, const Server& server);
 
   // ---- Checkpoints (incarnations.h) ----
   // Called before the first hello, if the transport can introduce this server again. Otherwise

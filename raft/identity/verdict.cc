@@ -45,12 +45,13 @@ std::string removed(ServerId self, ServerId peer) {
 Objection Objection::of(const HelloReply& refusal, const Release& knows) {
   const ServerId self = refusal.header.to;
   const ServerId peer = refusal.header.from;
-  switch (refusal.welcome) {
-    case Welcome::lost_directory: return {MessageFault::lost_directory, lost_directory(self, peer)};
-    case Welcome::removed: return {MessageFault::removed, removed(self, peer)};
-    case Welcome::outdated:
+  switch (refusal.status) {
+    case HelloStatus::lost_directory:
+      return {MessageFault::lost_directory, lost_directory(self, peer)};
+    case HelloStatus::removed: return {MessageFault::removed, removed(self, peer)};
+    case HelloStatus::outdated:
       return {MessageFault::outdated, advice_for(knows, refusal.needs.value_or(Release()))};
-    case Welcome::copy: return {MessageFault::old_copy, copied(self, peer)};
+    case HelloStatus::copy: return {MessageFault::old_copy, copied(self, peer)};
     default: return to_old_copy();
   }
 }

@@ -29,11 +29,11 @@ struct Objection {
 class Verdict {
  public:
   // Returns    whether the server may vote, stand for election, and acknowledge entries.
-  [[nodiscard]] bool takes_part() const { return dismissal_.empty() && accuser_ == kNobody; }
+  [[nodiscard]] bool takes_part() const { return fatal_refusal_.empty() && accuser_ == kNobody; }
 
   // Returns    why the server must end; empty if it may run.
-  [[nodiscard]] const std::string& dismissal() const { return dismissal_; }
-  void dismiss(std::string advice) { dismissal_ = std::move(advice); }
+  [[nodiscard]] const std::string& fatal_refusal() const { return fatal_refusal_; }
+  void refuse_fatally(std::string advice) { fatal_refusal_ = std::move(advice); }
 
   // An objection stands until the same member withdraws it.
   //   Return     whether that is news.
@@ -54,7 +54,7 @@ class Verdict {
 
   std::map<ServerId, Objection> objections_;
   ServerId accuser_ = kNobody;
-  std::string dismissal_;
+  std::string fatal_refusal_;
 };
 
 }  // namespace coracle::raft

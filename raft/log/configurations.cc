@@ -18,8 +18,8 @@ const Membership& Configurations::at(LogIndex index) const {
   return std::prev(later)->membership;
 }
 
-void Configurations::found(Membership members) {
-  CORACLE_CHECK(empty(), "a cluster must be founded once");
+void Configurations::bootstrap(Membership members) {
+  CORACLE_CHECK(empty(), "a cluster must be bootstrapped once");
   if (all_.empty()) return restart_at(0, std::move(members));
   for (Placed& placed : all_) {
     members.release = placed.membership.release;

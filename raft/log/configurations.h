@@ -22,17 +22,17 @@ class Configurations {
 
   // Returns    whether there is none: the server does not belong to a cluster yet.
   [[nodiscard]] bool empty() const { return all_.empty() || is_restored(); }
-  // Returns    whether the log was restored, and its new cluster is not founded yet.
+  // Returns    whether the log was restored, and its new cluster is not bootstrapped yet.
   [[nodiscard]] bool is_restored() const {
     return !all_.empty() && all_.front().membership.cluster == 0;
   }
-  // Return     who is to found that cluster, and the number of what was restored.
+  // Return     who is to bootstrap that cluster, and the number of what was restored.
   //   Requires   is_restored().
-  [[nodiscard]] Addresses founders() const { return all_.front().membership.addresses(); }
+  [[nodiscard]] Addresses bootstrap_members() const { return all_.front().membership.addresses(); }
   [[nodiscard]] std::uint64_t source() const { return all_.front().membership.version; }
-  // The cluster is founded, with these members. A restored log keeps its releases.
+  // The cluster is bootstrapped, with these members. A restored log keeps its releases.
   //   Requires   empty().
-  void found(Membership members);
+  void bootstrap(Membership members);
   // Return     the latest one, which is empty if there is none; and the index of its entry, or
   //            where the log begins.
   [[nodiscard]] const Membership& latest() const;

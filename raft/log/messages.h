@@ -473,7 +473,7 @@ struct Hello {
 };
 
 // How a server answers another one that introduces itself. The numbers are part of the wire format.
-enum class Welcome : std::uint8_t {
+enum class HelloStatus : std::uint8_t {
   member = 0,          // it is a member of the cluster: both may continue
   new_server = 1,      // the answering server has no configuration yet
   lost_directory = 2,  // the configuration names a different data directory for it (D8)
@@ -482,7 +482,7 @@ enum class Welcome : std::uint8_t {
   outdated = 5,        // it does not know the cluster's release
   copy = 6,            // the process that it claims to have followed still runs (D12)
 };
-inline constexpr Welcome kLastWelcome = Welcome::copy;
+inline constexpr HelloStatus kLastHelloStatus = HelloStatus::copy;
 
 struct HelloReply {
   static constexpr MessageKind kKind = MessageKind::hello_reply;
@@ -490,7 +490,7 @@ struct HelloReply {
   ReplyHeader header{};
   Timing timing{};
   std::vector<std::uint64_t> draws{};
-  Welcome welcome = Welcome::member;
+  HelloStatus status = HelloStatus::member;
   KnownStart known{};                    // if old_copy: the missing start
   std::vector<ServerId> started_with{};  // if new_server: the members it was started with
   SharedBytes configuration{};           // if the other server has none: see membership.h
@@ -508,7 +508,7 @@ struct HelloReply {
   std::optional<std::uint64_t> layout{};  // DataLayout::hash (U8)
 
   static auto fields(auto& self) {
-    return std::tie(self.header, self.timing, self.draws, self.welcome, self.known,
+    return std::tie(self.header, self.timing, self.draws, self.status, self.known,
                     self.started_with, self.configuration, self.term, self.version, self.knows,
                     self.accepts, self.needs, self.restored, self.state_machine, self.checkpoints,
                     self.is_final, self.state_machine_kind, self.layout);

@@ -64,7 +64,7 @@ class Applier {
   // their size beforehand: neither the size of the commands, nor earlier results. (R14)
   static constexpr std::size_t kCallCommandsMax = 16;
 
-  // Borrows the machine for its own life.
+  // Borrows the machine for its lifetime.
   explicit Applier(StateMachine& machine);
 
   // Applies entries, the first of which has index `first`, by the rules of `release` until one of

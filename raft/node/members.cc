@@ -288,7 +288,7 @@ Task<> MemberChanges::remove(ServerId id, std::uint64_t directory) {
       throw Error(EINVAL, kRemove, "(the last voter cannot be removed)");
     }
     if (is_self && can_do_without(id, connected)) {
-      const ServerId successor = co_await hand_over_.transfer(kNobody, TransferCause::removal);
+      const ServerId successor = co_await transfer_.transfer(kNobody, TransferCause::removal);
       throw NotLeader(kRemove, successor);
     }
     if (is_member && !is_self && state_.may_change_members() && can_do_without(id, connected)) {

@@ -22,11 +22,12 @@ namespace coracle::raft {
 class MemberChanges {
  public:
   // `started_with`: the members that this server was started with.
-  MemberChanges(NodeCore& node, const Addresses& started_with, HandOver& hand_over, Reads& reads)
+  MemberChanges(NodeCore& node, const Addresses& started_with, LeadershipTransfer& transfer,
+                Reads& reads)
       : node_(node),
         state_(node.state),
         started_with_(started_with),
-        hand_over_(hand_over),
+        transfer_(transfer),
         reads_(reads) {}
 
   // See Node::add_server() and Node::remove_server().
@@ -76,7 +77,7 @@ class MemberChanges {
   NodeCore& node_;
   State& state_;
   const Addresses started_with_;
-  HandOver& hand_over_;
+  LeadershipTransfer& transfer_;
   Reads& reads_;
   Mutex adding_;              // one at a time
   Addresses newcomer_;        // the address of a server that is being added

@@ -88,7 +88,7 @@ WatchPosition Node::position_of_own_commands() const {
   return {.cluster = server_->state_.identity().cluster, .index = server_->core_.own_index};
 }
 
-Task<ServerId> Node::transfer_leadership(ServerId to) { return server_->hand_over_.transfer(to); }
+Task<ServerId> Node::transfer_leadership(ServerId to) { return server_->transfer_.transfer(to); }
 
 Task<> Node::add_server(ServerId id, std::string address) {
   return server_->members_.add(id, std::move(address));

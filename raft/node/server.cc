@@ -34,7 +34,7 @@ Node::Server::Server(Storage& storage, const Addresses& members, Transport& tran
                      TimeoutSource timeouts)
     : core_(storage, members, transport, machine, options, std::move(observer), std::move(timeouts),
             [this] { state_changed(); }),
-      members_(core_, members, hand_over_, reads_),
+      members_(core_, members, transfer_, reads_),
       apply_loop_(core_, machine, snapshots_, watches_, leader_tasks_, digests_),
       has_database_(machine.as_durable() != nullptr) {
   for (const Member& member : state_.members().members) {
@@ -58,8 +58,8 @@ Task<> Node::Server::run() {
     log_warn("node={} event=cured_damage what=\"{}\"", state_.identity().self, damage);
   }
   members_.update_peers();
-  if (!state_.handshake().verdict().dismissal().empty())
-    throw MustNotRun(core_.storage.name(), state_.handshake().verdict().dismissal());
+  if (!state_.handshake().verdict().fatal_refusal().empty())
+    throw MustNotRun(core_.storage.name(), state_.handshake().verdict().fatal_refusal());
   co_await task_group([this](TaskGroup& outer) -> Task<> {
     outer.spawn("await_cancellation", &Server::await_cancellation, this);
     co_await shielded(Duration::max(), run_tasks());
@@ -80,7 +80,7 @@ Task<> Node::Server::run_tasks() {
     tasks_ = &node;
     node.spawn("disk", &Server::write_changes, this);
     node.spawn("disk_space", &Server::keep_space, this);
-    node.spawn("dismissal", &Server::await_dismissal, this);
+    node.spawn("fatal_refusal", &Server::await_fatal_refusal, this);
     if (core_.transport.introduce_again()) {
       state_.handshake().count_checkpoints();
       node.spawn("checkpoints", &Server::keep_checkpoints, this);
@@ -97,7 +97,7 @@ Task<> Node::Server::run_tasks() {
     node.spawn("digests", &StateDigests::run, &digests_);
     node.spawn("watchdog", &Watchdog::run, &core_.watchdog);
     co_await canceled_.wait();
-    co_await hand_over_.leave();
+    co_await transfer_.leave();
     node.cancel();
   });
   end();  // nobody need wait for the disk
@@ -119,11 +119,11 @@ void Node::Server::end() {
   core_.leader_changed.notify_all();
 }
 
-// Waits until the dismissal is stored, so that the next start ends here, too.
-Task<> Node::Server::await_dismissal() {
-  while (state_.handshake().verdict().dismissal().empty()) co_await dismissed_.wait();
+// Waits until the fatal refusal is stored, so that the next start ends here, too.
+Task<> Node::Server::await_fatal_refusal() {
+  while (state_.handshake().verdict().fatal_refusal().empty()) co_await fatally_refused_.wait();
   co_await core_.durable(state_.changes().last());
-  throw MustNotRun(core_.storage.name(), state_.handshake().verdict().dismissal());
+  throw MustNotRun(core_.storage.name(), state_.handshake().verdict().fatal_refusal());
 }
 
 // Tells the members of each checkpoint of this incarnation, by which they recognize an old copy of
@@ -217,7 +217,7 @@ void Node::Server::wake_tasks() {
     core_.read_round.notify_all();
   if (state_.lacks_entries_for_followers()) snapshot_sender_.is_needed();
   if (state_.needs_checkpoint()) checkpoint_needed_.notify_one();
-  if (!state_.handshake().verdict().dismissal().empty()) dismissed_.notify_one();
+  if (!state_.handshake().verdict().fatal_refusal().empty()) fatally_refused_.notify_one();
   if (state_.leader() == kNobody) core_.leader_unknown.notify_all();
   wake_senders();
   core_.read_confirmed.notify_all();
@@ -305,7 +305,7 @@ Task<std::optional<AnyReply>> Node::Server::handle(const InstallSnapshot& reques
 }
 
 Task<std::optional<AnyReply>> Node::Server::handle(const TimeoutNow& request) {
-  return hand_over_.answer(request);
+  return transfer_.answer(request);
 }
 
 Task<std::optional<AnyReply>> Node::Server::handle(const Propose& request) {

@@ -3,7 +3,7 @@
 // State (state/state.h) has all the rules and never waits; the coroutines in node/ wait, and then
 // call State. The roles are in follower.cc, pre_candidate.cc, candidate.cc and leader.cc, and the
 // rest of this class is in server.cc. Applying, proposals, reads, watches, snapshots, changes of
-// members and leadership transfers (HandOver) are classes of their own in this folder. Ids such as
+// members and leadership transfers are classes of their own in this folder. Ids such as
 // (C3) name the rules in docs/internals/raft-rules.md.
 #pragma once
 
@@ -106,7 +106,7 @@ class Node::Server final : private MessageHandler {
   // ---- The node's own tasks ----
   Task<> run_tasks();
   Task<> await_cancellation();
-  Task<> await_dismissal();  // ends the node when it learns that it must not run
+  Task<> await_fatal_refusal();  // ends the node when it learns that it must not run
   Task<> keep_checkpoints();
   Task<> write_changes();  // stores term, vote and entries
   Task<> keep_space();
@@ -147,7 +147,7 @@ class Node::Server final : private MessageHandler {
   SnapshotSender snapshot_sender_{core_, snapshots_};
   StateDigests digests_{core_, snapshots_};
   Comparisons comparisons_{core_, digests_};
-  HandOver hand_over_{core_};
+  LeadershipTransfer transfer_{core_};
   MemberChanges members_;
   Watches watches_{core_, reads_};
   LeaderTasks leader_tasks_{core_, proposer_};
@@ -166,7 +166,7 @@ class Node::Server final : private MessageHandler {
   Condition role_concerned_;    // wakes await_change_or_timeout()
   Condition peer_removed_;      // as leader: a follower is no longer a member
   Condition commit_unsent_;     // as leader: a follower does not know the commit index yet
-  Condition dismissed_;         // this server has learned that it must not run
+  Condition fatally_refused_;   // this server has learned that it must not run
   Condition checkpoint_needed_;
   coracle::Event has_written_;  // enough to reserve space again
 };

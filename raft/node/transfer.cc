@@ -1,4 +1,4 @@
-// How a leader hands over to another server, and how a server stops. (Dissertation §3.10; P7)
+// Leadership transfer, and how a server stops. (Dissertation §3.10; P7)
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
@@ -19,14 +19,15 @@ using runtime_detail::ScopeGuard;
 
 namespace {
 
-// How long a server that is told to stop takes for a hand-over, and for requests in progress.
+// How long a server that is told to stop takes for a leadership transfer, and for requests in
+// progress.
 constexpr Duration kStopTimeout = std::chrono::seconds(1);
 
 }  // namespace
 
 // ---- At the request of an operator ----
 
-Task<ServerId> HandOver::transfer(ServerId to, TransferCause cause) {
+Task<ServerId> LeadershipTransfer::transfer(ServerId to, TransferCause cause) {
   constexpr std::string_view kOperation = "transfer leadership";
   node_.demand_leadership(kOperation);
   const ServerId self = state_.identity().self;
@@ -42,7 +43,7 @@ Task<ServerId> HandOver::transfer(ServerId to, TransferCause cause) {
   std::vector<ServerId> successors = co_await await_successors(to);
   node_.demand_leadership(kOperation);
   const Attempt attempt = plan(successors, cause);
-  co_await hand_over(std::move(successors), attempt);
+  co_await try_successors(std::move(successors), attempt);
   if (!node_.ended && state_.role() == Role::leader) {
     const bool is_hopeless = state_.voting_peers().empty() &&
                              std::ranges::none_of(state_.members().members, &Member::joins);
@@ -56,7 +57,7 @@ Task<ServerId> HandOver::transfer(ServerId to, TransferCause cause) {
 }
 
 // Writes go on while it waits for a server that has just come back, or is catching up.
-Task<std::vector<ServerId>> HandOver::await_successors(ServerId to) {
+Task<std::vector<ServerId>> LeadershipTransfer::await_successors(ServerId to) {
   const Epoch epoch = state_.epoch();
   const TimePoint began = now();
   std::vector<ServerId> ready;
@@ -72,7 +73,7 @@ Task<std::vector<ServerId>> HandOver::await_successors(ServerId to) {
   co_return ready;
 }
 
-std::string HandOver::explain_failure(ServerId to) const {
+std::string LeadershipTransfer::explain_failure(ServerId to) const {
   if (state_.voting_peers().empty())
     return "no other server could take over: there is no other voter.";
   for (const ServerId id : state_.succession().successors(now())) {
@@ -91,16 +92,16 @@ std::string HandOver::explain_failure(ServerId to) const {
 
 // ---- By itself ----
 
-Task<> HandOver::give_way_to_any(std::vector<BetterLeader> better) {
-  const std::optional<Mutex::Guard> turn = giving_way_.try_lock();
+Task<> LeadershipTransfer::transfer_to_any_of(std::vector<BetterLeader> better) {
+  const std::optional<Mutex::Guard> turn = seeking_better_.try_lock();
   if (!turn) co_return;
-  for (const BetterLeader& each : better) co_await give_way(each);
+  for (const BetterLeader& each : better) co_await transfer_if_better(each);
 }
 
 // Writes go on during the trial, so anything may have changed after it.
-Task<> HandOver::give_way(BetterLeader better) {
+Task<> LeadershipTransfer::transfer_if_better(BetterLeader better) {
   const auto is_due = [&] {
-    return !handing_over_.locked() &&
+    return !transferring_.locked() &&
            state_.succession().advantage_of(better.id, now()) == better.cause;
   };
   if (!is_due()) co_return;
@@ -115,14 +116,14 @@ Task<> HandOver::give_way(BetterLeader better) {
     if (state_.succession().count_failed_trial()) node_.watchdog.failed_trial(better);
     co_return;
   }
-  state_.succession().gives_way(better, now());
+  state_.succession().begins_transfer(better, now());
   std::vector<ServerId> successors(1, better.id);
   const Attempt attempt = plan(successors, better.cause);
-  co_await hand_over(std::move(successors), attempt);
+  co_await try_successors(std::move(successors), attempt);
 }
 
 // A pause of this process does not extend the deadline: the reply would be old evidence.
-Task<bool> HandOver::passes_trial(ServerId successor, TransferTrial trial) {
+Task<bool> LeadershipTransfer::passes_trial(ServerId successor, TransferTrial trial) {
   const Outgoing<TimeoutNow> request = state_.compose_trial(successor, trial);
   const TimePoint deadline = deadline_after(now(), trial.timeout);
   const std::optional<TimeoutNowReply> reply =
@@ -135,7 +136,7 @@ Task<bool> HandOver::passes_trial(ServerId successor, TransferTrial trial) {
 
 // ---- As the successor ----
 
-Task<std::optional<AnyReply>> HandOver::answer(const TimeoutNow& request) {
+Task<std::optional<AnyReply>> LeadershipTransfer::answer(const TimeoutNow& request) {
   Reply<TimeoutNowReply> reply = state_.handle(request, now());
   node_.state_changed();
   if (!reply) co_return std::nullopt;
@@ -146,7 +147,7 @@ Task<std::optional<AnyReply>> HandOver::answer(const TimeoutNow& request) {
   co_return reply->message;
 }
 
-Task<bool> HandOver::reaches_majority(ServerId leader, TransferTrial trial) {
+Task<bool> LeadershipTransfer::reaches_majority(ServerId leader, TransferTrial trial) {
   const TimePoint deadline = deadline_after(now(), std::min(trial.timeout, kSlowestAnswer));
   std::vector<ServerId> reached(1, state_.identity().self);
   const auto ask = [&](ServerId voter, TaskGroup& requests) -> Task<> {
@@ -171,8 +172,8 @@ Task<bool> HandOver::reaches_majority(ServerId leader, TransferTrial trial) {
 
 // A slow state machine gets the time to finish the batch that it has, and one more. If it hangs,
 // its last batch was quick.
-HandOver::Attempt HandOver::plan(const std::vector<ServerId>& successors,
-                                 TransferCause cause) const {
+LeadershipTransfer::Attempt LeadershipTransfer::plan(const std::vector<ServerId>& successors,
+                                                     TransferCause cause) const {
   Duration timeout = state_.liveness().quorum_timeout();
   for (const ServerId id : successors)
     timeout = std::max(timeout, state_.succession().transfer_timeout(id));
@@ -187,10 +188,10 @@ HandOver::Attempt HandOver::plan(const std::vector<ServerId>& successors,
 }
 
 // Each of them gets an equal share of the time that is left.
-Task<> HandOver::hand_over(std::vector<ServerId> successors, Attempt attempt) {
+Task<> LeadershipTransfer::try_successors(std::vector<ServerId> successors, Attempt attempt) {
   // Another attempt may take longer than a server has for its stop.
   const std::optional<Mutex::Guard> turn =
-      co_await try_for(attempt.deadline - now(), handing_over_.lock());
+      co_await try_for(attempt.deadline - now(), transferring_.lock());
   if (!turn) co_return;
   for (std::size_t left = successors.size(); left > 0; --left) {
     const ServerId successor = successors[successors.size() - left];
@@ -201,11 +202,11 @@ Task<> HandOver::hand_over(std::vector<ServerId> successors, Attempt attempt) {
     const Duration share = (attempt.deadline - begin) / left;
     const Attempt own{
         .cause = attempt.cause, .results_due = begin + share / 2, .deadline = begin + share};
-    co_await hand_over_to(successor, own);
+    co_await transfer_to(successor, own);
   }
 }
 
-Task<> HandOver::hand_over_to(ServerId successor, Attempt attempt) {
+Task<> LeadershipTransfer::transfer_to(ServerId successor, Attempt attempt) {
   const TimePoint deadline = attempt.deadline;
   if (state_.role() != Role::leader) co_return;
   const Epoch epoch = state_.epoch();
@@ -238,7 +239,7 @@ Task<> HandOver::hand_over_to(ServerId successor, Attempt attempt) {
   }
 }
 
-Task<> HandOver::await_leader(TimePoint deadline) {
+Task<> LeadershipTransfer::await_leader(TimePoint deadline) {
   while (!node_.ended && state_.leader() == kNobody) {
     const bool changed = co_await node_.changed.wait_until(deadline);
     if (!changed) co_return;
@@ -249,13 +250,13 @@ Task<> HandOver::await_leader(TimePoint deadline) {
 
 // Another server can lead only with the votes of a majority, perhaps including this one. So a
 // leader stays until it hears from its successor.
-Task<> HandOver::leave() {
+Task<> LeadershipTransfer::leave() {
   state_.stop_standing(now());
   node_.state_changed();
   if (state_.role() == Role::leader) {
     std::vector<ServerId> successors = state_.succession().successors(now());
     const Attempt attempt = plan(successors, TransferCause::stopping);
-    co_await hand_over(std::move(successors), attempt);
+    co_await try_successors(std::move(successors), attempt);
     if (state_.role() != Role::leader) co_await await_leader(attempt.deadline);
   }
   node_.stops = true;

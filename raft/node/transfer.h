@@ -1,4 +1,4 @@
-// How a leader hands over to another server, and how a server stops. (Dissertation §3.10; P7)
+// Leadership transfer, and how a server stops. (Dissertation §3.10; P7)
 // Internal to node.h.
 #pragma once
 
@@ -12,17 +12,17 @@
 
 namespace coracle::raft {
 
-class HandOver {
+class LeadershipTransfer {
  public:
-  explicit HandOver(NodeCore& node) : node_(node), state_(node.state) {}
+  explicit LeadershipTransfer(NodeCore& node) : node_(node), state_(node.state) {}
 
   // See Node::transfer_leadership().
   [[nodiscard]] Task<ServerId> transfer(ServerId to,
                                         TransferCause cause = TransferCause::requested);
   // Hands over to a follower that would do better, if it passes its trial (L11); or to the first of
   // several that does.
-  [[nodiscard]] Task<> give_way(BetterLeader better);
-  [[nodiscard]] Task<> give_way_to_any(std::vector<BetterLeader> better);
+  [[nodiscard]] Task<> transfer_if_better(BetterLeader better);
+  [[nodiscard]] Task<> transfer_to_any_of(std::vector<BetterLeader> better);
   // The leader asks this server to take over, or for a trial.
   [[nodiscard]] Task<std::optional<AnyReply>> answer(const TimeoutNow& request);
   // This server was told to stop: it hands over, and answers the requests in progress.
@@ -43,14 +43,14 @@ class HandOver {
   // Returns    how long to try it with these servers.
   [[nodiscard]] Attempt plan(const std::vector<ServerId>& successors, TransferCause cause) const;
   // Asks these servers to take over, one after the other, until one does.
-  [[nodiscard]] Task<> hand_over(std::vector<ServerId> successors, Attempt attempt);
-  [[nodiscard]] Task<> hand_over_to(ServerId successor, Attempt attempt);
+  [[nodiscard]] Task<> try_successors(std::vector<ServerId> successors, Attempt attempt);
+  [[nodiscard]] Task<> transfer_to(ServerId successor, Attempt attempt);
   [[nodiscard]] Task<> await_leader(TimePoint deadline);
 
   NodeCore& node_;
   State& state_;
-  Mutex giving_way_;
-  Mutex handing_over_;
+  Mutex seeking_better_;
+  Mutex transferring_;
 };
 
 }  // namespace coracle::raft

@@ -20,7 +20,7 @@ class MachineCall;
 // Repeats each warning once a minute, as long as its cause lasts.
 class Watchdog {
  public:
-  //   Borrows    `state` for its own life.
+  //   Borrows    `state` for its lifetime.
   explicit Watchdog(const State& state, std::shared_ptr<MachineCall> call = nullptr);
 
   // Marks a call of the state machine, by a literal such as "apply", as long as it exists.

@@ -32,7 +32,7 @@ namespace coracle::raft {
 class ElectionTimer {
  public:
   // The timer is stopped at first.
-  //   Borrows    all but `timeouts` for its own life.
+  //   Borrows    all but `timeouts` for its lifetime.
   ElectionTimer(const Options& options, const Configuration& configuration, Liveness& liveness,
                 Random& random, TimeoutSource timeouts);
 

@@ -254,7 +254,7 @@ bool Succession::count_failed_trial() {
   return ++leading_->assessment.failed_trials > kTrialDoublingsMax;
 }
 
-void Succession::gives_way(const BetterLeader& better, TimePoint now) {
+void Succession::begins_transfer(const BetterLeader& better, TimePoint now) {
   count_failure(better.id, now);
   given_to_ = better.id;
   if (better.cause != TransferCause::priority && has_served()) suspend_priority(now);

@@ -82,7 +82,7 @@ class Succession {
   // Returns    whether trials keep failing, although they have the longest time by now.
   bool count_failed_trial();
   // The transfer begins. It counts as a failure of the follower, unless that is the next leader.
-  void gives_way(const BetterLeader& better, TimePoint now);
+  void begins_transfer(const BetterLeader& better, TimePoint now);
   // Returns    when a leader with a stalled disk steps down without a successor; usually kNever.
   [[nodiscard]] TimePoint disk_deadline() const;
 

@@ -43,7 +43,7 @@ RaftCluster::RaftCluster(const ClusterSetup& setup)
     ids_.push_back(id);
   }
   if (service_ != nullptr) kind_ = service_->begin(*this);
-  const std::vector<ServerId>& founders = setup.members.empty() ? ids_ : setup.members;
+  const std::vector<ServerId>& bootstrap_members = setup.members.empty() ? ids_ : setup.members;
   for (const auto& server : servers_) {
     server->options = setup.options;
     server->state_machine = kind_.name;
@@ -52,8 +52,8 @@ RaftCluster::RaftCluster(const ClusterSetup& setup)
       binary.number = std::max(binary.number, kOldestPeerRelease);
       set_program(server->id, binary, setup.release.number);
     }
-    set_members(server->id, founders);
-    if (std::ranges::count(founders, server->id) == 0) let_join(server->id);
+    set_members(server->id, bootstrap_members);
+    if (std::ranges::count(bootstrap_members, server->id) == 0) let_join(server->id);
   }
   if (!setup.is_new) {
     founded_.cluster = 1;
@@ -69,7 +69,8 @@ RaftCluster::RaftCluster(const ClusterSetup& setup)
                                   .votes = std::ranges::count(setup.learners, id) == 0});
     }
   }
-  if (!setup.is_new && founders.size() == 1) set_members(founders.front(), ids_);  // it may grow
+  if (!setup.is_new && bootstrap_members.size() == 1)
+    set_members(bootstrap_members.front(), ids_);  // it may grow
   if (setup.fail_disk_operation > 0) disk(1).fail({.nth = setup.fail_disk_operation});
   if (setup.check_invariants) invariants_ = std::make_unique<Invariants>();
   world_.after_pass([this](coracle::sim::SimProcess& process) { after_pass(process.host()); });

@@ -107,7 +107,7 @@ class RaftCluster final : private WireObserver {
 
   // ---- Before a server starts ----
   // Give a server its own options, other members to start with, a log with entries of these terms,
-  // or a term and vote from an earlier life.
+  // or a term and vote from an earlier incarnation.
   //   Requires   that it does not run; that its term is not lower than those in its log.
   void set_options(ServerId server, const Options& options);
   void set_members(ServerId server, const std::vector<ServerId>& members);
@@ -187,8 +187,8 @@ class RaftCluster final : private WireObserver {
   void lose_database(ServerId server);
   void restore_database(ServerId server);
   // Their next starts restore the copy of another server's directory, or only its newest snapshot
-  // if it has one, for a new cluster of all servers. Until that is founded, the others may lose
-  // their directories, and what the old cluster had committed since need not come back.
+  // if it has one, for a new cluster of all servers. Until that is bootstrapped, the others may
+  // lose their directories, and what the old cluster had committed since need not come back.
   //   Requires   that neither these servers nor members of the old cluster run; has_copy(from).
   void restore(const std::vector<ServerId>& servers, ServerId from, bool only_snapshot);
   // All servers listen at other addresses from their next start on. A restore is not told so, and
@@ -200,13 +200,13 @@ class RaftCluster final : private WireObserver {
   [[nodiscard]] bool runs_on_copy(ServerId server) const;
   // Returns    whether all others know its latest start, so that they would recognize an old copy.
   [[nodiscard]] bool is_known_by_all(ServerId server) const;
-  // Cuts the cables between servers of different sides.
+  // Cuts the links between servers of different sides.
   void partition(const std::vector<std::set<ServerId>>& sides);
   void isolate(ServerId server);
   void cut(ServerId from, ServerId to);  // one way
   void mend(ServerId from, ServerId to);
   void reject(ServerId from, ServerId to);  // a firewall refuses its connections
-  void heal();                              // mends all cables, and ends message faults
+  void heal();                              // mends all links, and ends message faults
   void repair();  // also repairs links, clocks, disks, apply() and member lists; resumes servers
   [[nodiscard]] MessageFaults& message_faults() { return message_faults_; }
   [[nodiscard]] Outside& outside() { return outside_; }
@@ -314,7 +314,7 @@ class RaftCluster final : private WireObserver {
   std::vector<EventRecord> events_;
   ClusterObserver* observer_ = nullptr;
   std::uint16_t port_;        // of all servers
-  bool is_restored_ = false;  // and the new cluster is not founded yet
+  bool is_restored_ = false;  // and the new cluster is not bootstrapped yet
   bool started_by_hand_ = false;
   bool started_ = false;
 };

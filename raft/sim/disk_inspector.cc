@@ -184,8 +184,8 @@ std::optional<std::uint64_t> DiskInspector::first_segment_after(std::uint64_t nu
 }
 
 // Returns    the segment in which the log continues. A segment without a record may be left from an
-//            earlier life, or too small for the next batch; then the log continues in the current
-//            segment, or in a later one.
+//            earlier incarnation, or too small for the next batch; then the log continues in the
+//            current segment, or in a later one.
 std::optional<std::uint64_t> DiskInspector::read_segment() const {
   const std::string path = segment_in(directory_, segment_);
   if (offset_ <= kSegmentHeaderBytes) {  // a segment without a record may be replaced

@@ -22,8 +22,9 @@ struct Facts {
   TimePoint normal_deadline{};  // the same, without a hurried turn
   ChangeNumber last_change = 0;
   LogPosition last_log{};
-  TimePoint now{};                  // the server's own clock
-  ServerId heard_leader = kNobody;  // the last leader that it has heard in this life, and when
+  TimePoint now{};  // the server's own clock
+  ServerId heard_leader =
+      kNobody;  // the last leader that it has heard in this incarnation, and when
   TimePoint heard_at{};
   TimePoint running_time{};       // the clock of `heard_at`, which stands still during pauses
   std::uint64_t resumptions = 0;  // of its loop: if unchanged, no other fiber has run

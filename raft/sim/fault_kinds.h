@@ -15,8 +15,8 @@ enum class FaultKind : std::uint8_t {
   machine,      // a machine loses power
   pause,        // a process is paused
   clock,        // runs too fast or too slow, stops, or jumps; or the time of day is set
-  partition,    // the cables between two sides are cut
-  cut,          // single cables are cut, some only one way
+  partition,    // the links between two sides are cut
+  cut,          // single links are cut, some only one way
   connections,  // are reset, or refused by a firewall
   links,        // are slow, lose packets, or duplicate them
   messages,     // some are lost, late or repeated
@@ -27,7 +27,7 @@ enum class FaultKind : std::uint8_t {
   copy,         // an old copy of a data directory is restored: the server stops for good
   members,      // a start with the wrong members
   strangers,    // another cluster lists the address of one of our servers
-  clients,      // the cables between clients and some servers are cut; hosts outside fail
+  clients,      // the links between clients and some servers are cut; hosts outside fail
   stop,         // a process is told to stop, which is not a fault: a leader hands over
   replace,      // a lost disk: the server is replaced by a new one under its id
   transfer,     // an operator has another server lead, which is not a fault either

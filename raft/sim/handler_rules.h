@@ -14,7 +14,7 @@ namespace coracle::raft::sim {
 
 class HandlerRules {
  public:
-  // A life of a server begins: it has heard of no leader.
+  // An incarnation of a server begins: it has heard of no leader.
   void started(ServerId server) { contact_.erase(server); }
   // It gets a message.
   void receives(ServerId server, const Message& message, const Facts& facts);

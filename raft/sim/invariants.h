@@ -49,7 +49,7 @@ class OneVotePerTerm {
   [[nodiscard]] ServerId told(ServerId voter, Term term) const;
 
  private:
-  std::map<ServerId, HardState> seen_;  // of this life
+  std::map<ServerId, HardState> seen_;  // of this incarnation
   std::map<std::pair<ServerId, Term>, ServerId> told_;
 };
 
@@ -63,7 +63,7 @@ class MonotoneTerm {
   void joined(ServerId server) { told_.erase(server); }
 
  private:
-  std::map<ServerId, Term> seen_;  // of this life
+  std::map<ServerId, Term> seen_;  // of this incarnation
   std::map<ServerId, Term> told_;
 };
 
@@ -102,7 +102,7 @@ class CountedInItsRound {
 
  private:
   struct Round {
-    RequestId last_sent = 0;          // of this life
+    RequestId last_sent = 0;          // of this incarnation
     RequestId last_before = 0;        // when the round began
     std::set<ServerId> pre_votes;     // counted in the last round of them
     std::set<ServerId> votes;         // the same
@@ -271,12 +271,13 @@ class RemovedForGood {
 
 // A leader asks another server to take over only when that one has all entries, and no client
 // waits for a result, except from a state machine that is late. (P7)
-class HandsOverCompletely {
+class TransfersCompletely {
  public:
   static void sends(const Message& message, const View& server);
 };
 
-// In one life, a server gives up a leader whose process has ended at most once per term. (H4)
+// In one incarnation, a server gives up a leader whose process has ended at most once per term.
+// (H4)
 class OneEarlyElection {
  public:
   void started(ServerId server) { last_.erase(server); }
@@ -317,7 +318,7 @@ class Invariants {
     one_vote_per_term_.joined(server);
     monotone_term_.joined(server);
   }
-  // The cluster is restored: see Commitment. Its founder knows that `last` is committed.
+  // The cluster is restored: see Commitment. Its initiator knows that `last` is committed.
   void begin_anew();
   void founded_after(LogIndex last) {
     commitment_.forget_after(last - std::min<LogIndex>(last, 1));  // the restore may have added it

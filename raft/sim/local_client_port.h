@@ -75,7 +75,7 @@ class LocalClientPort {
  public:
   using Answered = std::function<void(const ClientAnswer&)>;
 
-  // The node has either a map or a service. Borrows everything for its own life.
+  // The node has either a map or a service. Borrows everything for its lifetime.
   LocalClientPort(Node& node, const ReplicatedMap* map, HostedService* service)
       : node_(node), map_(map), service_(service) {}
 

@@ -25,7 +25,7 @@ class LocalReadsKeepBounds {
  private:
   struct Seen {
     std::map<LogIndex, TimePoint> commits{};  // when the cluster reached each commit index
-    LogIndex lowest = 0;                      // that an answer in this life may have
+    LogIndex lowest = 0;                      // that an answer in this incarnation may have
   };
 
   ClusterId cluster_ = 0;

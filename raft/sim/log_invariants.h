@@ -30,7 +30,7 @@ class LogMatching {
     std::uint64_t content = 0;  // a hash; 0 while unknown
   };
   struct Seen {
-    std::vector<Term> terms;  // of its log in this life, when last checked
+    std::vector<Term> terms;  // of its log in this incarnation, when last checked
     Term led = 0;             // the term that it led then
   };
   void check_entry(const View& server, LogIndex index);
@@ -53,14 +53,14 @@ class Commitment {
   void observe(const View& server);
   void applied(const View& server, const Command& command);
   // The cluster is restored: nothing else is known than the entries that were committed. And now a
-  // new one is founded that has only those up to `last`.
+  // new one is bootstrapped that has only those up to `last`.
   void begin_anew();
   void forget_after(LogIndex last);
 
  private:
   struct Seen {
     LogIndex commit = 0;
-    LogIndex applied = 0;  // of commands, in this life
+    LogIndex applied = 0;  // of commands, in this incarnation
   };
   // The terms of the uncommitted entries that a leader's log held at its election.
   struct Tail {

@@ -27,7 +27,7 @@ struct Message {
   LogPosition log{};      // the end of the sender's log; in AppendEntries, the previous entry
   bool transfer = false;  // a RequestVote at the leader's request
   bool trial = false;     // a TimeoutNow or a PreVote that only tests whether a transfer can work
-  bool ignored = false;   // a request that is not meant for this life of the addressee (N1)
+  bool ignored = false;   // a request that is not meant for this incarnation of the addressee (N1)
   bool granted = false;   // a positive reply
   Refusal refusal = Refusal::none;
   std::size_t entries = 0;  // in AppendEntries

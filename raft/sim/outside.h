@@ -26,7 +26,7 @@ class Outside {
     for (Host* const host : std::exchange(crashed_, {})) host->restart();
   }
 
-  // Change the cables between all of them and a server.
+  // Change the links between all of them and a server.
   void cut(Host& server) { network_.partition(hosts_, {&server}); }
   void slow_down(Host& server, Duration latency) {
     for (Host* const host : hosts_)

@@ -198,7 +198,7 @@ class RandomScript::Planner {
     return text;
   }
 
-  // Puts the servers in random order. The first majority stays connected; some of the other cables
+  // Puts the servers in random order. The first majority stays connected; some of the other links
   // are cut.
   std::vector<std::string> draw_partial_partition() {
     std::vector<ServerId> order;
@@ -206,15 +206,15 @@ class RandomScript::Planner {
       const auto place = static_cast<std::ptrdiff_t>(random_.below(order.size() + 1));
       order.insert(order.begin() + place, id);
     }
-    std::vector<std::string> cables;
+    std::vector<std::string> links;
     for (std::size_t one = setup_.servers / 2 + 1; one < order.size(); ++one) {
       std::vector<ServerId> others;
       for (std::size_t other = 0; other < one; ++other) {
         if (!one_in(2)) others.push_back(order[other]);
       }
-      if (!others.empty()) cables.push_back(fmt::format("{} <-> {}", order[one], list_of(others)));
+      if (!others.empty()) links.push_back(fmt::format("{} <-> {}", order[one], list_of(others)));
     }
-    return cables;
+    return links;
   }
 
  private:
@@ -479,7 +479,8 @@ class RandomScript::Planner {
     if (slow > 0) at_end("link all");
   }
 
-  // Perhaps the cluster was founded with the old one; so an operator replaces the server later.
+  // Perhaps the cluster was bootstrapped with the old one; so an operator replaces the server
+  // later.
   void draw_new_disk() {
     if (!may_lose_another()) return;
     replaced_.insert(server_);
@@ -617,23 +618,23 @@ class RandomScript::Planner {
         if (is_cut && other != one && (!both_ways || other > one)) others.push_back(other);
       }
       if (others.empty()) continue;
-      const std::string cables =
+      const std::string links =
           fmt::format("{} {} {}", one, both_ways ? "<->" : "->", list_of(others));
-      at_begin("cut " + cables);
-      at_end("mend " + cables);
+      at_begin("cut " + links);
+      at_end("mend " + links);
     }
   }
 
   void draw_connections() {
     if (setup_.servers == 1) return;
     const ServerId other = (server_ + random_.below(setup_.servers - 1)) % setup_.servers + 1;
-    const std::string cable = fmt::format("{} -> {}", server_, other);
+    const std::string link = fmt::format("{} -> {}", server_, other);
     const std::uint64_t what = random_.below(3);
-    if (what > 0) at_begin("reset " + cable);
+    if (what > 0) at_begin("reset " + link);
     if (what == 1) return;
     begin_ += what == 0 ? 0ms : std::min(span(0ms, 500ms), end_ - begin_);  // a firewall restarts
-    at_begin("reject " + cable);
-    at_end("mend " + cable);
+    at_begin("reject " + link);
+    at_end("mend " + link);
   }
 
   const RandomSetup& setup_;

@@ -4,11 +4,11 @@
 // changing the rest.
 //
 // Many faults come with a burst or a stream of writes, because some bugs need load together with
-// slowness. Some clusters are founded first, while servers crash and lose their disks. Members are
-// replaced while they run or after a crash, some of them several times. Most snapshots are so small
-// that a transfer takes longer than the time until the next one. Some clusters begin with the data
-// of an earlier cluster version, which their servers pin: then servers get newer programs one by
-// one, and some go back, until all have the newest one, and the upgrade must be finalized.
+// slowness. Some clusters are bootstrapped first, while servers crash and lose their disks. Members
+// are replaced while they run or after a crash, some of them several times. Most snapshots are so
+// small that a transfer takes longer than the time until the next one. Some clusters begin with the
+// data of an earlier cluster version, which their servers pin: then servers get newer programs one
+// by one, and some go back, until all have the newest one, and the upgrade must be finalized.
 //
 // Some new servers replace their former selves without an operator, and some are read replicas
 // until the repair. Local reads come to all servers meanwhile.
@@ -132,7 +132,7 @@ class RandomScript {
   Restore restore_;
   // Statements that upgrade the cluster by replacing each server. Empty: it restarts each server.
   std::string replacements_;
-  // Cables that stay cut for a while after the repair; a majority of servers can reach each other.
+  // Links that stay cut for a while after the repair; a majority of servers can reach each other.
   std::vector<std::string> cut_longer_;
 };
 

@@ -20,7 +20,7 @@ using namespace std::chrono_literals;
 
 constexpr Duration kSlowestWrite = 3ms;  // of a healthy simulated disk
 
-// How long connections take to recover: TCP retransmits after roughly as long as the cable was cut;
+// How long connections take to recover: TCP retransmits after roughly as long as the link was cut;
 // or the transport gives the connection up after 2 s, and dials again within 2 s.
 constexpr Duration kReconnection = 4s;
 constexpr Duration kGracefulStop = 2s;  // at most, as with a client that does not read (node.h)
@@ -128,7 +128,7 @@ std::string RandomScript::text(const std::set<std::size_t>& without) const {
                       print_duration(kReconnection));
   text += await_voters(all_, newcomers, replicas);
   if (!cut_longer_.empty() && broken.empty()) {  // else there might be no connected majority
-    for (const std::string& cables : cut_longer_) text += "cut " + cables + "\n";
+    for (const std::string& links : cut_longer_) text += "cut " + links + "\n";
     for (int round = 0; round < 2; ++round) {
       text += fmt::format("run until agreed on majority within {}\nrun {}\n", limit, long_enough);
     }

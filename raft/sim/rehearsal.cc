@@ -159,7 +159,7 @@ class RehearsalRun {
     one_in(2) ? host(id).crash_machine() : host(id).crash();
   }
 
-  // Cuts the cables of one server for a moment.
+  // Cuts the links of one server for a moment.
   void disturb() {
     coracle::sim::Host& alone = host(1 + random_.below(plan_.servers));
     std::vector<coracle::sim::Host*> others;

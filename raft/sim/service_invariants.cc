@@ -15,7 +15,7 @@ namespace coracle::raft::sim {
 
 void ClockIsSteady::elected(const View& leader) {
   terms_[leader.state.term()] = {.leader = leader.id,
-                                 .life = leader.state.identity().incarnation,
+                                 .incarnation = leader.state.identity().incarnation,
                                  .first = leader.state.leading().first_index,
                                  .times = {leader.now}};
 }
@@ -25,7 +25,8 @@ void ClockIsSteady::observe(const View& server) {
   const auto found = terms_.find(last.term);
   if (found == terms_.end()) return;
   Stamps& stamps = found->second;
-  if (stamps.leader != server.id || stamps.life != server.state.identity().incarnation) return;
+  if (stamps.leader != server.id || stamps.incarnation != server.state.identity().incarnation)
+    return;
   while (stamps.first + stamps.times.size() <= last.index) stamps.times.push_back(server.now);
 }
 

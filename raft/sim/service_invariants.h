@@ -30,7 +30,7 @@ class ClockIsSteady {
  private:
   struct Stamps {
     ServerId leader = kNobody;
-    Incarnation life{};
+    Incarnation incarnation{};
     LogIndex first = 0;
     std::vector<TimePoint> times{};  // of its entries, by its own clock
   };

@@ -39,7 +39,7 @@ class ScriptedMachine : public StateMachine {
 // That of a member: it may be slow, and reports each command to the cluster.
 class SimulatedMachine final : public ScriptedMachine {
  public:
-  //   Borrows    `server` for its own life.
+  //   Borrows    `server` for its lifetime.
   SimulatedMachine(SimulatedServer& server, std::unique_ptr<StateMachine> inner);
 
   Task<std::vector<SharedBytes>> apply(std::span<const Command> commands) override;
@@ -69,7 +69,7 @@ struct SimulatedDatabase {
 class SimulatedStore final : public DurableStateMachine {
  public:
   // Without a database, it is a plain StateMachine.
-  //   Borrows    everything for its own life.
+  //   Borrows    everything for its lifetime.
   SimulatedStore(SimulatedServer& server, ReplicatedMap& map, SimulatedDatabase* database)
       : server_(server), map_(map), database_(database) {}
 

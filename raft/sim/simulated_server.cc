@@ -27,10 +27,10 @@ constexpr std::string_view kFirstDirectory = "/data";
 }  // namespace
 
 // Gives the cluster access to the node while it lives. A crash destroys this, too.
-class SimulatedServer::Life {
+class SimulatedServer::Attachment {
  public:
-  Life(SimulatedServer& server, const Node& node, WireTap& tap, LocalClientPort& port,
-       const ReplicatedMap* map)
+  Attachment(SimulatedServer& server, const Node& node, WireTap& tap, LocalClientPort& port,
+             const ReplicatedMap* map)
       : server_(server) {
     server_.node = &node;
     server_.tap = &tap;
@@ -39,9 +39,9 @@ class SimulatedServer::Life {
     server_.identity = NodeInternals::of(node).state().identity();
     server_.cluster.node_started(server_);
   }
-  Life(const Life&) = delete;
-  Life& operator=(const Life&) = delete;
-  ~Life() {
+  Attachment(const Attachment&) = delete;
+  Attachment& operator=(const Attachment&) = delete;
+  ~Attachment() {
     server_.node = nullptr;
     server_.tap = nullptr;
     server_.port = nullptr;
@@ -133,7 +133,7 @@ TimeoutSource SimulatedServer::timeout_source() {
 
 Task<> SimulatedServer::run(Node& assembled, WireTap& wire, const ReplicatedMap* store) {
   LocalClientPort clients(assembled, store, cluster.service());
-  const Life life(*this, assembled, wire, clients, store);
+  const Attachment attached(*this, assembled, wire, clients, store);
   co_await task_group([&](TaskGroup& group) -> Task<> {
     group.spawn("clients", &LocalClientPort::run, &clients, std::ref(group));
     co_await assembled.run();

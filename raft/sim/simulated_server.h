@@ -75,15 +75,15 @@ class SimulatedServer {
   bool has_database = false;  // from its next start on
   bool started = false;
   bool applies_wrongly = false;
-  bool was_told_to_stop = false;          // in this life
+  bool was_told_to_stop = false;          // in this incarnation
   Duration apply_delay{};                 // of each call
   LogIndex machine_index = 0;             // its state machine may include entries up to here
   const Node* node = nullptr;             // while there is one
   WireTap* tap = nullptr;                 // the same
   LocalClientPort* port = nullptr;        // the same
   const ReplicatedMap* map = nullptr;     // the same, if it runs the store
-  Identity identity;                      // of its last life
-  LogIndex committed = 0;                 // in this life, when last checked
+  Identity identity;                      // of its last incarnation
+  LogIndex committed = 0;                 // in this incarnation, when last checked
   LogIndex applied = 0;                   // the same
   DrawnTimeouts drawn;                    // the last ones
   ServerId lost_connection_to = kNobody;  // the leader that it has not heard since, if any
@@ -93,7 +93,7 @@ class SimulatedServer {
   bool crashes_machine = false;
 
  private:
-  class Life;
+  class Attachment;
 
   Task<> serve();
   Task<> serve_store(Addresses started_with);

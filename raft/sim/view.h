@@ -12,7 +12,7 @@ struct View {
   ServerId id = kNobody;
   const State& state;
   TimePoint now;            // its own clock
-  Duration shortest_drawn;  // of the election timeouts in this life
+  Duration shortest_drawn;  // of the election timeouts in this incarnation
   Duration longest_drawn;
   const DiskInspector& disk;
   bool forgot = false;  // whether it runs on a directory that is not its latest one

@@ -49,7 +49,7 @@ class WireObserver {
 
 class WireTap final : public TransportWrapper {
  public:
-  // Borrows all three for its own life.
+  // Borrows all three for its lifetime.
   WireTap(ServerId self, Transport& inner, MessageFaults& faults, WireObserver& observer)
       : TransportWrapper(inner), self_(self), faults_(faults), observer_(observer) {}
 

@@ -47,7 +47,7 @@ Reply<HelloReply> State::handle(const Hello& request, TimePoint now) {
   std::optional<HelloReply> reply =
       handshake_.answer(request, envelopes_.answer_to(request.header), for_handshake(now));
   if (!reply) return std::nullopt;
-  const ChangeNumber first = reply->welcome == Welcome::member ? known_change_ : 0;
+  const ChangeNumber first = reply->status == HelloStatus::member ? known_change_ : 0;
   return Outgoing<HelloReply>{
       .message = *std::move(reply), .durable_first = first, .epoch = epoch_};
 }
@@ -91,7 +91,7 @@ void State::meet(ServerId member, const Incarnation& incarnation, TimePoint now)
 
 // No message that depends on the configuration is sent before it is durable.
 void State::take_configuration(Membership members, TimePoint now) {
-  configurations_.found(std::move(members));
+  configurations_.bootstrap(std::move(members));
   const Membership& latest = this->members();
   identity_.cluster = latest.cluster;
   configuration_ = latest.configuration();

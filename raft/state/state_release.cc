@@ -71,7 +71,7 @@ bool State::can_read(const AppendEntries& request, TimePoint now) {
     const std::optional<Objection> objection = handshake_.version().objection_to(entry.data);
     if (!objection) continue;
     if (request.commit >= index) {
-      handshake_.dismiss(*objection, request.header.from, for_handshake(now));
+      handshake_.refuse_fatally(*objection, request.header.from, for_handshake(now));
     }
     return false;
   }

@@ -15,7 +15,7 @@ namespace coracle::raft {
 // Dates are nanoseconds since 1970.
 class WallClocks {
  public:
-  //   Borrows    `state` for its own life.
+  //   Borrows    `state` for its lifetime.
   explicit WallClocks(State& state) : state_(state) {}
 
   // Returns    the date by this server's own clock.

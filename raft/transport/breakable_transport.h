@@ -48,7 +48,7 @@ class BreakableTransport final : public TransportWrapper {
   using Observer = std::function<void(const Exchange& exchange)>;
 
   // Calls `observer` at the end of each exchange; it must not call the node.
-  //   Borrows    `inner` for its own life.
+  //   Borrows    `inner` for its lifetime.
   explicit BreakableTransport(Transport& inner, Observer observer = {})
       : TransportWrapper(inner), observer_(std::move(observer)) {}
 

@@ -82,8 +82,8 @@ Task<HelloReply> RpcTransport::answer_hello(net::RpcPeer& connection, const Hell
     throw is_stranger && !is_misdirected ? not_a_member(id, is_new) : ignored(request.header);
   }
   // Not after a refusal: two servers that refuse each other would dial without a pause.
-  if (reply->welcome == Welcome::member || reply->welcome == Welcome::new_server) redial(id);
-  if (reply->welcome != Welcome::member) co_return std::move(*reply);
+  if (reply->status == HelloStatus::member || reply->status == HelloStatus::new_server) redial(id);
+  if (reply->status != HelloStatus::member) co_return std::move(*reply);
   const ServerId speaker = speaker_on(connection);
   if (speaker != kNobody && speaker != id) {
     throw net::RpcError("ignored", "this connection belongs to server " + std::to_string(speaker));

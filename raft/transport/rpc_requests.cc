@@ -107,7 +107,7 @@ Task<bool> RpcTransport::finds_original(const Hello& hello, const std::string& a
   } catch (const Error&) {
     co_return false;  // nobody is there, or this very process
   }
-  if (reply.message.welcome != Welcome::copy) co_return false;
+  if (reply.message.status != HelloStatus::copy) co_return false;
   const Meeting meeting = co_await handler_->handle_hello_reply(hello, reply.message);
   co_return meeting == Meeting::refused;
 }

@@ -66,7 +66,7 @@ bool expect_message(net::Unpacker& in, MessageKind kind) {
 }
 
 std::string_view objection_to(const HelloReply& reply) {
-  if (reply.welcome > kLastWelcome) return "a welcome that this version does not know";
+  if (reply.status > kLastHelloStatus) return "a welcome that this version does not know";
   return reply.term >= kTermEnd ? "a term that no cluster reaches" : std::string_view();
 }
 

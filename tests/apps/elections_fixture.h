@@ -30,7 +30,7 @@ class Elections : public testing::Test {
   // Returns    the latest account, and keeps the text of all.
   const Account& ask() {
     world.run([&]() -> Task<> {
-      told = co_await ask_for_testimonies(world.addresses, 2s, nullptr);
+      told = co_await ask_for_reports(world.addresses, 2s, nullptr);
       accounts = accounts_of(told);
       text.clear();
       for (const Account& account : accounts) text += describe(account, told);
@@ -66,7 +66,7 @@ class Elections : public testing::Test {
   MapWorld world;
   sim::Host* old = nullptr;
   raft::ServerId old_id = 0;
-  Testimonies told;
+  ServerReports told;
   std::vector<Account> accounts;
   std::string text;
 };

@@ -291,9 +291,9 @@ TEST_F(Elections, DatesAreThoseOfWhoeverAsks) {
 TEST_F(Elections, OneAddressIsEnough) {
   world.run([&]() -> Task<> {
     const std::vector<net::HostPort> one(1, world.addresses.front());
-    told = co_await ask_for_testimonies(one, 2s, nullptr);
+    told = co_await ask_for_reports(one, 2s, nullptr);
   });
-  EXPECT_EQ(told.lives.size(), 3U);
+  EXPECT_EQ(told.incarnations.size(), 3U);
 }
 
 TEST_F(Elections, TheReplayHasEachVoteBetweenItsRequestAndItsCount) {

@@ -75,7 +75,7 @@ TEST_F(Measuring, IsPacedAndChangesNothing) {
   EXPECT_EQ(json["recommended_setting"]["flags"], "--election-timeout 500ms-1s --heartbeat 100ms");
   EXPECT_NE(page.find("\"name\":\"linearizable read\""), page.npos);
   EXPECT_EQ(&world.leader(), old);
-  EXPECT_GE(ask().stretches.front().life->told.status.commit_index, 200U);
+  EXPECT_GE(ask().stretches.front().incarnation->told.status.commit_index, 200U);
 }
 
 TEST_F(Measuring, ReportsEachPauseWithItsElection) {
@@ -132,7 +132,7 @@ TEST_F(Measuring, WaitsForAClusterThatIsStarting) {
   }
   world.run_to_the_end();
   EXPECT_GT(measured.commits.count(), 200U);
-  EXPECT_EQ(caveats_of(measured.testimonies), std::vector<std::string>());
+  EXPECT_EQ(caveats_of(measured.reports), std::vector<std::string>());
 }
 
 TEST_F(Measuring, GivesNoAdviceFromAFewProbes) {
@@ -268,7 +268,8 @@ TEST_F(Measuring, UndoesItsSilenceWhenItIsCanceled) {
     });
     wait(1s);
     ask();
-    for (const Testimony& life : told.lives) EXPECT_EQ(life.told.status.leader, old_id) << text;
+    for (const ServerReport& incarnation : told.incarnations)
+      EXPECT_EQ(incarnation.told.status.leader, old_id) << text;
   }
 }
 

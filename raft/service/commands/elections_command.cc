@@ -17,17 +17,17 @@ struct ElectionsFlags {
 
 Task<> explain_elections(const ElectionsFlags& flags) {
   co_await flags.files.demand_folders();
-  const Testimonies testimonies = co_await ask_for_testimonies(
+  const ServerReports reports = co_await ask_for_reports(
       flags.cluster.addresses(), flags.cluster.timeout, flags.cluster.tls.encryption());
-  const std::vector<Account> accounts = accounts_of(testimonies);
-  const std::vector<std::string> attempts = failed_attempts_of(testimonies);
-  const std::vector<std::string> caveats = caveats_of(testimonies);
+  const std::vector<Account> accounts = accounts_of(reports);
+  const std::vector<std::string> attempts = failed_attempts_of(reports);
+  const std::vector<std::string> caveats = caveats_of(reports);
 
   std::string text = accounts.empty() ? "No server remembers a leader change.\n\n" : "";
   std::vector<Json> changes;
   for (const Account& account : accounts) {
-    text += describe(account, testimonies) + "\n";
-    changes.push_back(to_json(account, testimonies));
+    text += describe(account, reports) + "\n";
+    changes.push_back(to_json(account, reports));
   }
   for (const std::string& line : attempts) text += line + "\n";
   for (const std::string& line : caveats) text += line + "\n";
@@ -35,7 +35,7 @@ Task<> explain_elections(const ElectionsFlags& flags) {
   const Json all{{"elections", changes}, {"attempts", attempts}, {"notes", caveats}};
   const ResultFiles::Content json = [&] { return all.print(2) + "\n"; };
   const ResultFiles::Content page = [&] {
-    return page_of(accounts, testimonies, "Why the leader changed");
+    return page_of(accounts, reports, "Why the leader changed");
   };
   co_await flags.files.write(text, json, page);
 }

@@ -36,7 +36,7 @@ class DemoCluster {
   using FlagsOf = std::function<std::vector<std::string>(std::uint64_t id)>;
 
   // `program` is the path of the binary. Each server has its own data directory in `directory`.
-  //   Borrows    `log` for its own life.
+  //   Borrows    `log` for its lifetime.
   DemoCluster(const std::string& program, const Members& members, const TimingFlags& timing,
               const std::string& directory, DemoLog& log, FlagsOf flags_of = {});
 

@@ -20,7 +20,7 @@ namespace coracle::raft::service_detail {
 class DemoConsole {
  public:
   // Passes each line of an answer to `answer`, and starts servers in `group`.
-  //   Borrows    everything for its own life.
+  //   Borrows    everything for its lifetime.
   DemoConsole(const Definition& service, DemoCluster& cluster, DemoLog& log, TaskGroup& group,
               std::function<void(std::string_view line)> answer);
 

@@ -23,7 +23,7 @@ class DemoPage {
 
   // Listens on a free port of the loopback interface. Commands run in `group`, to their end, even
   // if the browser leaves.
-  //   Borrows    `view` and `group` for its own life.
+  //   Borrows    `view` and `group` for its lifetime.
   //   Throws     Error when no port is free.
   DemoPage(LiveView& view, TaskGroup& group, Execute execute);
 

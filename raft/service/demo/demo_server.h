@@ -26,7 +26,7 @@ class DemoServer {
   // `program` is the path of `coracle`, `arguments` are those of `coracle serve` for this server.
   // `news` is notified whenever the process logs something, or ends. `view` learns what happens to
   // it.
-  //   Borrows    `log`, `view` and `news` for its own life.
+  //   Borrows    `log`, `view` and `news` for its lifetime.
   DemoServer(std::uint64_t id, const net::HostPort& address, std::string program,
              std::vector<std::string> arguments, DemoLog& log, LiveView& view, Condition& news)
       : id_(id),

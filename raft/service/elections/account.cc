@@ -8,16 +8,17 @@ namespace coracle::raft::service_detail {
 namespace {
 
 // Returns    all terms that are known to have had a leader.
-std::map<Term, ServerId> leaders_in(const Testimonies& testimonies) {
+std::map<Term, ServerId> leaders_in(const ServerReports& reports) {
   std::map<Term, ServerId> leaders;
   const auto add = [&leaders](Term term, ServerId server) {
     if (term != 0) leaders[term] = std::max(leaders[term], server);
   };
-  for (const Testimony& life : testimonies.lives) {
-    if (life.told.status.leader != kNobody) add(life.told.status.term, life.told.status.leader);
-    for (const ObservedEvent& event : life.told.events) {
+  for (const ServerReport& incarnation : reports.incarnations) {
+    if (incarnation.told.status.leader != kNobody)
+      add(incarnation.told.status.term, incarnation.told.status.leader);
+    for (const ObservedEvent& event : incarnation.told.events) {
       if (!event.finds_leader()) continue;
-      add(event.term, event.is(EventKind::became_leader) ? life.server() : event.peer);
+      add(event.term, event.is(EventKind::became_leader) ? incarnation.server() : event.peer);
       add(event.log_term.value_or(0), kNobody);
     }
   }
@@ -26,9 +27,9 @@ std::map<Term, ServerId> leaders_in(const Testimonies& testimonies) {
 
 // A stretch begins when the server last heard the leader before; for that leader itself, with the
 // transfer that has ended its term. It ends when the server knows the next leader.
-Stretch stretch_between(const Testimony& life, Term before, Term after) {
-  const std::vector<ObservedEvent>& events = life.told.events;
-  Stretch stretch{.life = &life};
+Stretch stretch_between(const ServerReport& incarnation, Term before, Term after) {
+  const std::vector<ObservedEvent>& events = incarnation.told.events;
+  Stretch stretch{.incarnation = &incarnation};
   auto begin = std::ranges::lower_bound(events, before, {}, &ObservedEvent::term);
   auto end = std::ranges::upper_bound(events, after, {}, &ObservedEvent::term);
   const auto next = std::find_if(begin, end, [after](const ObservedEvent& event) {
@@ -124,17 +125,17 @@ void time_the_winner(Account& account) {
   account.gap = gaps.take();
   if (!account.gap) return;
   account.gap->lost = account.before.server;
-  const auto term = std::ranges::equal_range(winner->life->told.events, account.after.term, {},
-                                             &ObservedEvent::term);
+  const auto term = std::ranges::equal_range(winner->incarnation->told.events, account.after.term,
+                                             {}, &ObservedEvent::term);
   const auto first = std::ranges::find(term, kFirstCommit, &ObservedEvent::kind);
   if (first == term.end()) return;
   account.first_commit = page_time(first->at - account.at);
   account.until_first_commit = {&winner->events.back() + 1, &*first};
 }
 
-bool has_leader_now(const Testimonies& testimonies) {
-  return std::ranges::any_of(testimonies.lives, [&](const Testimony& life) {
-    return testimonies.is_current(life) && life.told.status.leader != kNobody;
+bool has_leader_now(const ServerReports& reports) {
+  return std::ranges::any_of(reports.incarnations, [&](const ServerReport& incarnation) {
+    return reports.is_current(incarnation) && incarnation.told.status.leader != kNobody;
   });
 }
 
@@ -155,17 +156,17 @@ const Stretch* Account::stretch_of(ServerId server) const {
   return found;
 }
 
-std::vector<Account> accounts_of(const Testimonies& testimonies) {
+std::vector<Account> accounts_of(const ServerReports& reports) {
   std::vector<LedTerm> terms(1);
-  for (const auto& [term, server] : leaders_in(testimonies)) terms.push_back({server, term});
-  if (!has_leader_now(testimonies)) terms.emplace_back();
+  for (const auto& [term, server] : leaders_in(reports)) terms.push_back({server, term});
+  if (!has_leader_now(reports)) terms.emplace_back();
 
   std::vector<Account> accounts;
   for (std::size_t i = 1; i < terms.size(); ++i) {
     Account account{.before = terms[i - 1], .after = terms[i]};
     const Term until = terms[i].term == 0 ? std::numeric_limits<Term>::max() : terms[i].term;
-    for (const Testimony& life : testimonies.lives) {
-      const Stretch stretch = stretch_between(life, account.before.term, until);
+    for (const ServerReport& incarnation : reports.incarnations) {
+      const Stretch stretch = stretch_between(incarnation, account.before.term, until);
       if (!stretch.events.empty() || stretch.departure != nullptr)
         account.stretches.push_back(stretch);
     }

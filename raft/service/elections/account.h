@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include <coracle/raft/service/elections/testimony.h>
+#include <coracle/raft/service/elections/server_reports.h>
 #include <coracle/raft/service/page/leader_gaps.h>
 
 namespace coracle::raft::service_detail {
@@ -41,14 +41,14 @@ struct LedTerm {
   Term term = 0;
 };
 
-// The events of one life of a server between two leaders.
+// The events of one incarnation of a server between two leaders.
 struct Stretch {
-  const Testimony* life = nullptr;
+  const ServerReport* incarnation = nullptr;
   std::span<const ObservedEvent> events{};
   // With which it gave up the leader before; nullptr if it has not seen the end of that leader.
   const ObservedEvent* departure = nullptr;
 
-  [[nodiscard]] ServerId server() const { return life->server(); }
+  [[nodiscard]] ServerId server() const { return incarnation->server(); }
   // Returns    its latest event of this kind; nullptr if it has none.
   [[nodiscard]] const ObservedEvent* last(EventKind kind) const;
 };
@@ -80,8 +80,8 @@ struct Account {
 };
 
 // Returns    the oldest first. The last one has no `after` if no server knows a leader now.
-//   Borrows    `testimonies` for the life of the result.
-[[nodiscard]] std::vector<Account> accounts_of(const Testimonies& testimonies);
+//   Borrows    `reports` for the lifetime of the result.
+[[nodiscard]] std::vector<Account> accounts_of(const ServerReports& reports);
 
 // Returns    why `before` no longer leads, by the stretches of the account (cause.cc).
 [[nodiscard]] Finding find_cause(const Account& account);

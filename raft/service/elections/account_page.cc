@@ -55,18 +55,18 @@ std::string_view message_before(const ObservedEvent& event) {
 
 class AccountReplay {
  public:
-  explicit AccountReplay(const Testimonies& testimonies) : testimonies_(testimonies) {}
+  explicit AccountReplay(const ServerReports& reports) : reports_(reports) {}
 
   std::string play(std::span<const Account> accounts, const std::string& title, const Json& more) {
     std::string script;
     for (const Account& account : accounts) {
-      script += fmt::format("# {}\n{}\n{}\n", why(account), testimonies_.date_of(account.at),
+      script += fmt::format("# {}\n{}\n{}\n", why(account), reports_.date_of(account.at),
                             change_of(account));
     }
     Json start{{"title", title}, {"remembered", true}, {"script", script}};
     start.update(more);
     records_.add("start", 0, start);
-    const Observation& latest = testimonies_.best_informed().told;
+    const Observation& latest = reports_.best_informed().told;
     records_.add(0, latest.timing, latest.adaptive_timeouts);
     if (accounts.empty()) picture_all({latest.status.leader, latest.status.term}, nullptr);
     std::uint64_t line = 0;
@@ -90,10 +90,10 @@ class AccountReplay {
 
   // Shows all members as they were before an account; as `unknown` if they do not tell.
   void picture_all(const LedTerm& led, const Account* account) {
-    for (const auto& [id, address] : testimonies_.addresses) {
+    for (const auto& [id, address] : reports_.addresses) {
       const Stretch* const stretch = account == nullptr ? nullptr : account->stretch_of(id);
       const bool is_known = account == nullptr
-                                ? testimonies_.latest_of(id) != nullptr
+                                ? reports_.latest_of(id) != nullptr
                                 : stretch != nullptr && stretch->departure != nullptr;
       const bool leads = id == led.server;
       terms_[id] = led.term;
@@ -173,13 +173,13 @@ class AccountReplay {
     if (!account.gap) return;
     LeaderGap gap = *account.gap;
     gap.began = time_ - gap.elapsed;
-    records_.add(gap, account.stretch_of(gap.leader)->life->told.timing);
+    records_.add(gap, account.stretch_of(gap.leader)->incarnation->told.timing);
     if (account.first_commit) {
       records_.add(kFirstCommit, time_, {{"term", gap.term}, {"after", *account.first_commit}});
     }
   }
 
-  const Testimonies& testimonies_;
+  const ServerReports& reports_;
   std::string text_;
   Records records_{[this](std::string_view record) { text_.append(record).push_back('\n'); }};
   PageTime time_ = 0;
@@ -189,9 +189,9 @@ class AccountReplay {
 
 }  // namespace
 
-std::string page_of(std::span<const Account> accounts, const Testimonies& testimonies,
+std::string page_of(std::span<const Account> accounts, const ServerReports& reports,
                     const std::string& title, const Json& more) {
-  return AccountReplay(testimonies).play(accounts, title, more);
+  return AccountReplay(reports).play(accounts, title, more);
 }
 
 }  // namespace coracle::raft::service_detail

@@ -10,7 +10,7 @@
 namespace coracle::raft::service_detail {
 
 // Returns    one HTML document. `more` are further fields of its record `start`.
-[[nodiscard]] std::string page_of(std::span<const Account> accounts, const Testimonies& testimonies,
+[[nodiscard]] std::string page_of(std::span<const Account> accounts, const ServerReports& reports,
                                   const std::string& title, const Json& more = {});
 
 }  // namespace coracle::raft::service_detail

@@ -131,7 +131,7 @@ Sentences time_of(const Account& account) {
                       lacks_timeout ? " after its election timeout" : "", fmt::join(parts, ", "))};
 }
 
-Sentences noticed_in(const Account& account, const Testimonies& testimonies) {
+Sentences noticed_in(const Account& account, const ServerReports& reports) {
   const auto began =
       account.at - static_cast<std::int64_t>(account.gap ? 1000 * account.gap->won : 0);
   const std::int64_t ended = account.after.term == 0 ? microseconds_now() : account.at;
@@ -143,8 +143,8 @@ Sentences noticed_in(const Account& account, const Testimonies& testimonies) {
           event.at > began - kSameTime && event.since.value_or(event.at) < ended + kSameTime;
       if (&event == account.finding.proof || !(is_near || has_led)) continue;
       if (event.is(EventKind::started) && account.finding.cause != Cause::first) {
-        lines.push_back(fmt::format("Server {} started at {}.", stretch.server(),
-                                    testimonies.date_of(event.at)));
+        lines.push_back(
+            fmt::format("Server {} started at {}.", stretch.server(), reports.date_of(event.at)));
       }
       if (event.kind == kWasPaused || event.kind == kSlowWrite) lines.push_back(own_words(event));
     }
@@ -156,21 +156,21 @@ Sentences noticed_in(const Account& account, const Testimonies& testimonies) {
 }
 
 // Returns    why a server does not tell what it did when its term began or ended.
-std::string why_it_cannot_tell(ServerId id, Term term, const Testimonies& testimonies) {
-  const Testimony* const life = testimonies.latest_of(id);
+std::string why_it_cannot_tell(ServerId id, Term term, const ServerReports& reports) {
+  const ServerReport* const incarnation = reports.latest_of(id);
   const std::string server = sentence_of(server_called(id));
   if (id == kNobody) return fmt::format("No server remembers who led term {}.", term);
-  if (life == nullptr || !testimonies.is_current(*life))
-    return server + (testimonies.addresses.contains(id) ? " does not answer." : " is no member.");
-  const std::vector<ObservedEvent>& events = life->told.events;
-  if (life->told.status.term == term && life->told.status.role == "leader")
+  if (incarnation == nullptr || !reports.is_current(*incarnation))
+    return server + (reports.addresses.contains(id) ? " does not answer." : " is no member.");
+  const std::vector<ObservedEvent>& events = incarnation->told.events;
+  if (incarnation->told.status.term == term && incarnation->told.status.role == "leader")
     return server + " has not told yet.";
   const bool has_restarted =
       !events.empty() && events.front().is(EventKind::started) && events.front().term >= term;
   return server + (has_restarted ? " has restarted, and forgotten." : " no longer remembers.");
 }
 
-Sentences unknown_in(const Account& account, const Testimonies& testimonies) {
+Sentences unknown_in(const Account& account, const ServerReports& reports) {
   const Cause cause = account.finding.cause;
   Sentences lines;
   const Stretch* const leader = leaders_own(account);
@@ -182,7 +182,7 @@ Sentences unknown_in(const Account& account, const Testimonies& testimonies) {
         "stepped down.",
         leader->server(), span_of(leader->departure->since.value_or(0), leader->departure->at)));
   } else if (is_open && account.before.term != 0) {
-    std::string line = why_it_cannot_tell(account.before.server, account.before.term, testimonies);
+    std::string line = why_it_cannot_tell(account.before.server, account.before.term, reports);
     if (cause == Cause::silent)
       line += " From outside, a hung leader and a cut link look the same.";
     if (cause == Cause::ended && !line.ends_with("forgotten."))
@@ -192,26 +192,25 @@ Sentences unknown_in(const Account& account, const Testimonies& testimonies) {
   const Stretch* const winner = account.stretch_of(account.after.server);
   const bool has_told = winner != nullptr && winner->last(EventKind::became_leader) != nullptr;
   if (account.after.term != 0 && !has_told) {
-    const std::string line =
-        why_it_cannot_tell(account.after.server, account.after.term, testimonies);
+    const std::string line = why_it_cannot_tell(account.after.server, account.after.term, reports);
     if (lines.empty() || !lines.back().starts_with(line)) lines.push_back(line);
   }
   return lines;
 }
 
 std::vector<std::pair<std::string_view, Sentences>> lines_of(const Account& account,
-                                                             const Testimonies& testimonies) {
+                                                             const ServerReports& reports) {
   return {{"stood", candidates_of(account)},
           {"refused", refusals_of(account)},
-          {"noticed", noticed_in(account, testimonies)},
-          {"unknown", unknown_in(account, testimonies)}};
+          {"noticed", noticed_in(account, reports)},
+          {"unknown", unknown_in(account, reports)}};
 }
 
 // Returns    what is wrong with the server now; empty if nothing is, or only for a moment.
-std::string trouble_of(const Testimony& life, const Testimonies& testimonies) {
-  const Observation& told = life.told;
-  if (!testimonies.is_current(life))
-    return "has not answered since " + testimonies.date_of(told.now);
+std::string trouble_of(const ServerReport& incarnation, const ServerReports& reports) {
+  const Observation& told = incarnation.told;
+  if (!reports.is_current(incarnation))
+    return "has not answered since " + reports.date_of(told.now);
   if (!told.status.awaited_members.empty())
     return "belongs to a new cluster, which waits for the members " +
            print_ids(told.status.awaited_members);
@@ -223,7 +222,7 @@ std::string trouble_of(const Testimony& life, const Testimonies& testimonies) {
                          : std::find_if(known.base(), told.events.end(),
                                         std::mem_fn(&ObservedEvent::gives_up_leader));
   if (since == told.events.end() || told.now - since->at < 1'000'000) return {};
-  return "has known no leader since " + testimonies.date_of(since->at);
+  return "has known no leader since " + reports.date_of(since->at);
 }
 
 std::string why_without_transfer(const Account& account) {
@@ -296,11 +295,11 @@ std::string why(const Account& account) {
                                  reason_for_transfer(cause)));
 }
 
-std::string describe(const Account& account, const Testimonies& testimonies) {
+std::string describe(const Account& account, const ServerReports& reports) {
   std::string text = fmt::format("{}{}  {}  cause={}\n", account.is_dated ? "" : "before ",
-                                 testimonies.date_of(account.at), change_of(account),
+                                 reports.date_of(account.at), change_of(account),
                                  to_string(account.finding.cause));
-  auto lines = lines_of(account, testimonies);
+  auto lines = lines_of(account, reports);
   lines.emplace(lines.begin(), "why", Sentences{why(account)});
   lines.emplace(lines.end() - 2, "time", time_of(account));
   for (const auto& [label, sentences] : lines) {
@@ -310,14 +309,14 @@ std::string describe(const Account& account, const Testimonies& testimonies) {
   return text;
 }
 
-Json to_json(const Account& account, const Testimonies& testimonies) {
+Json to_json(const Account& account, const ServerReports& reports) {
   const auto known = [](std::uint64_t number) {
     return number == 0 ? Json(nullptr) : Json(number);
   };
   std::vector<Json::Field> phases;
   for (const auto& [name, milliseconds] : phases_of(account))
     phases.push_back({name, std::round(1000 * milliseconds) / 1000});
-  std::vector<Json::Field> fields{{"date", testimonies.date_of(account.at)},
+  std::vector<Json::Field> fields{{"date", reports.date_of(account.at)},
                                   {"date_is_exact", account.is_dated},
                                   {"old_leader", known(account.before.server)},
                                   {"old_term", known(account.before.term)},
@@ -326,26 +325,26 @@ Json to_json(const Account& account, const Testimonies& testimonies) {
                                   {"cause", to_string(account.finding.cause)},
                                   {"why", why(account)},
                                   {"milliseconds", phases}};
-  for (const auto& [name, sentences] : lines_of(account, testimonies))
+  for (const auto& [name, sentences] : lines_of(account, reports))
     fields.push_back({name, sentences});
   return fields;
 }
 
-std::vector<std::string> caveats_of(const Testimonies& testimonies) {
+std::vector<std::string> caveats_of(const ServerReports& reports) {
   Sentences lines;
-  for (const auto& [server, address, failure] : testimonies.absent) {
-    if (testimonies.latest_of(server) != nullptr) continue;  // it has answered since
+  for (const auto& [server, address, failure] : reports.absent) {
+    if (reports.latest_of(server) != nullptr) continue;  // it has answered since
     std::string line = server == kNobody ? address : fmt::format("Server {}", server);
     line += " does not answer: ";
     append_printable(line, failure, 500);
     lines.push_back(std::move(line));
   }
-  for (const auto& [id, address] : testimonies.addresses) {
-    const Testimony* const life = testimonies.latest_of(id);
-    if (life == nullptr) continue;
-    if (const std::string trouble = trouble_of(*life, testimonies); !trouble.empty())
+  for (const auto& [id, address] : reports.addresses) {
+    const ServerReport* const incarnation = reports.latest_of(id);
+    if (incarnation == nullptr) continue;
+    if (const std::string trouble = trouble_of(*incarnation, reports); !trouble.empty())
       lines.push_back(fmt::format("Server {} {}.", id, trouble));
-    if (const Duration ahead = life->date_ahead; abs(ahead) > std::chrono::seconds(1)) {
+    if (const Duration ahead = incarnation->date_ahead; abs(ahead) > std::chrono::seconds(1)) {
       lines.push_back(
           fmt::format("The clock of server {} is {:.1f} s {} this machine's. The dates here are "
                       "this machine's; "
@@ -357,14 +356,14 @@ std::vector<std::string> caveats_of(const Testimonies& testimonies) {
   return lines;
 }
 
-std::vector<std::string> failed_attempts_of(const Testimonies& testimonies) {
+std::vector<std::string> failed_attempts_of(const ServerReports& reports) {
   Sentences lines;
-  for (const Testimony& life : testimonies.lives) {
+  for (const ServerReport& incarnation : reports.incarnations) {
     Term led = 0;
     const ObservedEvent* departure = nullptr;
     const ObservedEvent* last = nullptr;
     std::uint64_t count = 0;
-    for (const ObservedEvent& event : life.told.events) {
+    for (const ObservedEvent& event : incarnation.told.events) {
       if (departure == nullptr && event.gives_up_leader()) departure = &event;
       if (!event.finds_leader()) continue;
       if (std::exchange(led, event.term) == event.term && departure != nullptr) {
@@ -376,8 +375,8 @@ std::vector<std::string> failed_attempts_of(const Testimonies& testimonies) {
     if (last == nullptr) continue;
     lines.push_back(
         fmt::format("Server {} missed its leader, and found it again: {}{}, last at {}.",
-                    life.server(), count < ServerHistory::kAttemptsKept ? "" : "at least ",
-                    so_many(count, "time", "times"), testimonies.date_of(last->at)));
+                    incarnation.server(), count < ServerHistory::kAttemptsKept ? "" : "at least ",
+                    so_many(count, "time", "times"), reports.date_of(last->at)));
   }
   return lines;
 }

@@ -25,7 +25,7 @@ bool has_missed_leader(const Stretch& stretch) {
   return departs_by(stretch, EventKind::began_pre_vote) ||
          departs_by(stretch, EventKind::became_candidate) ||
          (departs_by(stretch, EventKind::adopted_term) &&
-          without_contact(stretch) >= stretch.life->told.timing.timeout_min);
+          without_contact(stretch) >= stretch.incarnation->told.timing.timeout_min);
 }
 
 // Returns    the event by which it has learned of a term after that of the old leader.
@@ -85,7 +85,8 @@ class Inquiry {
     if (begun == nullptr || !begun->cause || !has_raised_term(begun->peer)) return {};
     const Stretch* const successor = account_.stretch_of(begun->peer);
     const bool has_forgotten = successor == nullptr || successor->departure == nullptr;
-    const bool was_in_contact = without_contact(*leader_) < leader_->life->told.timing.timeout_min;
+    const bool was_in_contact =
+        without_contact(*leader_) < leader_->incarnation->told.timing.timeout_min;
     if (!has_forgotten || !was_in_contact) return {};
     return {cause_of(*begun->cause), begun->peer, begun};
   }
@@ -94,7 +95,7 @@ class Inquiry {
   //            long enough, began before they could time out, and the leader did not recover.
   [[nodiscard]] const ObservedEvent* decisive_pause() const {
     const ObservedEvent& departure = *leader_->departure;
-    const Timing& timing = leader_->life->told.timing;
+    const Timing& timing = leader_->incarnation->told.timing;
     for (const ObservedEvent& pause : leader_->events) {
       if (pause.number > departure.number) break;
       if (pause.kind != kWasPaused || !pause.since || !departure.since) continue;
@@ -152,7 +153,7 @@ class Inquiry {
     if (leader_ == nullptr) return {};
     if (const ObservedEvent* const pause = decisive_pause())
       return {Cause::paused, leader_->server(), pause};
-    if (without_contact(*leader_) < leader_->life->told.timing.timeout_min) {
+    if (without_contact(*leader_) < leader_->incarnation->told.timing.timeout_min) {
       const ObservedEvent* const adopted = first_adoption(*leader_);
       const bool is_by_winner = adopted == nullptr || adopted->peer == account_.after.server;
       return is_by_winner ? Finding() : Finding{Cause::later_term, leader_->server(), adopted};
@@ -163,8 +164,9 @@ class Inquiry {
       if (&voter == leader_ || voter.departure == nullptr || !has_elected(voter)) continue;
       (has_missed_leader(voter) ? is_confirmed : is_contradicted) = true;
     }
-    const bool was_cut_off = leader_->departure->ran >= leader_->life->told.timing.timeout_min &&
-                             (is_confirmed || !is_contradicted);
+    const bool was_cut_off =
+        leader_->departure->ran >= leader_->incarnation->told.timing.timeout_min &&
+        (is_confirmed || !is_contradicted);
     return was_cut_off ? by_leader(Cause::lost_majority) : Finding();
   }
 

@@ -26,18 +26,18 @@ constexpr std::string_view kCause = "cause a leader change";
 // Returns    the latest answer of the leader with the highest term; nullptr if there is none.
 const Observation* LeaderChanges::leader() const {
   const Observation* found = nullptr;
-  for (const auto& [id, address] : measurement_.testimonies.addresses) {
-    const Testimony* const life = measurement_.testimonies.latest_of(id);
-    if (life == nullptr || life->told.status.role != "leader") continue;
-    if (found == nullptr || life->told.status.term > found->status.term) found = &life->told;
+  for (const auto& [id, address] : measurement_.reports.addresses) {
+    const ServerReport* const incarnation = measurement_.reports.latest_of(id);
+    if (incarnation == nullptr || incarnation->told.status.role != "leader") continue;
+    if (found == nullptr || incarnation->told.status.term > found->status.term)
+      found = &incarnation->told;
   }
   return found;
 }
 
 std::vector<ServerId> LeaderChanges::voters() const {
   const Observation* const leads = leader();
-  const Observation& told =
-      leads != nullptr ? *leads : measurement_.testimonies.best_informed().told;
+  const Observation& told = leads != nullptr ? *leads : measurement_.reports.best_informed().told;
   return ids_with_role(told.members, "voter");
 }
 
@@ -46,8 +46,8 @@ void LeaderChanges::demand_possible() const {
   if (voters().size() < needed)
     throw Error(EINVAL, kCause, fmt::format("(that needs at least {} voters)", needed));
   for (const ServerId id : voters()) {
-    const Testimony* const life = measurement_.testimonies.latest_of(id);
-    if (plan_.silences == 0 || life == nullptr || life->told.ends_silence) continue;
+    const ServerReport* const incarnation = measurement_.reports.latest_of(id);
+    if (plan_.silences == 0 || incarnation == nullptr || incarnation->told.ends_silence) continue;
     throw Error(EPERM, "silence",
                 fmt::format("server {} (it needs --breakable, which is for test clusters only; "
                             "--transfers works on any cluster)",
@@ -62,14 +62,14 @@ std::string LeaderChanges::illness(std::int64_t since, LogIndex committed) const
   if (leads == nullptr) return "there is no leader";
   for (const ServerId id : voters()) {
     const auto ill = [id](std::string_view what) { return fmt::format("server {} {}", id, what); };
-    const Testimony* const life = measurement_.testimonies.latest_of(id);
-    if (life == nullptr || life->told.now < since) return ill("does not answer");
-    const ServerStatus& status = life->told.status;
+    const ServerReport* const incarnation = measurement_.reports.latest_of(id);
+    if (incarnation == nullptr || incarnation->told.now < since) return ill("does not answer");
+    const ServerStatus& status = incarnation->told.status;
     if (status.leader != leads->status.id || status.term != leads->status.term)
       return ill("does not follow the leader");
     if (!status.objection.empty()) return ill("is refused by a member");
-    if (!life->told.stalls.empty() || status.applied_index < committed ||
-        life->told.durable.value_or(committed) < committed)
+    if (!incarnation->told.stalls.empty() || status.applied_index < committed ||
+        incarnation->told.durable.value_or(committed) < committed)
       return ill("is behind");
     const auto& followers = leads->status.members;
     const auto seen = std::ranges::find(followers, id, &MemberStatus::id);
@@ -82,11 +82,11 @@ std::string LeaderChanges::illness(std::int64_t since, LogIndex committed) const
 // Each round asks for an entry that was committed after the round had begun.
 Task<ServerId> LeaderChanges::await_health() {
   const TimePoint end = deadline_after(now(), plan_.client.timeout);
-  const Timing timing = measurement_.testimonies.best_informed().told.timing;
+  const Timing timing = measurement_.reports.best_informed().told.timing;
   for (;;) {
     co_await sleep_for(timing.timeout_max);
     const std::int64_t since = microseconds_now();
-    const LogIndex committed = measurement_.testimonies.best_informed().told.status.commit_index;
+    const LogIndex committed = measurement_.reports.best_informed().told.status.commit_index;
     const TimePoint round_end = now() + kHealthRound;
     std::string ill;
     do {
@@ -139,7 +139,7 @@ Task<> LeaderChanges::silence(ServerId leader_id) {
   net::RpcClientOptions options;
   options.encryption = plan_.client.encryption;
   options.connect_timeout = options.call_timeout = plan_.client.timeout;
-  const net::HostPort address = measurement_.testimonies.addresses.at(leader_id);
+  const net::HostPort address = measurement_.reports.addresses.at(leader_id);
   net::RpcClient server = co_await net::RpcClient::connect(address, options);
   co_await server.call<void>("speak");  // whoever may not end a silence must not begin one
   const auto be_silent = [&]() -> Task<> {
@@ -176,17 +176,17 @@ Task<> LeaderChanges::transfer_back() {
 }
 
 void LeaderChanges::note_priorities() {
-  const Testimonies& all = measurement_.testimonies;
+  const ServerReports& all = measurement_.reports;
   const std::uint32_t own = all.latest_of(first_.server)->told.priority;
   std::vector<std::string> preferred;
   bool are_known = true;
   bool differ = false;
   for (const ServerId id : voters()) {
-    const Testimony* const life = all.latest_of(id);
-    are_known = are_known && life != nullptr;
-    if (life == nullptr) continue;
-    if (life->told.priority > own) preferred.push_back("server " + std::to_string(id));
-    differ = differ || life->told.priority != own;
+    const ServerReport* const incarnation = all.latest_of(id);
+    are_known = are_known && incarnation != nullptr;
+    if (incarnation == nullptr) continue;
+    if (incarnation->told.priority > own) preferred.push_back("server " + std::to_string(id));
+    differ = differ || incarnation->told.priority != own;
   }
   std::string note = fmt::format(
       "Server {} leads again. That transfer overrides priorities until the next leader change",

@@ -13,9 +13,9 @@ namespace coracle::raft::service_detail {
 
 class LeaderChanges {
  public:
-  // The prober keeps the testimonies and the probes of `measurement` up to date, and sends its next
+  // The prober keeps the reports and the probes of `measurement` up to date, and sends its next
   // probes to another server after `avoid`.
-  //   Borrows    `plan` and `measurement` for its own life.
+  //   Borrows    `plan` and `measurement` for its lifetime.
   LeaderChanges(const MeasurePlan& plan, Measurement& measurement,
                 const std::vector<net::HostPort>& servers, std::function<void(ServerId)> avoid)
       : plan_(plan),

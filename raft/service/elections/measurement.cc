@@ -70,11 +70,11 @@ Task<> probe_with(client_detail::Dispatcher& client, TimePoint deadline) {
 }
 
 // Returns    the given servers, and then the other members.
-std::vector<net::HostPort> all_addresses(const MeasurePlan& plan, const Testimonies& testimonies) {
+std::vector<net::HostPort> all_addresses(const MeasurePlan& plan, const ServerReports& reports) {
   std::vector<net::HostPort> all = plan.servers;
-  for (const auto& [id, address] : testimonies.addresses) {
+  for (const auto& [id, address] : reports.addresses) {
     const bool is_known = std::ranges::count(all, address) > 0;
-    if (!is_known && testimonies.latest_of(id) != nullptr) all.push_back(address);
+    if (!is_known && reports.latest_of(id) != nullptr) all.push_back(address);
   }
   return all;
 }
@@ -84,8 +84,8 @@ class Prober {
   Prober(const MeasurePlan& plan, Measurement& result)
       : plan_(plan),
         result_(result),
-        cluster_(result.testimonies.best_informed().told.status.cluster),
-        servers_(all_addresses(plan, result.testimonies)) {}
+        cluster_(result.reports.best_informed().told.status.cluster),
+        servers_(all_addresses(plan, result.reports)) {}
 
   Task<> run() {
     changes_.demand_possible();
@@ -93,7 +93,7 @@ class Prober {
     co_await probe_with<EmptyCommit>(writer_, deadline_after(now(), plan_.client.timeout));
     co_await probe_with<ReadBarrier>(reader_, deadline_after(now(), plan_.client.timeout));
     const ScopeGuard at_end(
-        [this] { result_.testimonies.is_current_since = microseconds_now() - kSilentAfter / 1us; });
+        [this] { result_.reports.is_current_since = microseconds_now() - kSilentAfter / 1us; });
     co_await with_cleanup(probe(), transfer_back(), Duration::max());
   }
 
@@ -102,7 +102,7 @@ class Prober {
     LiveView view({.follows_members = true,
                    .encryption = plan_.client.encryption,
                    .on_answer = std::bind_front(&Prober::take, this)});
-    for (const auto& [id, address] : result_.testimonies.addresses) view.follow(id, address);
+    for (const auto& [id, address] : result_.reports.addresses) view.follow(id, address);
     co_await view.run();
   }
 
@@ -184,7 +184,7 @@ class Prober {
     const std::int64_t age = kProbesKeptFor / 1us;
     const std::int64_t old = probes.back().ended - age;
     if (probes.size() <= probes_kept_ || probes[probes_kept_].ended > old - age) return;
-    const Duration slow = result_.testimonies.best_informed().told.timing.heartbeat;
+    const Duration slow = result_.reports.best_informed().told.timing.heartbeat;
     const std::int64_t near = 2 * plan_.interval / 1us + 100'000;
     const auto is_needless = [&](const Probe& probe) {
       const auto election = elections_.lower_bound(probe.began - near);
@@ -213,17 +213,17 @@ class Prober {
 
   void take(ServerId server, const Observation& seen, std::int64_t clock) {
     const bool is_foreign = seen.status.cluster != 0 && seen.status.cluster != cluster_;
-    if (seen.life == 0 || seen.status.id != server || is_foreign) return;
-    result_.testimonies.take(seen, clock);
+    if (seen.incarnation == 0 || seen.status.id != server || is_foreign) return;
+    result_.reports.take(seen, clock);
     for (const ObservedEvent& event : seen.events) {
       if (event.finds_leader()) elections_.insert(event.at + clock);
     }
     for (const MemberInfo& member : seen.members) {
       if (const auto address = net::HostPort::parse(member.address))
-        result_.testimonies.addresses.try_emplace(member.id, *address);
+        result_.reports.addresses.try_emplace(member.id, *address);
     }
     // Each answer has the times of the last second.
-    const std::int64_t counted = std::exchange(counted_[{server, seen.life}], seen.now);
+    const std::int64_t counted = std::exchange(counted_[{server, seen.incarnation}], seen.now);
     const Duration delay_min = result_.pause_min() / 2;
     const auto add = [&](const ObservedTimes& times, Distribution& all, const std::string& name) {
       for (const auto& [ended, took] : times) {
@@ -264,7 +264,8 @@ class Prober {
   std::set<std::int64_t> elections_;  // when a server has found a leader
   std::size_t probes_kept_ = 1;       // for good
   bool is_calm_ = true;               // no leader change has been caused yet
-  std::map<std::pair<ServerId, std::uint64_t>, std::int64_t> counted_;  // by life, until then
+  std::map<std::pair<ServerId, std::uint64_t>, std::int64_t>
+      counted_;  // by incarnation, until then
 };
 
 }  // namespace
@@ -277,7 +278,7 @@ std::string sync_name(ServerId server) { return fmt::format("sync on {}", server
 
 Duration Measurement::pause_min() const {
   const std::chrono::duration<double, std::milli> usual(commits.quantile(0.5));
-  return std::max(testimonies.best_informed().told.timing.heartbeat,
+  return std::max(reports.best_informed().told.timing.heartbeat,
                   std::chrono::duration_cast<Duration>(5 * usual));
 }
 
@@ -285,7 +286,7 @@ Task<> measure(const MeasurePlan& plan, Measurement& result) {
   Client client(plan.servers, plan.client);
   co_await client.members();  // waits for a cluster that is just starting
   const Duration timeout = std::min<Duration>(plan.client.timeout, kStatusTimeout);
-  result.testimonies = co_await ask_for_testimonies(plan.servers, timeout, plan.client.encryption);
+  result.reports = co_await ask_for_reports(plan.servers, timeout, plan.client.encryption);
   Prober prober(plan, result);
   co_await prober.run();
 }

@@ -11,7 +11,7 @@
 
 #include <coracle/raft/client.h>
 #include <coracle/raft/service/elections/distribution.h>
-#include <coracle/raft/service/elections/testimony.h>
+#include <coracle/raft/service/elections/server_reports.h>
 
 namespace coracle::raft::service_detail {
 
@@ -36,7 +36,7 @@ struct Probe {
 };
 
 struct Measurement {
-  Testimonies testimonies;
+  ServerReports reports;
   // In order: the first, the latest, those that took a heartbeat interval or longer, and those near
   // an election.
   std::vector<Probe> probes;

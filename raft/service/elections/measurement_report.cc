@@ -65,7 +65,7 @@ void MeasurementReport::find_pauses() {
   const std::vector<Probe>& probes = measurement_.probes;
   const std::int64_t slack = std::max<Duration>(plan_.interval, 10ms) / 1us;
   std::map<const Probe*, std::vector<Account>> found;
-  for (Account& account : accounts_of(measurement_.testimonies)) {
+  for (Account& account : accounts_of(measurement_.reports)) {
     if (account.at < probes.front().began) continue;
     const auto first = std::ranges::lower_bound(probes, account.at - slack, {}, &Probe::ended);
     const auto end = std::ranges::upper_bound(probes, account.at + slack, {}, &Probe::began);
@@ -109,7 +109,7 @@ void MeasurementReport::make_rows() {
 
 // Learners do not count, because no election waits for them.
 std::optional<Speeds> MeasurementReport::speeds() const {
-  const auto voters = ids_with_role(measurement_.testimonies.best_informed().told.members, "voter");
+  const auto voters = ids_with_role(measurement_.reports.best_informed().told.members, "voter");
   const auto votes = [&voters](ServerId id) { return std::ranges::count(voters, id) > 0; };
   Duration slowest{};
   std::optional<Duration> round_trip;
@@ -166,7 +166,7 @@ std::vector<std::string> MeasurementReport::advice() const {
 std::vector<std::string> MeasurementReport::notes() const {
   std::vector<std::string> lines{
       "The probes change nothing, so the service's own apply() and database are not included."};
-  std::ranges::copy(caveats_of(measurement_.testimonies), std::back_inserter(lines));
+  std::ranges::copy(caveats_of(measurement_.reports), std::back_inserter(lines));
   std::ranges::copy(measurement_.notes, std::back_inserter(lines));
   return lines;
 }
@@ -175,7 +175,7 @@ std::string MeasurementReport::heading() const {
   const std::vector<Probe>& probes = measurement_.probes;
   return fmt::format("Probed every {} for {:.1f} s, from {}", print_duration(plan_.interval),
                      static_cast<double>(probes.back().ended - probes.front().began) / 1e6,
-                     measurement_.testimonies.date_of(probes.front().began));
+                     measurement_.reports.date_of(probes.front().began));
 }
 
 std::string MeasurementReport::text() const {
@@ -188,7 +188,7 @@ std::string MeasurementReport::text() const {
   }
   text += pauses_.empty() ? "\n\nWrites did not pause.\n" : "\n\nWrites paused:\n";
   for (const auto& [probe, elections, delays] : pauses_) {
-    text += fmt::format("{}  {}{}", measurement_.testimonies.date_of(probe.began),
+    text += fmt::format("{}  {}{}", measurement_.reports.date_of(probe.began),
                         probe.is_answered ? "" : "over ", printed_ms(probe.took()));
     for (const Account& account : elections) {
       text += fmt::format("{}  {}  cause={}", &account == &elections.front() ? "" : ";",
@@ -206,7 +206,7 @@ std::string MeasurementReport::text() const {
 }
 
 std::string MeasurementReport::json() const {
-  const Testimonies& testimonies = measurement_.testimonies;
+  const ServerReports& reports = measurement_.reports;
   std::vector<Json> rows;
   rows.reserve(rows_.size());
   for (const auto& [name, times] : rows_) rows.push_back(figures_of(name, times));
@@ -214,15 +214,15 @@ std::string MeasurementReport::json() const {
   for (const auto& [probe, accounts, delays] : pauses_) {
     std::vector<Json> elections;
     elections.reserve(accounts.size());
-    for (const Account& account : accounts) elections.push_back(to_json(account, testimonies));
-    pauses.push_back({{"date", testimonies.date_of(probe.began)},
+    for (const Account& account : accounts) elections.push_back(to_json(account, reports));
+    pauses.push_back({{"date", reports.date_of(probe.began)},
                       {"milliseconds", in_milliseconds(probe.took())},
                       {"has_ended", probe.is_answered},
                       {"elections", elections},
                       {"delays", delays}});
   }
   const std::optional<Speeds> found = speeds();
-  const Json all{{"date", testimonies.date_of(measurement_.probes.front().began)},
+  const Json all{{"date", reports.date_of(measurement_.probes.front().began)},
                  {"interval", in_milliseconds(plan_.interval)},
                  {"longest_wait", in_milliseconds(measurement_.longest_wait)},
                  {"times", rows},
@@ -250,7 +250,7 @@ std::string MeasurementReport::page() const {
   for (const Pause& pause : pauses_)
     std::ranges::copy(pause.elections, std::back_inserter(accounts));
   const Json measured{{"series", series}, {"sentences", sentences}};
-  return page_of(accounts, measurement_.testimonies, heading(), {{"measured", measured}});
+  return page_of(accounts, measurement_.reports, heading(), {{"measured", measured}});
 }
 
 }  // namespace coracle::raft::service_detail

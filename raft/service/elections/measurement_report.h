@@ -20,7 +20,7 @@ class MeasurementReport {
     std::vector<std::string> delays{};  // what was slow meanwhile: `sync on 2 took 1500 ms`
   };
 
-  //   Borrows    both for its own life.
+  //   Borrows    both for its lifetime.
   //   Requires   at least one probe.
   MeasurementReport(const MeasurePlan& plan, const Measurement& measurement);
 
@@ -44,7 +44,7 @@ class MeasurementReport {
   [[nodiscard]] std::vector<std::string> advice() const;
   [[nodiscard]] std::vector<std::string> notes() const;
   [[nodiscard]] const Timing& timing() const {
-    return measurement_.testimonies.best_informed().told.timing;
+    return measurement_.reports.best_informed().told.timing;
   }
 
   const MeasurePlan& plan_;

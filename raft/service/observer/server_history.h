@@ -22,7 +22,7 @@ inline constexpr std::string_view kSlowWrite = "slow_write";
 
 // An event (raft/events.h) in a sentence. Times are microseconds_now() of the server.
 struct ObservedEvent {
-  std::uint64_t number = 0;  // 1, 2, ... in this life of the server, together with the votes
+  std::uint64_t number = 0;  // 1, 2, ... in this incarnation of the server, together with the votes
   std::int64_t at = 0;
   std::string kind{};
   std::string about{};  // raft::Subject

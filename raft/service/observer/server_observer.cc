@@ -47,7 +47,7 @@ ObservedTimes times_after(TimePoint then, const LatestTimes& latest) {
 std::int64_t microseconds_now() { return microseconds_of(now()); }
 
 ServerObserver::ServerObserver(ServerId self)
-    : life_(static_cast<std::uint64_t>(wall_time_now().time_since_epoch().count())),
+    : incarnation_(static_cast<std::uint64_t>(wall_time_now().time_since_epoch().count())),
       explainer_(self, [](ServerId id) { return "server " + std::to_string(id); }) {}
 
 EventSink ServerObserver::sink() {
@@ -221,18 +221,18 @@ void ServerObserver::serve(net::RpcServer& server, const Node& node, BreakableTr
                            DataWindow* window) {
   node_ = &node;
   transport_ = &transport;
-  server.handle("observe", [this](std::uint64_t life, std::uint64_t after, Duration wait) {
-    return observe(life, after, wait);
+  server.handle("observe", [this](std::uint64_t incarnation, std::uint64_t after, Duration wait) {
+    return observe(incarnation, after, wait);
   });
   is_breakable_ = window != nullptr;
   if (!is_breakable_) return;
-  server.handle(
-      "observe_data",
-      [this, window](std::uint64_t life, std::uint64_t after, Duration wait) -> Task<Observation> {
-        Observation seen = co_await observe(life, after, wait);
-        window->add_to(seen, internals().log());
-        co_return seen;
-      });
+  server.handle("observe_data",
+                [this, window](std::uint64_t incarnation, std::uint64_t after,
+                               Duration wait) -> Task<Observation> {
+                  Observation seen = co_await observe(incarnation, after, wait);
+                  window->add_to(seen, internals().log());
+                  co_return seen;
+                });
   server.handle("break_link", [this](ServerId peer, bool cut, Duration delay) {
     cut ? transport_->cut(peer) : transport_->mend(peer);
     transport_->slow_down(peer, std::clamp(delay, Duration::zero(), kLongestWait));
@@ -259,8 +259,9 @@ Task<> ServerObserver::run(Node& node) {
 }
 
 // Waits until there are newer events than `after`, but at most for `wait`.
-Task<Observation> ServerObserver::observe(std::uint64_t life, std::uint64_t after, Duration wait) {
-  if (life != life_) after = 0;
+Task<Observation> ServerObserver::observe(std::uint64_t incarnation, std::uint64_t after,
+                                          Duration wait) {
+  if (incarnation != incarnation_) after = 0;
   const TimePoint deadline = deadline_after(now(), std::min(wait, kLongestWait));
   while (told_ <= after) {
     const bool in_time = co_await happened_.wait_until(deadline);
@@ -270,8 +271,9 @@ Task<Observation> ServerObserver::observe(std::uint64_t life, std::uint64_t afte
 }
 
 Observation ServerObserver::observation(std::uint64_t after) const {
-  Observation seen{
-      .life = life_, .status = status_of(*node_), .timing = internals().options().timing};
+  Observation seen{.incarnation = incarnation_,
+                   .status = status_of(*node_),
+                   .timing = internals().options().timing};
   seen.timeout = timeout_ + internals().timeout_extension();
   seen.adaptive_timeouts = internals().options().adaptive_timeouts;
   if (stalls_.disk.is_set()) seen.stalls.emplace_back("disk");

@@ -60,8 +60,8 @@ struct ObservedLink {
 };
 
 struct Observation {
-  std::uint64_t life = 0;  // another number after each start
-  std::int64_t now = 0;    // when the server has sent this, as microseconds_now()
+  std::uint64_t incarnation = 0;  // another number after each start
+  std::int64_t now = 0;           // when the server has sent this, as microseconds_now()
   ServerStatus status{};
   Timing timing{};
   Duration timeout{};                            // the current election timeout
@@ -85,7 +85,7 @@ struct Observation {
 
   static constexpr std::size_t kRequiredFields = 21;  // new fields go last (codec.h)
   static auto fields(auto& self) {
-    return std::tie(self.life, self.now, self.status, self.timing, self.timeout,
+    return std::tie(self.incarnation, self.now, self.status, self.timing, self.timeout,
                     self.until_election, self.log, self.members, self.links, self.events,
                     self.votes, self.accepts, self.adaptive_timeouts, self.stalls, self.durable,
                     self.commands, self.holds, self.date, self.writes, self.priority,
@@ -147,12 +147,13 @@ class ServerObserver {
   void notice_pause(TimePoint contact, TimePoint now);
   void notice_write(TimePoint now);
   void notice(std::string_view kind, TimePoint since, TimePoint until, TimePoint now);
-  [[nodiscard]] Task<Observation> observe(std::uint64_t life, std::uint64_t after, Duration wait);
+  [[nodiscard]] Task<Observation> observe(std::uint64_t incarnation, std::uint64_t after,
+                                          Duration wait);
   [[nodiscard]] Task<std::int64_t> silence(std::optional<Duration> span);
   void speak();
   [[nodiscard]] Task<> end_silences();
 
-  const std::uint64_t life_;
+  const std::uint64_t incarnation_;
   const Node* node_ = nullptr;
   BreakableTransport* transport_ = nullptr;
   Explainer explainer_;

@@ -37,7 +37,7 @@ struct Stalls {
 // Holds up the writes of the log, the term and the vote.
 class StallingStorage final : public Storage {
  public:
-  //   Borrows    both for its own life.
+  //   Borrows    both for its lifetime.
   StallingStorage(Storage& inner, Stall& stall) : inner_(inner), stall_(stall) {}
 
   [[nodiscard]] Task<> write(std::span<const Change> changes) override {
@@ -80,7 +80,7 @@ class StallingStorage final : public Storage {
 // Holds up apply().
 class StallingMachine final : public StateMachine {
  public:
-  //   Borrows    both for its own life.
+  //   Borrows    both for its lifetime.
   StallingMachine(StateMachine& inner, Stall& stall) : inner_(inner), stall_(stall) {}
 
   Task<std::vector<SharedBytes>> apply(std::span<const raft::Command> commands) override {

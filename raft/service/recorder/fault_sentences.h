@@ -1,4 +1,4 @@
-// Explains faults that a script injects and that no picture of a server or a cable shows.
+// Explains faults that a script injects and that no picture of a server or a link shows.
 #pragma once
 
 #include <functional>

@@ -275,7 +275,7 @@ void Recorder::describe_all() {
   add_timing(timing);
   records_ = Records([this](std::string_view record) { write(record); });
   for (const auto& [id, picture] : pictures_) records_.add(now(), picture);
-  for (const Cable& cable : cables_.impaired()) add_link(cable);
+  for (const LinkState& link : links_.impaired()) add_link(link);
   for (const auto& [id, tree] : tasks_) {
     records_.add("tasks", now(),
                  {{"id", id}, {"from", 0}, {"removed", tree.size()}, {"lines", tree}});
@@ -285,33 +285,33 @@ void Recorder::describe_all() {
 
 // ---- The network ----
 
-void Recorder::add_link(const Cable& cable) {
-  Json fields{{"from", cable.from}, {"to", cable.to}, {"state", "open"}};
-  if (cable.cut) {
+void Recorder::add_link(const LinkState& link) {
+  Json fields{{"from", link.from}, {"to", link.to}, {"state", "open"}};
+  if (link.cut) {
     fields.update({{"state", "cut"}});
-  } else if (cable.delay > Duration::zero()) {
-    fields.update({{"state", "slow"}, {"delay", in_milliseconds(cable.delay)}});
+  } else if (link.delay > Duration::zero()) {
+    fields.update({{"state", "slow"}, {"delay", in_milliseconds(link.delay)}});
   }
   records_.add("link", now(), fields);
 }
 
 void Recorder::look_at_cables() {
-  const std::vector<Cable> changes = cables_.look(cluster());
+  const std::vector<LinkState> changes = links_.look(cluster());
   if (changes.empty()) return;
   const auto name = [this](ServerId id) { return notes_.name(id); };
   for (const std::string& sentence : describe(changes, name)) {
     add_note("fault", kNobody, as_sentence(sentence));
   }
-  for (const Cable& cable : changes) {
-    add_link(cable);
-    if (cables_.connect(cable.from, cable.to)) {
-      gaps_.mend(cable.from, cable.to);
+  for (const LinkState& link : changes) {
+    add_link(link);
+    if (links_.connect(link.from, link.to)) {
+      gaps_.mend(link.from, link.to);
     } else {
-      gaps_.cut(cable.from, cable.to, now());
+      gaps_.cut(link.from, link.to, now());
     }
-    if (!cable.cut) messages_.open(cable.from, cable.to, cluster().now());
-    if (!cable.cut) continue;
-    for (const auto& flight : messages_.interrupt(cable.from, cable.to)) {
+    if (!link.cut) messages_.open(link.from, link.to, cluster().now());
+    if (!link.cut) continue;
+    for (const auto& flight : messages_.interrupt(link.from, link.to)) {
       add_message(flight.message, flight.sent, true);
     }
   }

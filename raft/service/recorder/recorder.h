@@ -22,7 +22,7 @@
 #include <coracle/raft/service/page/entry_texts.h>
 #include <coracle/raft/service/page/leader_gaps.h>
 #include <coracle/raft/service/page/records.h>
-#include <coracle/raft/service/recorder/cables.h>
+#include <coracle/raft/service/recorder/link_states.h>
 #include <coracle/raft/service/recorder/messages_in_flight.h>
 #include <coracle/raft/service/text/data_texts.h>
 #include <coracle/raft/sim/script/notes.h>
@@ -70,7 +70,7 @@ class Recorder final : public sim::ClusterObserver {
   void add_note(std::string_view about, ServerId server, std::string_view text);
   void add_message(const sim::Message& message, TimePoint sent, bool lost);
   void add_timing(const Timing& timing);
-  void add_link(const Cable& cable);
+  void add_link(const LinkState& link);
   void look_at(ServerId server);
   void add_data(ServerPicture& picture, const ServerPicture& before);
   [[nodiscard]] std::string describe_command(std::span<const std::byte> command) const;
@@ -95,7 +95,7 @@ class Recorder final : public sim::ClusterObserver {
   LeaderGaps gaps_;
   Term led_ = 0;  // the highest term that had a leader
   MessagesInFlight messages_;
-  Cables cables_;
+  LinkStates links_;
   std::map<ServerId, ServerPicture> pictures_;
   std::map<ServerId, std::vector<std::string>> tasks_;
   std::set<ServerId> busy_;  // their trees of tasks may have changed

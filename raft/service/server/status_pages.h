@@ -37,7 +37,7 @@ void add_health_checks(net::HttpServer& server, Node& node);
 
 class StatusPages {
  public:
-  //   Borrows    everything except `setup` for its own life.
+  //   Borrows    everything except `setup` for its lifetime.
   //   Requires   the loop of `node` as the current one.
   StatusPages(Node& node, net::Metrics& metrics, const StatusPagesSetup& setup);
 

@@ -29,55 +29,55 @@ bool is_serving(const SimulatedServer& server) {
 }  // namespace
 
 void AccountCheck::watch(const SimulatedServer& server, const ServerObserver* observer) {
-  lives_[server.id] = {.server = &server, .observer = observer, .passed = clock_of(server)};
+  watched_[server.id] = {.server = &server, .observer = observer, .passed = clock_of(server)};
 }
 
 // A server runs at least once in 1.25 heartbeat intervals, unless the simulator has paused it, or
 // has let its clock jump.
-void AccountCheck::advance(Life& life) {
-  const TimePoint time = clock_of(*life.server);
-  const Duration idle = time - std::exchange(life.passed, time);
-  const Duration idle_max = timing_of(*life.server).heartbeat * 3 / 2;
-  life.running += std::min(idle, idle_max);
-  if (idle > idle_max) life.resumed = life.server->host.world().now();
+void AccountCheck::advance(Watched& watched) {
+  const TimePoint time = clock_of(*watched.server);
+  const Duration idle = time - std::exchange(watched.passed, time);
+  const Duration idle_max = timing_of(*watched.server).heartbeat * 3 / 2;
+  watched.running += std::min(idle, idle_max);
+  if (idle > idle_max) watched.resumed = watched.server->host.world().now();
 }
 
 void AccountCheck::exchanges(ServerId server, const sim::Message& message) {
-  Life& life = lives_[server];
-  if (life.observer == nullptr || life.server->node == nullptr) return;
-  if (message.ignored || message.term != NodeInternals::of(*life.server->node).term()) return;
-  advance(life);
+  Watched& watched = watched_[server];
+  if (watched.observer == nullptr || watched.server->node == nullptr) return;
+  if (message.ignored || message.term != NodeInternals::of(*watched.server->node).term()) return;
+  advance(watched);
   if (message.kind == MessageKind::append_entries) {
-    if (message.from == server) life.asked[message.request] = life.running;
-    life.heard[message.from] = life.passed;
+    if (message.from == server) watched.asked[message.request] = watched.running;
+    watched.heard[message.from] = watched.passed;
   } else if (message.kind == MessageKind::append_entries_reply && message.to == server) {
-    Duration& answered = life.answered[message.from];
-    if (const auto asked = life.asked.extract(message.request))
+    Duration& answered = watched.answered[message.from];
+    if (const auto asked = watched.asked.extract(message.request))
       answered = std::max(answered, asked.mapped());
   }
 }
 
 void AccountCheck::happened(ServerId server, const Event& event) {
-  Life& life = lives_[server];
-  if (life.observer == nullptr || life.server->node == nullptr) return;
+  Watched& watched = watched_[server];
+  if (watched.observer == nullptr || watched.server->node == nullptr) return;
   if (subject_of(event.kind) != Subject::election) return;
-  advance(life);
+  advance(watched);
   if (!truths_.empty()) note_world(truths_.rbegin()->first);
-  if (life.leads != 0 && event.kind == EventKind::stepped_down) note_world(life.leads);
+  if (watched.leads != 0 && event.kind == EventKind::stepped_down) note_world(watched.leads);
   if (event.kind == EventKind::became_leader) {
-    life.leads = event.own_term;
-    life.asked.clear();
+    watched.leads = event.own_term;
+    watched.asked.clear();
     for (const ServerId peer :
-         NodeInternals::of(*life.server->node).configuration().members_except(server))
-      life.answered[peer] = life.running;
+         NodeInternals::of(*watched.server->node).configuration().members_except(server))
+      watched.answered[peer] = watched.running;
     truths_[event.own_term].leader = server;
   }
-  note_deed(life, event);
+  note_deed(watched, event);
   is_due_ = is_due_ || event.kind == EventKind::heard_leader ||
             event.kind == EventKind::became_leader || event.kind == EventKind::stepped_down;
 }
 
-bool AccountCheck::is_cut_off(const Life& leader) const {
+bool AccountCheck::is_cut_off(const Watched& leader) const {
   const NodeInternals& internals = NodeInternals::of(*leader.server->node);
   const auto answers = [&](ServerId voter) {
     const auto answered = leader.answered.find(voter);
@@ -91,7 +91,7 @@ bool AccountCheck::is_cut_off(const Life& leader) const {
 // Notes what the simulator is doing to the leader of a term.
 void AccountCheck::note_world(Term term) {
   Truth& truth = truths_[term];
-  const Life& leader = lives_[truth.leader];
+  const Watched& leader = watched_[truth.leader];
   if (leader.leads != term || !is_serving(*leader.server)) {
     truth.causes.insert(Cause::ended);
     return;
@@ -104,7 +104,7 @@ void AccountCheck::note_world(Term term) {
 }
 
 // Notes what a server has done with the last leader of its term, or of an earlier one.
-void AccountCheck::note_deed(const Life& life, const Event& event) {
+void AccountCheck::note_deed(const Watched& watched, const Event& event) {
   const bool raises_term =
       event.kind == EventKind::became_candidate || event.kind == EventKind::adopted_term;
   const auto after = truths_.upper_bound(event.own_term - (raises_term ? 1 : 0));
@@ -112,7 +112,7 @@ void AccountCheck::note_deed(const Life& life, const Event& event) {
   if (event.kind == EventKind::lost_leader)
     note_world(std::prev(after)->first);  // it may be behind
   Truth& truth = std::prev(after)->second;
-  const SimulatedServer& server = *life.server;
+  const SimulatedServer& server = *watched.server;
   if (event.kind == EventKind::began_transfer) {
     const bool may_stop = server.was_told_to_stop || has_own_tasks_;
     if (event.cause != TransferCause::stopping || may_stop)
@@ -129,30 +129,31 @@ void AccountCheck::note_deed(const Life& life, const Event& event) {
   if (event.reason == StepDown::unreadable || event.reason == StepDown::refused)
     truth.causes.insert(Cause::stepped_down);
   if (!raises_term && event.kind != EventKind::began_pre_vote) return;
-  const auto heard = life.heard.find(truth.leader);
-  const bool is_silent =
-      heard == life.heard.end() ||
-      life.passed - heard->second >= std::min(timing_of(server).timeout_min, server.drawn.before);
+  const auto heard = watched.heard.find(truth.leader);
+  const bool is_silent = heard == watched.heard.end() ||
+                         watched.passed - heard->second >=
+                             std::min(timing_of(server).timeout_min, server.drawn.before);
   if (is_silent && server.id != truth.leader) truth.causes.insert(Cause::silent);
 }
 
 void AccountCheck::after_pass(ServerId server) {
-  Life& life = lives_[server];
-  if (life.observer != nullptr && life.server->node != nullptr) advance(life);
+  Watched& watched = watched_[server];
+  if (watched.observer != nullptr && watched.server->node != nullptr) advance(watched);
   if (std::exchange(is_due_, false)) check_all();
 }
 
 void AccountCheck::check_all() {
-  Testimonies testimonies;
-  for (const auto& [id, life] : lives_) {
-    if (life.observer == nullptr || !is_serving(*life.server) || life.server->host.paused())
+  ServerReports reports;
+  for (const auto& [id, watched] : watched_) {
+    if (watched.observer == nullptr || !is_serving(*watched.server) ||
+        watched.server->host.paused())
       continue;
-    const runtime_detail::CurrentLoop current(life.server->host.process()->loop());
-    const Observation seen = life.observer->observation(0);
-    const Duration world = life.server->host.world().now().time_since_epoch();
-    testimonies.take(seen, world / std::chrono::microseconds(1) - seen.now);
+    const runtime_detail::CurrentLoop current(watched.server->host.process()->loop());
+    const Observation seen = watched.observer->observation(0);
+    const Duration world = watched.server->host.world().now().time_since_epoch();
+    reports.take(seen, world / std::chrono::microseconds(1) - seen.now);
   }
-  for (const Account& account : accounts_of(testimonies)) {
+  for (const Account& account : accounts_of(reports)) {
     const auto is_false = [this](const LedTerm& led) {
       const auto truth = truths_.find(led.term);
       return led.server != kNobody && truth != truths_.end() && truth->second.leader != led.server;

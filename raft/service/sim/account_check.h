@@ -16,7 +16,8 @@ class AccountCheck {
   // A task of the service may end its server.
   explicit AccountCheck(bool has_own_tasks) : has_own_tasks_(has_own_tasks) {}
 
-  // A life of a server has begun or, with nullptr, has ended. The rest is called in that life.
+  // An incarnation of a server has begun or, with nullptr, has ended. The rest is called in that
+  // incarnation.
   //   Borrows    both until the next call for this server.
   void watch(const sim::SimulatedServer& server, const ServerObserver* observer);
   void exchanges(ServerId server, const sim::Message& message);
@@ -29,7 +30,7 @@ class AccountCheck {
   void start_over() { truths_.clear(); }
 
  private:
-  struct Life {
+  struct Watched {
     const sim::SimulatedServer* server = nullptr;
     const ServerObserver* observer = nullptr;
     TimePoint passed{};                     // by its own clock
@@ -47,13 +48,13 @@ class AccountCheck {
     std::map<ServerId, std::set<Cause>> offered{};  // by transfers to each successor
   };
 
-  static void advance(Life& life);
+  static void advance(Watched& watched);
   void note_world(Term term);
-  void note_deed(const Life& life, const Event& event);
-  [[nodiscard]] bool is_cut_off(const Life& leader) const;
+  void note_deed(const Watched& watched, const Event& event);
+  [[nodiscard]] bool is_cut_off(const Watched& leader) const;
   void check_all();
 
-  std::map<ServerId, Life> lives_;
+  std::map<ServerId, Watched> watched_;
   std::map<Term, Truth> truths_;
   const bool has_own_tasks_;
   bool is_due_ = false;

@@ -49,7 +49,7 @@ struct LiveView::Server {
   bool is_member = false;
   bool answers = false;
   std::int64_t clock = 0;  // how many microseconds that of this process is ahead
-  std::uint64_t life = 0;
+  std::uint64_t incarnation = 0;
   std::uint64_t seen = 0;  // the number of the last event
   std::map<ServerId, ObservedLink> links{};
 };
@@ -121,7 +121,7 @@ Task<> LiveView::watch_once(Server& server) {
 
 Task<Observation> LiveView::ask(net::RpcClient& client, const Server& server, Duration wait) const {
   const char* const method = options_.has_controls ? "observe_data" : "observe";
-  return client.call<Observation>(method, server.life, server.seen, wait);
+  return client.call<Observation>(method, server.incarnation, server.seen, wait);
 }
 
 void LiveView::take(Server& server, const Observation& seen) {
@@ -132,12 +132,12 @@ void LiveView::take(Server& server, const Observation& seen) {
   const std::int64_t clock = microseconds_now() - seen.now;
   server.clock = is_back ? clock : std::min(server.clock + kDriftMax, clock);
   if (options_.on_answer) options_.on_answer(server.id, seen, server.clock);
-  if (server.life != seen.life) {
-    server.life = seen.life;
+  if (server.incarnation != seen.incarnation) {
+    server.incarnation = seen.incarnation;
     server.seen = 0;
     server.links.clear();
   }
-  if (seen.timing != timing_ && seen.life != 0) {
+  if (seen.timing != timing_ && seen.incarnation != 0) {
     timing_ = seen.timing;
     feed_.at(Worth::fact, at).add(at, timing_, seen.adaptive_timeouts);
   }

@@ -1,4 +1,4 @@
-// The statements for faults of hosts, cables, clocks and disks.
+// The statements for faults of hosts, links, clocks and disks.
 #include <algorithm>
 #include <array>
 #include <cerrno>
@@ -15,7 +15,7 @@ namespace {
 using coracle::sim::Disk;
 using coracle::sim::DiskFault;
 
-// ---- Cables ----
+// ---- Links ----
 
 Action parse_partition(Words& words) {
   std::vector<std::set<ServerId>> sides;

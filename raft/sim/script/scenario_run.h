@@ -68,7 +68,7 @@ class ScenarioRun final : private ClusterObserver {
   void run_clients(const Clients& clients);
   void stop_clients();
   void finish_clients(const std::vector<ServerId>& through);
-  // Cuts or mends the cables between the clients and these servers.
+  // Cuts or mends the links between the clients and these servers.
   void cut_clients(const std::vector<ServerId>& servers, bool cut);
   // Returns    what the clients are still doing, or why they failed; an empty text once they are
   // done.

@@ -87,7 +87,7 @@ Task<LogIndex> check_new_directory(ServerId self) {
   const Recovered& found = restored.recovered();
   EXPECT_TRUE(found.configurations.is_restored());
   EXPECT_TRUE(found.configurations.empty()) << "the new cluster is not founded yet";
-  EXPECT_EQ(found.configurations.founders(), kFounders);
+  EXPECT_EQ(found.configurations.bootstrap_members(), kFounders);
   EXPECT_EQ(found.configurations.at(6).release, kUnnamedRelease) << "as in the old cluster (U1)";
   EXPECT_EQ(restored.identity().cluster, 0U);
   EXPECT_EQ(found.snapshot, (LogPosition{2, 6}));
@@ -177,7 +177,7 @@ TEST(Restore, IgnoresTheMembersInTheOldLog) {
     EXPECT_EQ(restored.recovered().log.last().index, 11U)
         << "with the entry that raises the tokens";
     const Configurations& found = restored.recovered().configurations;
-    EXPECT_EQ(found.founders(), kFounders);
+    EXPECT_EQ(found.bootstrap_members(), kFounders);
     EXPECT_EQ(found.at(9).release, kUnnamedRelease);
     EXPECT_EQ(found.at(10).release, Release()) << "but the release counts";
   });
@@ -382,7 +382,7 @@ TEST(Restore, LeavesOutLastingLearnersUnlessTheyAreRestoredOrNamed) {
       const Restored made = co_await restore_directory("/learner", each.first);
       EXPECT_EQ(made.old_learners, (Addresses{{3, "c:1"}, {4, "d:1"}}));
       const DiskStorage restored = co_await DiskStorage::open(each.first.directory(), made.self);
-      EXPECT_EQ(restored.recovered().configurations.founders(), each.second);
+      EXPECT_EQ(restored.recovered().configurations.bootstrap_members(), each.second);
     }
   });
   EXPECT_EQ(a.failure, "");

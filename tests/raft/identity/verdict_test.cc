@@ -18,12 +18,12 @@ Setup second_start() {
 constexpr KnownStart kForgotten{.server = 1, .start = 1, .drawn = 11, .checkpoint = 9};
 
 // `peer` answers a hello. Server 3 is in its second start, after `reached` checkpoints.
-Meeting hear_from(Server& server, ServerId peer, Welcome welcome, bool is_final = false,
+Meeting hear_from(Server& server, ServerId peer, HelloStatus status, bool is_final = false,
                   std::uint32_t reached = 4) {
   const Hello hello = server.state.compose_hello(peer);
   HelloReply reply{.header = answer(hello.header),
                    .draws = {31, 32},
-                   .welcome = welcome,
+                   .status = status,
                    .known = kForgotten,
                    .version = 5,
                    .knows = Release(),
@@ -54,8 +54,8 @@ TEST(Objections, OfOneMemberStopTheVoteUntilItWithdrawsThem) {
   auto setup = second_start();
   Server server(setup);
   server.state.handshake().count_checkpoints();
-  EXPECT_EQ(hear_from(server, 3, Welcome::old_copy), Meeting::refused);
-  EXPECT_EQ(server.state.handshake().verdict().dismissal(), "");
+  EXPECT_EQ(hear_from(server, 3, HelloStatus::old_copy), Meeting::refused);
+  EXPECT_EQ(server.state.handshake().verdict().fatal_refusal(), "");
   EXPECT_FALSE(answers_a_candidate(server));
   EXPECT_TRUE(server.state.handshake().verdict().objection().starts_with(
       "server 3 objects, so this server does not vote: this is an old copy"));
@@ -64,9 +64,9 @@ TEST(Objections, OfOneMemberStopTheVoteUntilItWithdrawsThem) {
   Server again(setup);
   again.time_out();
   EXPECT_FALSE(again.state.asks_for_pre_votes());
-  EXPECT_EQ(hear_from(again, 2, Welcome::member), Meeting::accepted);
+  EXPECT_EQ(hear_from(again, 2, HelloStatus::member), Meeting::accepted);
   EXPECT_FALSE(answers_a_candidate(again)) << "server 2 does not know what server 3 knows";
-  EXPECT_EQ(hear_from(again, 3, Welcome::member), Meeting::accepted);
+  EXPECT_EQ(hear_from(again, 3, HelloStatus::member), Meeting::accepted);
   EXPECT_TRUE(answers_a_candidate(again));
 
   Server third(after_restart(again, setup));
@@ -76,39 +76,41 @@ TEST(Objections, OfOneMemberStopTheVoteUntilItWithdrawsThem) {
 TEST(Objections, OfALeaderOrOfAMajorityArePermanent) {
   for (const bool leads : {true, false}) {
     Server server(second_start());
-    hear_from(server, 2, Welcome::old_copy, leads);
-    if (!leads) hear_from(server, 3, Welcome::old_copy);
-    EXPECT_NE(server.state.handshake().verdict().dismissal(), "");
+    hear_from(server, 2, HelloStatus::old_copy, leads);
+    if (!leads) hear_from(server, 3, HelloStatus::old_copy);
+    EXPECT_NE(server.state.handshake().verdict().fatal_refusal(), "");
     const Server again(after_restart(server, second_start()));
-    EXPECT_NE(again.state.handshake().verdict().dismissal(), "") << "also if no peer is up";
+    EXPECT_NE(again.state.handshake().verdict().fatal_refusal(), "") << "also if no peer is up";
   }
 }
 
 TEST(Objections, OfAProcessThatIsAnOldCopyItselfDoNotCount) {
-  for (const Welcome welcome : {Welcome::old_copy, Welcome::removed, Welcome::lost_directory}) {
+  for (const HelloStatus status :
+       {HelloStatus::old_copy, HelloStatus::removed, HelloStatus::lost_directory}) {
     Server server(second_start());
-    hear_from(server, 3, welcome, /*is_final=*/true, /*reached=*/3);
-    EXPECT_EQ(server.state.handshake().verdict().dismissal(), "");
+    hear_from(server, 3, status, /*is_final=*/true, /*reached=*/3);
+    EXPECT_EQ(server.state.handshake().verdict().fatal_refusal(), "");
     EXPECT_TRUE(answers_a_candidate(server));
   }
 }
 
 TEST(Objections, WithoutProofOrALeaderChangeNothing) {
-  for (const Welcome welcome : {Welcome::removed, Welcome::lost_directory, Welcome::outdated}) {
+  for (const HelloStatus status :
+       {HelloStatus::removed, HelloStatus::lost_directory, HelloStatus::outdated}) {
     Server server(second_start());
-    hear_from(server, 3, welcome);
-    EXPECT_EQ(server.state.handshake().verdict().dismissal(), "");
+    hear_from(server, 3, status);
+    EXPECT_EQ(server.state.handshake().verdict().fatal_refusal(), "");
     EXPECT_NE(server.state.handshake().verdict().objection(), "");
     EXPECT_TRUE(answers_a_candidate(server));
-    hear_from(server, 3, welcome, /*is_final=*/true);
-    EXPECT_NE(server.state.handshake().verdict().dismissal(), "");
+    hear_from(server, 3, status, /*is_final=*/true);
+    EXPECT_NE(server.state.handshake().verdict().fatal_refusal(), "");
   }
 }
 
 TEST(Objections, DeposeALeader) {
   Server server(second_start());
   become_leader(server);
-  hear_from(server, 3, Welcome::old_copy);
+  hear_from(server, 3, HelloStatus::old_copy);
   EXPECT_EQ(server.state.role(), Role::follower);
 }
 

@@ -76,7 +76,7 @@ class AnyPeers {
     const Hello asked = state_.compose_hello(2 + choose_(2));
     HelloReply reply{.header = any_answer(asked.header), .timing = {}, .draws = draws};
     // A refusal that the server must believe would end it, and this test with it.
-    if (choose_(4) == 0) reply.welcome = Welcome::new_server;
+    if (choose_(4) == 0) reply.status = HelloStatus::new_server;
     const Decoded<HelloReply> arrived = decoded<HelloReply>(encoded(reply));
     if (arrived.message) (void)state_.handle(asked, *arrived.message, now_);
   }

@@ -186,12 +186,12 @@ TEST(Removal, IsToldToWhoeverMissedIt) {
   const TimePoint now = lead(server);
   change(server, server.state.members().without(3), now);
   server.sync(now);
-  EXPECT_EQ(server.state.handle(hello_with(3, 0), now)->message.welcome, Welcome::member)
+  EXPECT_EQ(server.state.handle(hello_with(3, 0), now)->message.status, HelloStatus::member)
       << "not before it is committed";
   catch_up(server, 2, now);
   const auto reply = server.state.handle(hello_with(3, 0), now);
-  EXPECT_EQ(reply->message.welcome, Welcome::removed);
-  EXPECT_EQ(server.state.handle(hello_with(4, 2), now)->message.welcome, Welcome::member)
+  EXPECT_EQ(reply->message.status, HelloStatus::removed);
+  EXPECT_EQ(server.state.handle(hello_with(4, 2), now)->message.status, HelloStatus::member)
       << "it was added later: this server does not know it yet";
 
   Server removed({.id = 3});
@@ -199,16 +199,17 @@ TEST(Removal, IsToldToWhoeverMissedIt) {
   HelloReply told = reply->message;
   told.header = answer(asked.header);
   EXPECT_EQ(removed.state.handle(asked, told, now), Meeting::refused);
-  EXPECT_NE(removed.state.handshake().verdict().dismissal().find("was removed from its cluster"),
-            std::string::npos);
+  EXPECT_NE(
+      removed.state.handshake().verdict().fatal_refusal().find("was removed from its cluster"),
+      std::string::npos);
 }
 
 // A member that lags behind must accept a server that has replaced another one under the same id.
 TEST(Replacement, IsAcceptedByALaggingMember) {
   Server server;
-  EXPECT_EQ(server.state.handle(hello_with(3, 0, 77), at({}))->message.welcome,
-            Welcome::lost_directory);
-  ASSERT_EQ(server.state.handle(hello_with(3, 2, 77), at({}))->message.welcome, Welcome::member);
+  EXPECT_EQ(server.state.handle(hello_with(3, 0, 77), at({}))->message.status,
+            HelloStatus::lost_directory);
+  ASSERT_EQ(server.state.handle(hello_with(3, 2, 77), at({}))->message.status, HelloStatus::member);
   AppendEntries request = append_request(3, 1, {}, {1});
   request.header.incarnation.directory = 77;
   EXPECT_TRUE(server.state.handle(request, at({}))) << "it may lead by now";
@@ -228,13 +229,13 @@ TEST(Replacement, IgnoresALateObjectionOfALaggingMember) {
   ASSERT_EQ(server.state.handle(asked, reply, at({})), Meeting::accepted);
 
   HelloReply lost{
-      .header = answer(early.header), .welcome = Welcome::lost_directory, .is_final = true};
+      .header = answer(early.header), .status = HelloStatus::lost_directory, .is_final = true};
   EXPECT_EQ(server.state.handle(early, lost, at({})), Meeting::refused);
-  EXPECT_EQ(server.state.handshake().verdict().dismissal(), "");
+  EXPECT_EQ(server.state.handshake().verdict().fatal_refusal(), "");
   const Hello later = server.state.compose_hello(3);  // it has been replaced again
   lost.header = answer(later.header);
   EXPECT_EQ(server.state.handle(later, lost, at({})), Meeting::refused);
-  EXPECT_NE(server.state.handshake().verdict().dismissal(), "");
+  EXPECT_NE(server.state.handshake().verdict().fatal_refusal(), "");
 }
 
 // M8, D8: under its id, another server may have voted in this term.
@@ -264,9 +265,9 @@ TEST(Joining, NeverFoundsAClusterAndWaitsToBeAdded) {
   Server server({.id = 1, .voters = {}, .options = joins, .started_with = {{1, "a:1"}}});
   EXPECT_FALSE(server.state.has_configuration());
   const Hello asked = server.state.compose_hello(2);
-  HelloReply lost{.header = answer(asked.header), .welcome = Welcome::lost_directory};
+  HelloReply lost{.header = answer(asked.header), .status = HelloStatus::lost_directory};
   EXPECT_EQ(server.state.handle(asked, lost, at({})), Meeting::refused);
-  EXPECT_EQ(server.state.handshake().verdict().dismissal(), "")
+  EXPECT_EQ(server.state.handshake().verdict().fatal_refusal(), "")
       << "its predecessor is still a member";
 }
 

@@ -1,4 +1,4 @@
-// The members of a cluster: how it is founded, and which servers must not run. (M9, D8, V9)
+// The members of a cluster: how it is bootstrapped, and which servers must not run. (M9, D8, V9)
 #include <coracle/raft/membership.h>
 
 #include <gtest/gtest.h>
@@ -152,7 +152,7 @@ TEST(FoundingTest, AMemberWithDataIsNotNew) {
   }();
   const auto reply = member.state.handle(hello, at(1ms));
   ASSERT_TRUE(reply);
-  EXPECT_EQ(reply->message.welcome, Welcome::lost_directory);
+  EXPECT_EQ(reply->message.status, HelloStatus::lost_directory);
   EXPECT_EQ(reply->message.header.cluster, 0U) << "strangers must not learn the cluster's number";
   EXPECT_TRUE(reply->message.configuration.empty());
 }
@@ -248,7 +248,8 @@ TEST(RestoredCluster, DoesNotRelyOnWhatAMemberSaidBeforeItWentAway) {
   }
 }
 
-// The cluster had grown since it was founded with these lists, and server 3 was added with --join.
+// The cluster had grown since it was bootstrapped with these lists, and server 3 was added with
+// --join.
 TEST(RestoredCluster, HasTheMembersOfItsDataWhateverTheOthersWereStartedWith) {
   Options joins;
   joins.joins = true;
@@ -277,16 +278,16 @@ TEST(LoneCommand, IsOnlyForTheOnlyMember) {
   const Addresses alone = {{1, "a:1"}};
   Options joins;
   joins.joins = true;
-  const auto dismissal = [](const Server& server) {
-    return server.state.handshake().verdict().dismissal();
+  const auto fatal_refusal = [](const Server& server) {
+    return server.state.handshake().verdict().fatal_refusal();
   };
-  EXPECT_EQ(dismissal(Server({.id = 1, .voters = {1}, .started_with = alone})), "");
-  EXPECT_EQ(dismissal(Server({.id = 1, .voters = {1}, .started_with = kThree})), "");
-  EXPECT_EQ(dismissal(Server({.id = 1, .options = joins, .started_with = alone})), "");
-  EXPECT_NE(dismissal(Server({.id = 1, .started_with = alone})), "");
+  EXPECT_EQ(fatal_refusal(Server({.id = 1, .voters = {1}, .started_with = alone})), "");
+  EXPECT_EQ(fatal_refusal(Server({.id = 1, .voters = {1}, .started_with = kThree})), "");
+  EXPECT_EQ(fatal_refusal(Server({.id = 1, .options = joins, .started_with = alone})), "");
+  EXPECT_NE(fatal_refusal(Server({.id = 1, .started_with = alone})), "");
   EXPECT_PRED_FORMAT2(
       testing::IsSubstring, "names only this server",
-      dismissal(Server(
+      fatal_refusal(Server(
           {.id = 1, .voters = {}, .started_with = alone, .source = 7, .restored_for = kThree})));
 }
 
@@ -349,13 +350,13 @@ TEST(RestoredCluster, WaitsForAMemberThatStillHasItsOldData) {
   one.take_events();
   for (int i = 0; i < 2; ++i) {
     const Hello hello = one.state.compose_hello(2);
-    HelloReply reply{.header = answer(hello.header), .welcome = Welcome::lost_directory};
+    HelloReply reply{.header = answer(hello.header), .status = HelloStatus::lost_directory};
     EXPECT_EQ(one.state.handle(hello, reply, at(1ms)), Meeting::refused);
   }
   const std::vector<std::string> events = one.take_events();
   ASSERT_EQ(events.size(), 1U);
   EXPECT_NE(events[0].find("server 2 still has the data of another cluster"), std::string::npos);
-  EXPECT_EQ(one.state.handshake().verdict().dismissal(), "") << "it need not be started again";
+  EXPECT_EQ(one.state.handshake().verdict().fatal_refusal(), "") << "it need not be started again";
   Server emptied = new_server(2);
   introduce(one, emptied);
   EXPECT_TRUE(one.state.has_configuration());
@@ -366,12 +367,12 @@ TEST(RestoredCluster, WaitsForAMemberThatStillHasItsOldData) {
 // M9
 TEST(Dismissal, OfAServerThatIsStartedWithOtherMembers) {
   Server server({.started_with = {{1, "a:1"}}});
-  EXPECT_TRUE(server.state.handshake().verdict().dismissal().starts_with(
+  EXPECT_TRUE(server.state.handshake().verdict().fatal_refusal().starts_with(
       "the members of its cluster are 1,2,3, but the server was started with 1. "))
-      << server.state.handshake().verdict().dismissal();
+      << server.state.handshake().verdict().fatal_refusal();
   EXPECT_FALSE(server.state.handle(vote_request(2, 1), at(1ms)));
   Server moved({.started_with = {{1, "x:1"}, {2, "y:2"}, {3, "z:3"}}});
-  EXPECT_EQ(moved.state.handshake().verdict().dismissal(), "") << "addresses may change";
+  EXPECT_EQ(moved.state.handshake().verdict().fatal_refusal(), "") << "addresses may change";
 }
 
 // D8
@@ -380,11 +381,11 @@ TEST(Dismissal, OfAServerThatLostItsDirectory) {
   Server lost({.id = 1, .voters = {}, .started_with = kThree});
   const Hello hello = lost.state.compose_hello(2);
   const HelloReply reply{
-      .header = answer(hello.header), .welcome = Welcome::lost_directory, .is_final = true};
+      .header = answer(hello.header), .status = HelloStatus::lost_directory, .is_final = true};
   EXPECT_EQ(lost.state.handle(hello, reply, at(1ms)), Meeting::refused);
-  EXPECT_TRUE(lost.state.handshake().verdict().dismissal().starts_with(
+  EXPECT_TRUE(lost.state.handshake().verdict().fatal_refusal().starts_with(
       "server 2 knows a different data directory of server 1"))
-      << lost.state.handshake().verdict().dismissal();
+      << lost.state.handshake().verdict().fatal_refusal();
   EXPECT_EQ(lost.take_events().back(), "event=dismissed peer=2 reason=lost_directory");
 }
 
@@ -404,7 +405,7 @@ TEST(Dismissal, OfACopyWhoseOriginalRuns) {
   EXPECT_NE(objection.find("this is a copy of the directory of server 1"), objection.npos);
   EXPECT_FALSE(copy.state.handle(vote_request(3, 1), at(1ms)));
   Server without_it({.id = 2, .voters = {2, 3}});
-  EXPECT_EQ(without_it.state.refuse_copy(hello).welcome, Welcome::copy)
+  EXPECT_EQ(without_it.state.refuse_copy(hello).status, HelloStatus::copy)
       << "server 1 was removed while its original was asked";
   EXPECT_EQ(introduce(original, peer), Meeting::accepted);
 }
@@ -432,7 +433,7 @@ TEST(Dismissal, OfAnOldCopyIsNotForgotten) {
       {.start = 7,
        .starts = {.draws = {40, 51, 60, 70},
                   .known = {{.server = 1, .directory = 1001, .start = 5, .drawn = 50}}}});
-  EXPECT_NE(refused.state.handshake().verdict().dismissal(), "") << "as 0.2 has stored it";
+  EXPECT_NE(refused.state.handshake().verdict().fatal_refusal(), "") << "as 0.2 has stored it";
 
   Server original({.start = 6, .starts = {.draws = {40, 50, 61}}});
   EXPECT_EQ(introduce(original, peer), Meeting::accepted);
@@ -470,10 +471,11 @@ TEST(Introductions, OfOthersNeverEndAServer) {
   hello.header.cluster = 99;
   EXPECT_FALSE(server.state.handle(hello, at(1ms)));
   const Hello asked = server.state.compose_hello(2);
-  HelloReply reply{.header = answer(asked.header), .welcome = Welcome::old_copy};
+  HelloReply reply{.header = answer(asked.header), .status = HelloStatus::old_copy};
   reply.known = {.server = 1, .start = 4, .drawn = 1};
   EXPECT_EQ(server.state.handle(asked, reply, at(1ms)), Meeting::refused);
-  EXPECT_EQ(server.state.handshake().verdict().dismissal(), "") << "it does remember that start";
+  EXPECT_EQ(server.state.handshake().verdict().fatal_refusal(), "")
+      << "it does remember that start";
 }
 
 }  // namespace

@@ -112,11 +112,11 @@ TEST(ClusterRelease, RefusesAProgramThatDoesNotKnowIt) {
   leader.catch_up(3);
   ASSERT_EQ(leader.state.release(), kNext);
   leader.meet(3, Release{.behaviour = 2});
-  EXPECT_EQ(leader.answered->message.welcome, Welcome::member) << "it is not committed yet";
+  EXPECT_EQ(leader.answered->message.status, HelloStatus::member) << "it is not committed yet";
   leader.catch_up(2);
   leader.sync(leader.now);
   leader.meet(3, Release{.behaviour = 2});
-  EXPECT_EQ(leader.answered->message.welcome, Welcome::outdated);
+  EXPECT_EQ(leader.answered->message.status, HelloStatus::outdated);
   EXPECT_EQ(leader.answered->message.needs, kNext);
   EXPECT_TRUE(leader.state.is_outdated(3));
 }
@@ -131,20 +131,20 @@ TEST(TooOld, APeerIsNotAnsweredAndIsNamedOnce) {
   ASSERT_EQ(events.size(), 1U);
   EXPECT_PRED_FORMAT2(testing::IsSubstring, "sender=3 reason=too_old advice=", events[0]);
   leader.meet(3, Release{.number = 4});
-  EXPECT_EQ(leader.answered->message.welcome, Welcome::member)
+  EXPECT_EQ(leader.answered->message.status, HelloStatus::member)
       << "0.4 and 0.5 introduce themselves so";
 }
 
 TEST(TooOld, ItsAnswersCountForNothing) {
-  for (const Welcome welcome : {Welcome::member, Welcome::lost_directory}) {
+  for (const HelloStatus status : {HelloStatus::member, HelloStatus::lost_directory}) {
     Server server({.release = kUnnamedRelease});
     const Hello hello = server.state.compose_hello(2);
     HelloReply reply{
-        .header = answer(hello.header), .welcome = welcome, .knows = Release{.number = 3}};
+        .header = answer(hello.header), .status = status, .knows = Release{.number = 3}};
     reply.is_final = true;
     EXPECT_EQ(server.state.handle(hello, reply, at({})), Meeting::refused);
     EXPECT_PRED_FORMAT2(testing::IsSubstring, "reason=too_old", server.take_events().back());
-    EXPECT_EQ(server.state.handshake().verdict().dismissal(), "");
+    EXPECT_EQ(server.state.handshake().verdict().fatal_refusal(), "");
   }
 }
 
@@ -171,10 +171,10 @@ TEST(ClusterRelease, AFollowerRefusesEntriesThatItCannotRead) {
   const auto reply = follower.state.handle(request, at({}));
   EXPECT_EQ(reply->message.refusal, Refusal::unreadable);
   EXPECT_EQ(follower.state.log().last().index, 0U);
-  EXPECT_EQ(follower.state.handshake().verdict().dismissal(), "") << "the change may be undone";
+  EXPECT_EQ(follower.state.handshake().verdict().fatal_refusal(), "") << "the change may be undone";
   request.commit = 1;
   (void)follower.state.handle(request, at({}));
-  EXPECT_NE(follower.state.handshake().verdict().dismissal().find("behaviour 3 of its service"),
+  EXPECT_NE(follower.state.handshake().verdict().fatal_refusal().find("behaviour 3 of its service"),
             std::string::npos);
 }
 
@@ -184,13 +184,13 @@ TEST(ClusterRelease, ASnapshotOfAnUnknownReleaseIsNotInstalled) {
   const Membership members = with_release(members_of({1, 2, 3}), kNext);
   follower.state.install({1, 5}, kWallTime, encode(members), at({}));
   EXPECT_EQ(follower.state.log().last().index, 0U);
-  EXPECT_NE(follower.state.handshake().verdict().dismissal().find("behaviour 3 of its service"),
+  EXPECT_NE(follower.state.handshake().verdict().fatal_refusal().find("behaviour 3 of its service"),
             std::string::npos);
 }
 
 TEST(ClusterRelease, AnEarlierProgramDoesNotStart) {
   const Server old({.release = kNext, .newest_behaviour = 2});
-  EXPECT_NE(old.state.handshake().verdict().dismissal(), "");
+  EXPECT_NE(old.state.handshake().verdict().fatal_refusal(), "");
 }
 
 }  // namespace

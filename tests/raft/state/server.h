@@ -66,7 +66,7 @@ struct Setup {
   std::uint64_t newest_behaviour = 1;
 };
 
-// Returns    what restored data names until its cluster is founded.
+// Returns    what restored data names until its cluster is bootstrapped.
 inline Membership restored_from(std::uint64_t source, const Addresses& members,
                                 const Release& release = {}) {
   Membership membership{.version = source, .release = release};

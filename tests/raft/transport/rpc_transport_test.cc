@@ -52,11 +52,11 @@ class Echo final : public MessageHandler {
     last_hello = request.version;
     if (request.header.cluster != kCluster || !knows_all) co_return std::nullopt;
     HelloReply reply;
-    reply.welcome = welcome;
+    reply.status = status;
     co_return reply;
   }
   Task<Meeting> handle_hello_reply(const Hello&, const HelloReply& reply) override {
-    co_return reply.welcome == Welcome::member ? Meeting::accepted : Meeting::waits;
+    co_return reply.status == HelloStatus::member ? Meeting::accepted : Meeting::waits;
   }
   std::string why_ignored(const RequestHeader& header) const override {
     return header.cluster == kCluster ? "not_wanted" : "wrong_cluster";
@@ -67,13 +67,13 @@ class Echo final : public MessageHandler {
   }
   std::optional<HelloReply> refuse_copy(const Hello&) override {
     HelloReply refusal;
-    refusal.welcome = Welcome::copy;
+    refusal.status = HelloStatus::copy;
     return refusal;
   }
 
   ServerId self = 1;
   bool knows_all = true;  // else nobody is a member
-  Welcome welcome = Welcome::member;
+  HelloStatus status = HelloStatus::member;
   std::vector<RequestVote> votes;
   std::vector<AppendEntries> appends;
   std::vector<ServerId> met_by;
@@ -171,13 +171,13 @@ TEST(RpcTransportTest, StrangersAreRefusedAndLogged) {
 // U7, D12: the image of a server from before its upgrade must learn that it is a copy.
 TEST(RpcTransportTest, TellsAPeerThatItIsTooOldUnlessThereIsAnAnswer) {
   Echo handler;
-  handler.welcome = Welcome::copy;
+  handler.status = HelloStatus::copy;
   run_beside_server(handler, {}, [&](net::Address address, RpcTransport&) -> Task<> {
     net::RpcClient client = co_await net::RpcClient::connect(address);
     const RequestHeader from_copy{.cluster = kCluster, .from = 1, .to = 1};
     const net::Packed hello = packed(Hello{.header = from_copy, .knows = {.number = 3}});
     const net::Packed answer = co_await client.call_reserved<net::Packed>("hello", hello);
-    EXPECT_EQ(decoded<HelloReply>(answer.bytes).message->welcome, Welcome::copy);
+    EXPECT_EQ(decoded<HelloReply>(answer.bytes).message->status, HelloStatus::copy);
     handler.knows_all = false;
     const std::string why = co_await failure_of<net::Packed>(client, "hello", hello);
     EXPECT_PRED_FORMAT2(testing::IsSubstring, "too_old: server 1 is too old", why);
@@ -279,14 +279,14 @@ TEST(RpcTransportTest, RefusesACopyAsLongAsTheOriginalAnswers) {
   Echo original;
   original.self = 2;
   Echo handler;
-  std::vector<Welcome> welcomes;
+  std::vector<HelloStatus> welcomes;
   const auto introduce_copy = [&](net::Address address) -> Task<> {
     net::RpcClient copy = co_await net::RpcClient::connect(address);
     const net::Packed hello = packed(Hello{
         .header = {
             .cluster = kCluster, .from = 2, .to = 1, .incarnation = {.directory = 7, .start = 9}}});
     const net::Packed answer = co_await copy.call_reserved<net::Packed>("hello", hello);
-    welcomes.push_back(decoded<HelloReply>(answer.bytes).message->welcome);
+    welcomes.push_back(decoded<HelloReply>(answer.bytes).message->status);
   };
   run_beside_server(original, down({1}), [&](net::Address two, RpcTransport&) -> Task<> {
     const auto test = [&](net::Address one, RpcTransport& transport) -> Task<> {
@@ -302,7 +302,7 @@ TEST(RpcTransportTest, RefusesACopyAsLongAsTheOriginalAnswers) {
     peers = down({2});
     co_await beside_server(handler, peers, later);
   });
-  EXPECT_EQ(welcomes, (std::vector<Welcome>{Welcome::copy, Welcome::member}));
+  EXPECT_EQ(welcomes, (std::vector<HelloStatus>{HelloStatus::copy, HelloStatus::member}));
 }
 
 // D12: a cluster of one elects itself and makes checkpoints while it tries its first address.
@@ -436,14 +436,14 @@ TEST(RpcTransportTest, MeetsANewServerAgainUntilItIsAMember) {
   Echo one;
   Echo two;
   two.self = 2;
-  two.welcome = Welcome::new_server;
+  two.status = HelloStatus::new_server;
   run_beside_server(two, down({1}), [&](net::Address second, RpcTransport&) -> Task<> {
     const std::map<ServerId, net::HostPort> peers{{2, second}};
     auto test = [&](net::Address, RpcTransport& transport) -> Task<> {
       while (two.met_by.size() < 3) co_await sleep_for(1ms);
       const bool early = co_await transport.connected(2, now());
       EXPECT_FALSE(early);
-      two.welcome = Welcome::member;
+      two.status = HelloStatus::member;
       const bool connected = co_await transport.connected(2, kNever);
       EXPECT_TRUE(connected);
     };

@@ -61,8 +61,8 @@ Message any_message() {
   fill(message.header);
   if constexpr (requires { message.timing; }) fill(message.timing);
   if constexpr (requires { message.draws; }) message.draws = any_numbers();
-  if constexpr (requires { message.welcome; }) {
-    message.welcome = static_cast<Welcome>(any_number() % 4);
+  if constexpr (requires { message.status; }) {
+    message.status = static_cast<HelloStatus>(any_number() % 4);
     message.known = {.server = any_number(), .start = any_number(), .drawn = any_number()};
     message.started_with = any_numbers();
     message.configuration = any_bytes();

@@ -1,4 +1,4 @@
-#include <coracle/raft/service/elections/testimony.h>
+#include <coracle/raft/service/elections/server_reports.h>
 
 #include <spdlog/fmt/fmt.h>
 
@@ -54,7 +54,7 @@ Task<> question_all(std::vector<Questioned>& servers, Duration timeout,
   });
 }
 
-void add_answers(Testimonies& all, const std::vector<Questioned>& servers) {
+void add_answers(ServerReports& all, const std::vector<Questioned>& servers) {
   for (const Questioned& server : servers) {
     std::string why = server.failure;
     if (server.seen && server.expected != kNobody) {
@@ -73,13 +73,13 @@ void add_answers(Testimonies& all, const std::vector<Questioned>& servers) {
 
 // Adds the addresses of all members.
 //   Returns    those that have not been asked yet.
-std::vector<Questioned> other_members(Testimonies& all) {
+std::vector<Questioned> other_members(ServerReports& all) {
   std::vector<Questioned> others;
   for (const MemberInfo& member : all.best_informed().told.members) {
     const std::optional<net::HostPort> address = net::HostPort::parse(member.address);
     if (!address || !all.addresses.try_emplace(member.id, *address).second) continue;
     const auto asked =
-        std::ranges::find(all.absent, address->to_string(), &Testimonies::Absent::address);
+        std::ranges::find(all.absent, address->to_string(), &ServerReports::Absent::address);
     if (asked == all.absent.end()) {
       others.push_back({.address = *address, .expected = member.id});
     } else {
@@ -91,13 +91,14 @@ std::vector<Questioned> other_members(Testimonies& all) {
 
 }  // namespace
 
-void Testimonies::take(const Observation& seen, std::int64_t clock) {
-  const auto is_same = [&seen](const Testimony& life) {
-    return life.server() == seen.status.id && life.told.life == seen.life;
+void ServerReports::take(const Observation& seen, std::int64_t clock) {
+  const auto is_same = [&seen](const ServerReport& incarnation) {
+    return incarnation.server() == seen.status.id &&
+           incarnation.told.incarnation == seen.incarnation;
   };
-  const auto known = std::ranges::find_if(lives, is_same);
-  Testimony& life = known == lives.end() ? lives.emplace_back() : *known;
-  std::vector<ObservedEvent> events = std::move(life.told.events);
+  const auto known = std::ranges::find_if(incarnations, is_same);
+  ServerReport& incarnation = known == incarnations.end() ? incarnations.emplace_back() : *known;
+  std::vector<ObservedEvent> events = std::move(incarnation.told.events);
   for (ObservedEvent event : seen.events) {
     if (!events.empty() && event.number <= events.back().number) continue;
     event.at += clock;
@@ -105,31 +106,32 @@ void Testimonies::take(const Observation& seen, std::int64_t clock) {
     if (event.since) *event.since += clock;
     events.push_back(std::move(event));
   }
-  life.told = seen;
-  life.told.events = std::move(events);
-  life.told.now += clock;
-  life.date_ahead = microseconds(seen.date - (date_of_zero + life.told.now));
+  incarnation.told = seen;
+  incarnation.told.events = std::move(events);
+  incarnation.told.now += clock;
+  incarnation.date_ahead = microseconds(seen.date - (date_of_zero + incarnation.told.now));
 }
 
-const Testimony* Testimonies::latest_of(ServerId server) const {
-  const auto found = std::find_if(lives.rbegin(), lives.rend(), [server](const Testimony& life) {
-    return life.server() == server;
+const ServerReport* ServerReports::latest_of(ServerId server) const {
+  const auto found = std::find_if(
+      incarnations.rbegin(), incarnations.rend(),
+      [server](const ServerReport& incarnation) { return incarnation.server() == server; });
+  return found == incarnations.rend() ? nullptr : &*found;
+}
+
+const ServerReport& ServerReports::best_informed() const {
+  return *std::ranges::max_element(incarnations, {}, [](const ServerReport& incarnation) {
+    return incarnation.told.status.commit_index;
   });
-  return found == lives.rend() ? nullptr : &*found;
 }
 
-const Testimony& Testimonies::best_informed() const {
-  return *std::ranges::max_element(
-      lives, {}, [](const Testimony& life) { return life.told.status.commit_index; });
-}
-
-std::string Testimonies::date_of(std::int64_t time) const {
+std::string ServerReports::date_of(std::int64_t time) const {
   const std::string date = print_wall_time(WallTime(microseconds(date_of_zero + time)));
   return date.substr(0, date.size() - std::string_view("999Z").size()) + "Z";
 }
 
-Task<Testimonies> ask_for_testimonies(std::vector<net::HostPort> servers, Duration timeout,
-                                      const net::Encryption* encryption) {
+Task<ServerReports> ask_for_reports(std::vector<net::HostPort> servers, Duration timeout,
+                                    const net::Encryption* encryption) {
   std::vector<Questioned> given;
   given.reserve(servers.size());
   for (const net::HostPort& address : servers) given.push_back({.address = address});
@@ -139,12 +141,12 @@ Task<Testimonies> ask_for_testimonies(std::vector<net::HostPort> servers, Durati
     statuses.push_back(server.seen ? std::optional(server.seen->status) : std::nullopt);
   check_one_cluster(servers, statuses);
 
-  Testimonies all;
+  ServerReports all;
   all.date_of_zero = wall_time_now().time_since_epoch() / microseconds(1) - microseconds_now();
   add_answers(all, given);
-  if (all.lives.empty()) {
+  if (all.incarnations.empty()) {
     std::string why;
-    for (const Testimonies::Absent& server : all.absent)
+    for (const ServerReports::Absent& server : all.absent)
       why += (why.empty() ? "" : "; ") + server.why;
     throw Error(EAGAIN, "ask", "any server (" + why + ")");
   }

@@ -1,4 +1,4 @@
-#include <coracle/raft/service/recorder/cables.h>
+#include <coracle/raft/service/recorder/link_states.h>
 
 #include <algorithm>
 #include <cstddef>
@@ -76,21 +76,22 @@ void describe_ways(std::set<Way> ways, bool cut, const Name& name, std::vector<s
 
 }  // namespace
 
-std::vector<Cable> Cables::look(const sim::RaftCluster& cluster) {
+std::vector<LinkState> LinkStates::look(const sim::RaftCluster& cluster) {
   const net::sim::Network& network = cluster.network();
-  std::vector<Cable> changes;
+  std::vector<LinkState> changes;
   for (const ServerId from : cluster.ids()) {
     for (const ServerId to : cluster.ids()) {
       if (from == to) continue;
       const coracle::sim::Host& one = cluster.host(from);
       const coracle::sim::Host& other = cluster.host(to);
       const Duration latency = network.longest_latency(one, other);
-      Cable seen{.from = from,
-                 .to = to,
-                 .cut = network.is_cut(one, other) || network.rejects(one, other),
-                 .delay = latency > kUsual ? latency : Duration::zero()};
+      LinkState seen{.from = from,
+                     .to = to,
+                     .cut = network.is_cut(one, other) || network.rejects(one, other),
+                     .delay = latency > kUsual ? latency : Duration::zero()};
       const auto known = impaired_.find({from, to});
-      const Cable before = known == impaired_.end() ? Cable{.from = from, .to = to} : known->second;
+      const LinkState before =
+          known == impaired_.end() ? LinkState{.from = from, .to = to} : known->second;
       if (seen == before) continue;
       changes.push_back(seen);
       if (seen.cut || seen.delay > Duration::zero()) {
@@ -103,14 +104,14 @@ std::vector<Cable> Cables::look(const sim::RaftCluster& cluster) {
   return changes;
 }
 
-std::vector<Cable> Cables::impaired() const {
-  std::vector<Cable> cables;
-  cables.reserve(impaired_.size());
-  for (const auto& [_, cable] : impaired_) cables.push_back(cable);
-  return cables;
+std::vector<LinkState> LinkStates::impaired() const {
+  std::vector<LinkState> links;
+  links.reserve(impaired_.size());
+  for (const auto& [_, link] : impaired_) links.push_back(link);
+  return links;
 }
 
-bool Cables::connect(ServerId one, ServerId other) const {
+bool LinkStates::connect(ServerId one, ServerId other) const {
   const auto is_cut = [this](ServerId from, ServerId to) {
     const auto found = impaired_.find({from, to});
     return found != impaired_.end() && found->second.cut;
@@ -118,15 +119,15 @@ bool Cables::connect(ServerId one, ServerId other) const {
   return !is_cut(one, other) && !is_cut(other, one);
 }
 
-std::vector<std::string> describe(const std::vector<Cable>& changes, const Name& name) {
+std::vector<std::string> describe(const std::vector<LinkState>& changes, const Name& name) {
   std::set<Way> cut;
   std::set<Way> open;
   Duration delay{};
-  for (const Cable& cable : changes) {
-    if (cable.delay == Duration::zero() || cable.cut) {
-      (cable.cut ? cut : open).insert({cable.from, cable.to});
+  for (const LinkState& link : changes) {
+    if (link.delay == Duration::zero() || link.cut) {
+      (link.cut ? cut : open).insert({link.from, link.to});
     }
-    delay = std::max(delay, cable.delay);
+    delay = std::max(delay, link.delay);
   }
   std::vector<std::string> sentences;
   describe_ways(std::move(cut), true, name, sentences);
