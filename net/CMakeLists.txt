@@ -71,15 +71,12 @@ coracle_library(net
     buffered_writer.h
     codec.h
     connection_lifetime.h
-    core/back_end.h
     core/connector.h
     core/database_values.h
-    core/handshake_turns.h
     core/held_bytes.h
     core/listener_core.h
     core/number_text.h
     core/serve_handler.h
-    core/silent_clients.h
     core/stream_core.h
     core/tcp_core.h
     core/udp_core.h

@@ -148,72 +148,26 @@ coracle_library(raft
     command.h
     comparison.h
     copy_on_write_map.h
-    delays/lag.h
-    disk/disk_log.h
-    disk/entry_index.h
-    disk/entry_reader.h
-    disk/hard_state.h
-    disk/hard_state_file.h
-    disk/log_record.h
-    disk/log_scan.h
-    disk/log_segment.h
-    disk/log_summary.h
-    disk/segment_files.h
-    disk/snapshot_file.h
-    disk/snapshot_folder.h
     disk_options.h
     disk_storage.h
     durable_state_machine.h
     events.h
     explain.h
     idempotency_key.h
-    identity/bootstrap.h
-    identity/cluster_version.h
-    identity/handshake.h
-    identity/incarnations.h
-    identity/verdict.h
     leadership.h
     local_read.h
-    log/binary.h
-    log/bytes_codec.h
     log/configuration.h
     log/configurations.h
     log/data_layout.h
-    log/durable_changes.h
-    log/keyed_command.h
-    log/little_endian.h
+    log/entry.h
     log/log.h
-    log/log_clock.h
     log/messages.h
     log/term_runs.h
-    machine/applier.h
-    machine/event_history.h
-    machine/idempotency_keys.h
-    machine/packed_map.h
-    machine/sessions.h
-    machine/timers.h
     membership.h
     migrations.h
     must_not_run.h
     node.h
-    node/apply_loop.h
-    node/core.h
-    node/forwarding.h
-    node/leader_tasks.h
-    node/members.h
-    node/progress_journal.h
-    node/proposer.h
-    node/snapshot_sender.h
-    node/snapshots.h
-    node/transfer.h
-    node/watchdog.h
-    node/watches.h
     options.h
-    peers/peers.h
-    peers/progress.h
-    peers/read_rounds.h
-    peers/replay_window.h
-    policy/patience.h
     proposal_errors.h
     release.h
     replicated_map.h
@@ -224,18 +178,12 @@ coracle_library(raft
     shared_bytes.h
     snapshot.h
     snapshot_info.h
-    state/proposals.h
-    state/state.h
-    state/wall_clocks.h
     state_machine.h
     state_table.h
     statistics.h
     storage.h
     table/table_tree.h
     transport.h
-    transport/breakable_transport.h
-    transport/transport_wrapper.h
-    transport/wire.h
     types.h
     watch.h
   USES net runtime xxhash msgpack spdlog)

@@ -90,11 +90,9 @@ coracle_library(runtime
     core/build_mode.h
     core/child.h
     core/copy_bytes.h
-    core/describe_fiber.h
     core/fair_order.h
     core/fiber.h
     core/fiber_group.h
-    core/file_operation.h
     core/file_request.h
     core/forks.h
     core/frame_handle.h
@@ -145,8 +143,6 @@ coracle_library(runtime
     retry.h
     run.h
     run/blocking_log.h
-    run/driver.h
-    run/log_output.h
     run_blocking.h
     run_on_threads.h
     select.h
@@ -215,8 +211,6 @@ coracle_library(runtime_sim
     sim/host.h
     sim/host_clock.h
     sim/program.h
-    sim/sim_back_end.h
-    sim/sim_process.h
     sim/simulation.h
     sim/trace.h
   USES runtime spdlog xxhash json)

@@ -1,7 +1,8 @@
-"""The order of the folders in a layer, and which of their headers are installed. tests/tidy/ checks
-the order of the layers."""
+"""The order of the folders in a layer, and what they may include, and which headers are installed.
+tests/tidy/ checks the order of the layers."""
 
 import functools
+import importlib.util
 import pathlib
 import re
 import subprocess
@@ -11,14 +12,23 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 # Lowest first: a folder may include only those before it.
 ORDER = {
+    "runtime": "core basics tasks files flags run uv sim",
     "net": "core msgpack json rpc tls http_wire websocket http http2 grpc metrics postgres redis "
            "uv sim",
-    "raft": "log peers machine transport disk identity policy state node client map "
-            "sim/linearizability sim sim/script service service/page service/view "
-            "service/elections service/commands service/server service/recorder service/sim "
+    "raft": "log delays peers machine transport disk identity policy state node report client "
+            "table map sim/linearizability sim sim/script service/typed service/flags "
+            "service/text service/page service/ask service/observer service/view "
+            "service/elections service/server service/commands service/recorder service/sim "
             "service/demo",
 }
-FACTORIES = {("net/core/back_end.cc", "net/uv/uv_net.h")}
+FACTORIES = {("net/core/back_end.cc", "net/uv/uv_net.h"),
+             ("runtime/run/run.cc", "runtime/uv/uv_back_end.h")}
+
+# Each user's program compiles the internal headers that a public header includes.
+INSTALLED_INTERNAL_MAX = 75
+INSIDE_OF_A_NODE = ("raft/node/", "raft/state/", "raft/policy/", "raft/peers/")
+# Internal types that the manual or a public signature names.
+SHOWN_TYPES = {"DescriptorWait", "Fiber", "FileCall", "FileWay", "Loop", "OpenMode"}
 
 
 def folder_of(path):
@@ -44,6 +54,33 @@ def upward_includes(includes, order):
             if order.index(folder_of(header)) > order.index(folder_of(source))}
 
 
+@functools.cache
+def included_by(path):
+    return re.findall(r"^#include <coracle/(.*)>", (ROOT / path).read_text("utf-8"), re.MULTILINE)
+
+
+def reached_from(sources, stop=()):
+    """All headers that these include, directly or not, but not through the folders in `stop`."""
+    found, left = set(), list(sources)
+    while left:
+        new = set(included_by(left.pop())) - found
+        found |= new
+        left += [header for header in new if not header.startswith(stop)]
+    return found
+
+
+def sources_in(*folders):
+    return [path for path in includes_of("raft") if path.startswith(folders)]
+
+
+def load_public():
+    """docs/tools/public.py, which decides what the API reference shows."""
+    spec = importlib.util.spec_from_file_location("public", ROOT / "docs/tools/public.py")
+    module = importlib.util.module_from_spec(spec)
+    spec.loader.exec_module(module)
+    return module
+
+
 def installed_headers():
     return subprocess.run([ROOT / "tests/consumer/public_headers", ROOT], check=True,
                           capture_output=True, text=True).stdout.split()
@@ -61,17 +98,50 @@ class Structure(unittest.TestCase):
         self.assertEqual(upward_includes(includes, ["low", "high"]), {("x/low/a.cc", "x/high/b.h")})
         self.assertEqual(upward_includes(includes, ["high", "low"]), set())
 
-    def test_no_internal_header_is_installed_by_accident(self):
-        installed = installed_headers()
-        lines = (ROOT / "tests/scripts/internal_headers.txt").read_text("utf-8").splitlines()
-        self.assertEqual({path for path in installed if folder_of(path)},
-                         {line for line in lines if line and not line.startswith("#")})
+    def test_exactly_the_headers_that_public_headers_reach_are_installed(self):
+        public = set(load_public().headers())
+        self.assertEqual(set(installed_headers()), public | reached_from(public))
+
+    def test_few_internal_headers_are_installed(self):
+        internal = set(installed_headers()) - set(load_public().headers())
+        self.assertLessEqual(len(internal), INSTALLED_INTERNAL_MAX)
+        self.assertEqual([path for path in internal if path.startswith(INSIDE_OF_A_NODE)], [])
+
+    def test_using_namespace_coracle_brings_no_internal_type(self):
+        public = load_public()
+        found = set()
+        for path in filter(folder_of, installed_headers()):
+            text = (ROOT / path).read_text("utf-8")
+            for body in re.findall(r"^namespace coracle \{$(.*?)^\}  // namespace coracle$", text,
+                                   re.MULTILINE | re.DOTALL):
+                outer = re.sub(r"^namespace (\w+) \{$.*?^\}(  // namespace \1)$", "", body,
+                               flags=re.MULTILINE | re.DOTALL)
+                types = re.findall(r"^(?:class|struct|enum class) (?:\[\[\w+\]\] )?(\w+)[^;\n]*\{",
+                                   outer, re.MULTILINE)
+                found |= set(types) - set(public.FROM_SUBFOLDERS.get(path, []))
+        self.assertEqual(found, SHOWN_TYPES)
+
+    def test_services_and_the_client_reach_a_node_through_one_header(self):
+        reached = reached_from(sources_in("raft/service/", "raft/client/"), stop=("raft/sim/",))
+        self.assertEqual({path for path in reached if path.startswith(INSIDE_OF_A_NODE)},
+                         {"raft/node/internals.h"})
+
+    def test_the_framework_does_not_know_the_store(self):
+        sources = set(sources_in("raft/service/")) - set(sources_in("raft/service/recorder/"))
+        reached = reached_from(sources, stop=("raft/sim/", "raft/service/recorder/"))
+        self.assertNotIn("raft/replicated_map.h", reached)
+        self.assertEqual([path for path in sorted(sources) if re.search(
+            r"ReplicatedMap|MapCommand", (ROOT / path).read_text("utf-8"))], [])
+
+    def test_the_tests_of_raft_mirror_its_folders(self):
+        folders = {path.parent.name for path in ROOT.glob("tests/raft/*/*_test.cc")}
+        self.assertEqual({name for name in folders if not (ROOT / "raft" / name).is_dir()}, set())
 
     def test_a_header_with_a_container_checks_its_layout(self):
         """Otherwise a program with _GLIBCXX_DEBUG would link, and crash."""
         @functools.cache
         def checks(path):
-            included = re.findall(r"#include <coracle/(.*)>", (ROOT / path).read_text("utf-8"))
+            included = included_by(path)
             return "runtime/core/build_mode.h" in included or any(map(checks, included))
 
         member = r"^ +std::(vector|deque|list|(unordered_)?(multi)?(map|set))<.*> \w+(\{\})?;"
@@ -79,13 +149,6 @@ class Structure(unittest.TestCase):
                     if re.search(member, (ROOT / path).read_text("utf-8"), re.M)]
         self.assertGreater(len(with_one), 50)
         self.assertEqual([path for path in with_one if not checks(path)], [])
-
-    def test_no_installed_header_defines_the_server_of_a_node(self):
-        installed = installed_headers()
-        defining = {str(path.relative_to(ROOT)) for path in (ROOT / "raft").rglob("*.h")
-                    if "class Node::Server" in path.read_text("utf-8")}
-        self.assertEqual(len(defining), 1)
-        self.assertEqual(defining & set(installed), set())
 
 
 if __name__ == "__main__":
