@@ -89,11 +89,11 @@ coracle_library(raft
     state/state_accept.cc
     state/state_append.cc
     state/state_candidate.cc
-    state/state_changes.cc
     state/state_connections.cc
     state/state_forwarding.cc
     state/state_handshake.cc
     state/state_leader.cc
+    state/state_members.cc
     state/state_reads.cc
     state/state_release.cc
     state/state_snapshots.cc

@@ -126,7 +126,8 @@ class Storage {
   [[nodiscard]] virtual Task<std::vector<Entry>> read(LogIndex first, LogIndex last,
                                                       std::size_t bytes_max) = 0;
 
-  // Returns    where snapshots are kept; nothing if this storage has no place for them.
+  // Returns    where snapshots are kept; nothing if this storage has no place for them. The type is
+  //            internal: a storage of your own can only pass on the result of a DiskStorage.
   [[nodiscard]] virtual SnapshotFolder* snapshots() { return nullptr; }
 
   [[nodiscard]] virtual Space space() const { return Space::enough; }

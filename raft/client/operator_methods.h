@@ -1,5 +1,7 @@
-// The RPC methods that change or inspect the members. An operator may reach only one server, as
-// behind a forwarded port, so that server asks the others with its own certificate. (M16)
+// The operators' RPC methods that involve other servers: changes of members, transfers, `verify`,
+// and the status of all. An operator may reach only one server, as behind a forwarded port, so that
+// server asks the others with its own certificate (M16). Methods that concern only the server that
+// is asked are in client_service.cc.
 #pragma once
 
 #include <chrono>

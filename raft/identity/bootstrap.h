@@ -68,8 +68,7 @@ class Bootstrap {
   [[nodiscard]] std::vector<ServerId> awaited() const;
 
   // Returns    whether this server must bootstrap the cluster now. The one with the lowest id does,
-  // of
-  //            those with data if there are any.
+  //            of those with data if there are any.
   [[nodiscard]] bool is_due() const;
   // Returns    the first configuration, with the newest release that all members accept. If some
   //            have data, only they vote: the others first have to get it. Then its version is 1,

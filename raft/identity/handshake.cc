@@ -305,8 +305,8 @@ void Handshake::hear_objection(const HelloReply& reply, const Server& server) {
 bool Handshake::counts(const HelloReply& refusal, const Server& server) const {
   if (fault_of_sender(refusal, server) == MessageFault::old_copy) return false;  // a stale process
   switch (refusal.status) {
-    case HelloStatus::lost_directory:  // not while it waits to be added, or for a hello from then
-                                       // (M8)
+    case HelloStatus::lost_directory:
+      // Not while it waits to be added, or for a hello from then. (M8)
       return bootstrap_ ? !server.options.joins : refusal.header.cluster != 0;
     case HelloStatus::removed: return refusal.version > members_of(server).version;
     case HelloStatus::old_copy: return own_.lacks(refusal.known);

@@ -179,7 +179,7 @@ struct AppendEntries {
 
   RequestHeader header{};
   Term term = 0;
-  LogPosition previous{};  // the entry right before `entries`
+  LogPosition previous{};  // the entry right before `entries`: prevLogIndex and prevLogTerm
   LogIndex commit = 0;
   std::uint64_t read_round = 0;  // the last read round that began before this was sent (R1)
   std::uint32_t rank = 0;        // the follower's place in the line of successors
@@ -221,7 +221,7 @@ struct AppendEntriesReply {
   LogPosition matched{};  // if success: up to here the log matches the leader's and is durable (A6)
   LogPosition durable{};  // the last durable entry now, whether it matches or not (A10)
   LogPosition conflict{};        // if the previous entry is missing: where to look next (A7)
-  std::uint64_t read_round = 0;  // that of the request
+  std::uint64_t read_round = 0;  // that of the request; only for traces
   // The follower's disk is full, though it still stores the entries in flight. The leader refuses
   // commands once no majority has space.
   bool is_full = false;

@@ -85,6 +85,7 @@ Task<> MemberChanges::admit(ServerId id, std::string address, As role) {
 
 Task<> MemberChanges::replace(ServerId id, std::string address) {
   co_await confirm_members(kReplace);
+  node_.demand_leadership(kReplace);  // only a leader can tell that a member is silent
   if (address.empty()) address = member_for(kReplace, id).address;
   // A caller repeats at once, and each attempt costs a connection.
   const TimePoint deadline = deadline_after(now(), kMeetTimeout);
@@ -142,7 +143,8 @@ bool MemberChanges::is_abandoned(const Member& member) const {
 
 bool MemberChanges::is_silent(ServerId member) const {
   const Duration timeout = std::max(kAbandonedAfter, state_.liveness().quorum_timeout());
-  return state_.is_peer(member) && !state_.liveness().seems_alive(member, timeout, now());
+  return state_.role() == Role::leader && state_.is_peer(member) &&
+         !state_.liveness().seems_alive(member, timeout, now());
 }
 
 const Member& MemberChanges::member_for(std::string_view operation, ServerId id) const {

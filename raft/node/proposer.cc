@@ -124,7 +124,7 @@ Task<Proposer::Done> Proposer::propose_entry(EntryKind kind, SharedBytes data, B
                                              std::optional<Term> term) {
   const TimePoint began = now();
   try {
-    Done done = co_await repeat_proposal(kind, std::move(data), if_busy, term);
+    Done done = co_await propose_until_done(kind, std::move(data), if_busy, term);
     node_.statistics.proposals.seconds.observe(now() - began);
     node_.own_index = std::max(node_.own_index, done.index);
     co_return done;
@@ -138,8 +138,8 @@ Task<Proposer::Done> Proposer::propose_entry(EntryKind kind, SharedBytes data, B
 // Any other server forwards the command to the leader. An attempt is repeated if nothing was
 // appended. After an unknown outcome it is repeated only if a session or an idempotency key keeps
 // the command from being applied twice. (R4)
-Task<Proposer::Done> Proposer::repeat_proposal(EntryKind kind, SharedBytes data, Busy if_busy,
-                                               std::optional<Term> term) {
+Task<Proposer::Done> Proposer::propose_until_done(EntryKind kind, SharedBytes data, Busy if_busy,
+                                                  std::optional<Term> term) {
   const std::size_t bytes = bytes_of(Entry{.data = data});
   const bool forwards = state_.options().passes_on && !term;
   bool may_be_applied = false;  // by an earlier attempt

@@ -55,8 +55,8 @@ class Proposer {
   // this server may append it, and only in that term.
   [[nodiscard]] Task<Done> propose_entry(EntryKind kind, SharedBytes data,
                                          Busy if_busy = Busy::wait, std::optional<Term> term = {});
-  [[nodiscard]] Task<Done> repeat_proposal(EntryKind kind, SharedBytes data, Busy if_busy,
-                                           std::optional<Term> term);
+  [[nodiscard]] Task<Done> propose_until_done(EntryKind kind, SharedBytes data, Busy if_busy,
+                                              std::optional<Term> term);
   [[nodiscard]] SharedBytes assign_session_id(SharedBytes session_change);
   [[nodiscard]] SharedBytes apply_key_limit(SharedBytes keyed_command);
   [[nodiscard]] Release committed_release() const;

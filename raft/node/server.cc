@@ -4,6 +4,7 @@
 #include <chrono>
 #include <exception>
 #include <functional>
+#include <type_traits>
 #include <utility>
 
 #include <coracle/raft/must_not_run.h>
@@ -83,7 +84,7 @@ Task<> Node::Server::run_tasks() {
     node.spawn("fatal_refusal", &Server::await_fatal_refusal, this);
     if (core_.transport.introduce_again()) {
       state_.handshake().count_checkpoints();
-      node.spawn("checkpoints", &Server::keep_checkpoints, this);
+      node.spawn("checkpoints", &Server::keep_identity_checkpoints, this);
     }
     node.spawn("roles", &Server::run_roles, this);
     node.spawn("apply", &ApplyLoop::run, &apply_loop_);
@@ -128,7 +129,7 @@ Task<> Node::Server::await_fatal_refusal() {
 
 // Tells the members of each checkpoint of this incarnation, by which they recognize an old copy of
 // its directory. The checkpoint is stored first: no restart may lack one that they know. (D8)
-Task<> Node::Server::keep_checkpoints() {
+Task<> Node::Server::keep_identity_checkpoints() {
   for (;;) {
     if (!state_.needs_checkpoint()) {
       co_await checkpoint_needed_.wait_until(deadline_after(now(), kCheckpointEvery));
@@ -240,7 +241,7 @@ Task<> Node::Server::write_changes() {
     const std::vector<Change> changes = state_.take_changes();
     snapshots_.stores(changes);
     // keep_space() may be busy for long.
-    if (snapshots_.is_outrun_by_log() || state_.space() == Space::exhausted) follow_space();
+    if (snapshots_.is_outrun_by_log() || state_.space() == Space::exhausted) update_space();
     const TimePoint began = now();
     co_await core_.storage.write(changes);
     const TimePoint ended = now();
@@ -270,14 +271,14 @@ Task<> Node::Server::keep_space() {
       co_await core_.storage.reserve();
     }
     snapshots_.check_space();
-    follow_space();
+    update_space();
     const Duration pause =
         state_.space() == Space::enough ? usual_pause : state_.options().timing.timeout_max;
     co_await has_written_.wait_until(deadline_after(now(), pause));
   }
 }
 
-void Node::Server::follow_space() {
+void Node::Server::update_space() {
   const bool is_outrun = snapshots_.is_outrun_by_log();
   if (is_outrun) snapshots_.hurry();
   const Space space = is_outrun ? Space::exhausted : core_.storage.space();
@@ -321,18 +322,23 @@ Task<std::optional<AnyReply>> Node::Server::handle(const ReadIndex& request) {
 template <class Request>
 Task<std::optional<AnyReply>> Node::Server::handle(const Request& request) {
   Reply<typename Request::Reply> reply = state_.handle(request, now());
+  constexpr bool kIsAppend = std::is_same_v<Request, AppendEntries>;
   bool has_entries = false;
-  if constexpr (requires { request.entries; }) has_entries = !request.entries.empty();
-  has_entries ? wake_tasks() : state_changed();
+  if constexpr (kIsAppend) has_entries = !request.entries.empty();
+  if (has_entries) {
+    wake_tasks();  // under load, it is too costly to wake the role for each batch
+  } else {
+    state_changed();
+  }
   if (!reply) co_return std::nullopt;  // State has ignored the request
-  if constexpr (requires { request.confirmed; }) state_age_.answer(request, reply->message, now());
+  if constexpr (kIsAppend) state_age_.answer(request, reply->message, now());
   co_await core_.durable(reply->durable_first);
 
   // Replies also carry this server's date (R8), and hashes by which the leader compares replicas.
-  if constexpr (requires { reply->message.wall_time; }) {
+  if constexpr (kIsAppend || std::is_same_v<Request, RequestVote>) {
     reply->message.wall_time = WallClocks::own_date();
   }
-  if constexpr (requires { request.comparison; }) comparisons_.answer(request, reply->message);
+  if constexpr (kIsAppend) comparisons_.answer(request, reply->message);
   co_return std::move(reply->message);
 }
 
@@ -361,6 +367,7 @@ void Node::Server::entries_unreadable(ServerId peer) {
   state_changed();
 }
 
+// Of bytes, not of the leadership: a part of a large message has crossed a connection.
 void Node::Server::transfer_progresses(ServerId peer) {
   state_.heard_part_of_message(peer, now());
   state_changed();

@@ -1,10 +1,11 @@
 // The members and tasks of a Node.
 //
 // State (state/state.h) has all the rules and never waits; the coroutines in node/ wait, and then
-// call State. The roles are in follower.cc, pre_candidate.cc, candidate.cc and leader.cc, and the
-// rest of this class is in server.cc. Applying, proposals, reads, watches, snapshots, changes of
-// members and leadership transfers are classes of their own in this folder. Ids such as
-// (C3) name the rules in docs/internals/raft-rules.md.
+// call State. The roles are in follower.cc, pre_candidate.cc, candidate.cc and leader.cc;
+// vote_requests.cc sends the requests of both kinds of candidates. The rest of this class is in
+// server.cc. Applying, proposals, reads, watches, snapshots, changes of members and leadership
+// transfers are classes of their own in this folder.
+// Ids such as (C3) name the rules in docs/internals/raft-rules.md.
 #pragma once
 
 #include <memory>
@@ -107,10 +108,10 @@ class Node::Server final : private MessageHandler {
   Task<> run_tasks();
   Task<> await_cancellation();
   Task<> await_fatal_refusal();  // ends the node when it learns that it must not run
-  Task<> keep_checkpoints();
+  Task<> keep_identity_checkpoints();
   Task<> write_changes();  // stores term, vote and entries
   Task<> keep_space();
-  void follow_space();
+  void update_space();
   void end();
 
   // ---- Handlers: one State function, then at most one wait for durability ----

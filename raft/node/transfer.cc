@@ -19,8 +19,7 @@ using runtime_detail::ScopeGuard;
 
 namespace {
 
-// How long a server that is told to stop takes for a leadership transfer, and for requests in
-// progress.
+// How long a stopping server takes for a leadership transfer, and for requests in progress.
 constexpr Duration kStopTimeout = std::chrono::seconds(1);
 
 }  // namespace
@@ -131,7 +130,8 @@ Task<bool> LeadershipTransfer::passes_trial(ServerId successor, TransferTrial tr
   if (!reply) co_return false;
   const bool has_passed = state_.handle(request, *reply, now());
   node_.state_changed();
-  co_return has_passed&& now() <= deadline;
+  if (now() > deadline) co_return false;
+  co_return has_passed;
 }
 
 // ---- As the successor ----

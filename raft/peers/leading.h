@@ -1,6 +1,9 @@
 // What exists only while a server leads. State makes it when the server wins an election, and
 // destroys it with that epoch. So a leader never acts on what it knew in an earlier term.
 // (Raft Figure 2: volatile state on leaders)
+//
+// Two features outside of State add their own fields to heartbeats, and keep their own records:
+// state/age.h and node/comparisons.h.
 #pragma once
 
 #include <map>
@@ -17,7 +20,9 @@
 
 namespace coracle::raft {
 
-// What a leader knows about another member, voter or learner.
+// What a leader knows about another member, voter or learner. State::note_follower_status() records
+// what each reply says. When the follower restarts, only `progress` begins again: see
+// State::note_incarnation(). What must outlast this leadership belongs in Peer (peers.h).
 struct Follower {
   Progress progress{};       // nextIndex and matchIndex
   LogPosition durable{};     // the end of its durable log, as last reported

@@ -276,8 +276,7 @@ class TransfersCompletely {
   static void sends(const Message& message, const View& server);
 };
 
-// In one incarnation, a server gives up a leader whose process has ended at most once per term.
-// (H4)
+// An incarnation gives up a leader whose process has ended at most once per term. (H4)
 class OneEarlyElection {
  public:
   void started(ServerId server) { last_.erase(server); }

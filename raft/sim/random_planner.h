@@ -273,7 +273,7 @@ class RandomScript::Planner {
         return at_end(fmt::format("resume {}", server_));
       case FaultKind::clock: return draw_clock();
       case FaultKind::partition: return draw_sides();
-      case FaultKind::cut: return draw_cables();
+      case FaultKind::cut: return draw_links();
       case FaultKind::connections: return draw_connections();
       case FaultKind::links:
         at_begin("link all latency=" + print_duration_range({100us, 1ms + span(0ms, 20ms)}));
@@ -479,8 +479,7 @@ class RandomScript::Planner {
     if (slow > 0) at_end("link all");
   }
 
-  // Perhaps the cluster was bootstrapped with the old one; so an operator replaces the server
-  // later.
+  // The cluster may have been bootstrapped with the old one, so an operator replaces the server.
   void draw_new_disk() {
     if (!may_lose_another()) return;
     replaced_.insert(server_);
@@ -609,7 +608,7 @@ class RandomScript::Planner {
     at_end(fmt::format("mend {} <-> {}", list_of(side), list_of(other)));
   }
 
-  void draw_cables() {
+  void draw_links() {
     const bool both_ways = one_in(2);
     for (ServerId one = 1; one <= setup_.servers; ++one) {
       std::vector<ServerId> others;

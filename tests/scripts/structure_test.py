@@ -125,6 +125,9 @@ class Structure(unittest.TestCase):
         reached = reached_from(sources_in("raft/service/", "raft/client/"), stop=("raft/sim/",))
         self.assertEqual({path for path in reached if path.startswith(INSIDE_OF_A_NODE)},
                          {"raft/node/internals.h"})
+        through_the_simulator = r"(cluster_?|cluster\(\)|of\([^;]*\))(\.|->)state\("
+        self.assertEqual([path for path in sources_in("raft/service/", "raft/client/") if re.search(
+            through_the_simulator, (ROOT / path).read_text("utf-8"))], [])
 
     def test_the_framework_does_not_know_the_store(self):
         sources = set(sources_in("raft/service/")) - set(sources_in("raft/service/recorder/"))

@@ -133,7 +133,7 @@ std::vector<std::string> describe(const std::vector<LinkState>& changes, const N
   describe_ways(std::move(cut), true, name, sentences);
   describe_ways(std::move(open), false, name, sentences);
   if (delay > Duration::zero()) {
-    sentences.push_back("Some cables are slow: messages take up to " + print_duration(delay) + ".");
+    sentences.push_back("Some links are slow: messages take up to " + print_duration(delay) + ".");
   }
   return sentences;
 }

@@ -139,7 +139,7 @@ void Recorder::finish_line() {
   if (!run_->begun()) return;
   if (!fault_.empty()) add_note("fault", kNobody, fault_);
   fault_.clear();
-  look_at_cables();
+  look_at_links();
   for (const ServerId id : cluster().ids()) look_at(id);
 }
 
@@ -295,7 +295,7 @@ void Recorder::add_link(const LinkState& link) {
   records_.add("link", now(), fields);
 }
 
-void Recorder::look_at_cables() {
+void Recorder::look_at_links() {
   const std::vector<LinkState> changes = links_.look(cluster());
   if (changes.empty()) return;
   const auto name = [this](ServerId id) { return notes_.name(id); };

@@ -75,7 +75,7 @@ class Recorder final : public sim::ClusterObserver {
   void add_data(ServerPicture& picture, const ServerPicture& before);
   [[nodiscard]] std::string describe_command(std::span<const std::byte> command) const;
   void look_at_tasks(ServerId server);
-  void look_at_cables();
+  void look_at_links();
   void follow_leader(const ServerPicture& server);
   void add_gap();
   void note_state(const ServerPicture& before, const ServerPicture& now);

@@ -16,8 +16,8 @@ class AccountCheck {
   // A task of the service may end its server.
   explicit AccountCheck(bool has_own_tasks) : has_own_tasks_(has_own_tasks) {}
 
-  // An incarnation of a server has begun or, with nullptr, has ended. The rest is called in that
-  // incarnation.
+  // An incarnation of a server has begun or, with nullptr, has ended. The other functions are
+  // called while it runs.
   //   Borrows    both until the next call for this server.
   void watch(const sim::SimulatedServer& server, const ServerObserver* observer);
   void exchanges(ServerId server, const sim::Message& message);

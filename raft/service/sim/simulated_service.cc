@@ -225,7 +225,7 @@ LogIndex SimulatedService::last_command() const {
 const StateMachine* SimulatedService::machine_at(LogIndex index) const {
   for (const auto& [id, machine] : machines_) {
     if (machine->idle() != nullptr && cluster_->is_up(id) &&
-        cluster_->state(id).applied_index() >= index)
+        NodeInternals::of(cluster_->node(id)).applied_index() >= index)
       return machine->idle();
   }
   return nullptr;
@@ -236,14 +236,14 @@ void SimulatedService::settle(const std::vector<ServerId>& servers) {
   const LogIndex last = last_command();
   for (const ServerId id : servers) {
     const auto has_all = [&] {
-      return cluster_->is_up(id) && cluster_->state(id).applied_index() >= last;
+      return cluster_->is_up(id) && NodeInternals::of(cluster_->node(id)).applied_index() >= last;
     };
     if (!cluster_->run_until(has_all, cluster_->stretched(15s)))
       throw std::runtime_error(
           fmt::format("server {} has not applied entry {}", cluster_->name(id), last));
   }
   if (service_.migrations_in != nullptr && !servers.empty()) {
-    const std::uint64_t version = cluster_->state(servers.front()).release().behaviour;
+    const std::uint64_t version = cluster_->node(servers.front()).service_version();
     // From now on, a migration in small parts gets as many calls as one in the usual parts.
     if (const Method* const migration = service_.find(name_of_migration(version)))
       service_.pause_between_parts =

@@ -26,8 +26,8 @@ namespace coracle::raft::service_detail {
 [[nodiscard]] std::string text_of_command(const Definition& service,
                                           std::span<const std::byte> command);
 
-inline constexpr std::size_t kDecodedBytesMax = std::size_t{256}
-                                                << 10;  // more would hold up a server
+// To decode more for a text would hold up a server.
+inline constexpr std::size_t kDecodedBytesMax = std::size_t{256} << 10;
 inline constexpr std::string_view kTooLargeToShow = "(too large)";
 
 // Returns    the beginning of the state, or kTooLargeToShow; an empty text if the service does not

@@ -42,7 +42,7 @@ Action parse_isolate(Words& words) {
 
 // Reads `A -> B` or `A <-> B`, and calls `act` for each pair, one way or both ways.
 template <class Act>
-Action on_cables(Words& words, Act act) {
+Action on_links(Words& words, Act act) {
   const std::vector<ServerId> from = words.servers();
   const bool both_ways = words.take("<->");
   if (!both_ways && !words.take("->")) words.fail("write `A -> B` or `A <-> B`");
@@ -59,24 +59,24 @@ Action on_cables(Words& words, Act act) {
 }
 
 Action parse_cut(Words& words) {
-  return on_cables(words,
-                   [](RaftCluster& cluster, ServerId from, ServerId to) { cluster.cut(from, to); });
+  return on_links(words,
+                  [](RaftCluster& cluster, ServerId from, ServerId to) { cluster.cut(from, to); });
 }
 
 Action parse_mend(Words& words) {
-  return on_cables(words, [](RaftCluster& cluster, ServerId from, ServerId to) {
+  return on_links(words, [](RaftCluster& cluster, ServerId from, ServerId to) {
     cluster.mend(from, to);
     cluster.network().reject(cluster.host(from), cluster.host(to), false);
   });
 }
 
 Action parse_reject(Words& words) {
-  return on_cables(
+  return on_links(
       words, [](RaftCluster& cluster, ServerId from, ServerId to) { cluster.reject(from, to); });
 }
 
 Action parse_reset(Words& words) {
-  return on_cables(words, [](RaftCluster& cluster, ServerId from, ServerId to) {
+  return on_links(words, [](RaftCluster& cluster, ServerId from, ServerId to) {
     cluster.network().reset(cluster.host(from), cluster.host(to));
   });
 }

@@ -163,6 +163,19 @@ TEST(ClusterRelease, ALeaderStepsDownIfMostServersCannotReadItsEntries) {
   EXPECT_GT(wait, 3 * leader.state.options().timing.timeout_max) << "others get a chance to lead";
 }
 
+// No correct follower says both. Such a reply may depose the leader, which then has no followers.
+TEST(ClusterRelease, AReplyThatRefusesEntriesAsUnreadableAcknowledgesNothing) {
+  Leader leader;
+  for (const ServerId peer : leader.state.peers()) {
+    const auto asked = leader.state.compose_entries(peer);
+    AppendEntriesReply reply = acknowledge(asked);
+    reply.refusal = Refusal::unreadable;
+    EXPECT_FALSE(leader.state.handle(asked, reply, leader.now));
+  }
+  EXPECT_EQ(leader.state.role(), Role::follower);
+  EXPECT_EQ(leader.state.commit_index(), 0U);
+}
+
 TEST(ClusterRelease, AFollowerRefusesEntriesThatItCannotRead) {
   Server follower({.release = kUnnamedRelease});
   AppendEntries request = append_request(2, 1, {}, {1});
