@@ -40,6 +40,9 @@ struct Options;         // options.h
 struct ServerSetup;     // service_server.h
 class ServiceServer;    // service_server.h
 class TimersAndEvents;  // service.h
+namespace sim {
+class Workload;  // sim/workload.h
+}
 
 // Any command or query of a service, as a value.
 class ServiceRequest {
@@ -194,7 +197,13 @@ class Program {
   // ---- Mechanism ----
 
   [[nodiscard]] const service_detail::Definition& definition() const { return *definition_; }
-  [[nodiscard]] service_detail::Definition& definition() { return *definition_; }
+
+  // For the key-value store of `coracle`. The simulator runs its own servers, with these clients.
+  void set_workload(std::function<std::unique_ptr<sim::Workload>()> make);
+  // `json_of` gives `replay` the result of a command whose method cannot be told from its bytes;
+  // nothing if the result is malformed.
+  void set_result_json(
+      std::function<std::optional<std::string>(const SharedBytes& result)> json_of);
 
  protected:
   Program(std::string_view name, MakeMachine make);

@@ -145,8 +145,8 @@ Task<> ApplyLoop::apply_committed() {
   const TimePoint began = now();
   std::span<const Entry> rest = entries;
   while (!rest.empty()) {
-    co_await runtime_detail::YieldPoint();  // until a woken watch has run, all later events stay in
-                                            // memory
+    // Until a woken watch has run, all later events stay in memory.
+    co_await runtime_detail::YieldPoint();
     // A snapshot may have replaced them in the meantime, also while they were being read.
     if (state_.applied_index() < state_.log().beginning().index) break;
     if (journal_ && journal_->needs_checkpoint()) {  // a start loads all receipts since the last

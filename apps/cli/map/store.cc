@@ -1,16 +1,15 @@
 #include "apps/cli/map/store.h"
 
-#include <spdlog/fmt/fmt.h>
-
 #include <sstream>
 
 #include <coracle/net/binary_string.h>
+#include <coracle/net/json.h>
 #include <coracle/raft/map/map_description.h>
 #include <coracle/raft/server_status.h>
-#include <coracle/raft/service/text/data_texts.h>
 #include <coracle/raft/service_server.h>
 #include <coracle/runtime/dump_tasks.h>
 #include <coracle/runtime/flags.h>
+#include <coracle/runtime/quote.h>
 #include "apps/cli/map/map_listing.h"
 #include "apps/cli/map/map_quota.h"
 #include "apps/cli/map/map_service.h"
@@ -86,8 +85,10 @@ Written decode_written(const raft::SharedBytes& result) try {
 std::optional<std::string> json_of_written(const raft::SharedBytes& result) {
   const std::optional<raft::MapResult> written = raft::decode_map_result(result);
   if (!written) return std::nullopt;
-  return fmt::format(R"({{"done":{},"previous":{}}})", written->done,
-                     written->found ? raft::service_detail::json_string(*written->found) : "null");
+  Written shown{.done = written->done, .previous = {}};
+  if (written->found)
+    append_printable(shown.previous.emplace(), *written->found, std::string::npos);
+  return net::print_json(shown);
 }
 
 void extend_server(raft::ServiceServer& server, std::uint64_t quota) {
@@ -149,7 +150,7 @@ raft::Service<raft::ReplicatedMap> make_store() {
   store.events<Change>();
   store.describe_commands(raft::text_of_map_command);
   store.describe_state([](const ReplicatedMap& map) { return text_of(map); });
-  store.definition().json_of_result = json_of_written;
+  store.set_result_json(json_of_written);
   store.random_request([](const ReplicatedMap&, Random& random) {  // the load of the demo
     const char* const key = random.chance(0.5) ? "x" : "y";
     return Set{.key = key, .value = std::to_string(random.below(100))};

@@ -9,9 +9,19 @@
 #include <coracle/raft/service/text/data_texts.h>
 #include <coracle/raft/service/text/json.h>
 #include <coracle/raft/service/typed/struct_machine.h>
+#include <coracle/runtime/quote.h>
 #include <coracle/runtime/wall_time.h>
 
 namespace coracle::raft::service_detail {
+namespace {
+
+std::string json_string(std::string_view bytes) {
+  std::string text;
+  append_printable(text, bytes, std::string::npos);
+  return Json(text).print();
+}
+
+}  // namespace
 
 std::string json_of(std::span<const std::byte> packed, const Shape& shape) try {
   return to_text(or_nil(packed), shape);

@@ -7,7 +7,6 @@
 #include <coracle/net/json.h>
 #include <coracle/raft/log/keyed_command.h>
 #include <coracle/raft/machine/sessions.h>
-#include <coracle/raft/service/text/json.h>
 #include <coracle/raft/service/typed/struct_machine.h>
 #include <coracle/runtime/quote.h>
 
@@ -86,12 +85,6 @@ std::string summary_of(const Definition& service, const StateMachine& machine) t
   return std::string(kTooLargeToShow);
 } catch (const std::exception& thrown) {
   return for_page(thrown.what());
-}
-
-std::string json_string(std::string_view bytes) {
-  std::string text;
-  append_printable(text, bytes, std::string::npos);
-  return Json(text).print();
 }
 
 std::string for_page(std::string_view text) {

@@ -35,9 +35,6 @@ inline constexpr std::string_view kTooLargeToShow = "(too large)";
 //   Requires   that nothing changes the state machine meanwhile.
 [[nodiscard]] std::string summary_of(const Definition& service, const StateMachine& machine);
 
-// Returns    any bytes as a JSON string of printable text.
-[[nodiscard]] std::string json_string(std::string_view bytes);
-
 // Returns    one short line of printable text.
 [[nodiscard]] std::string for_page(std::string_view text);
 

@@ -15,10 +15,6 @@
 #include <coracle/raft/service.h>
 #include <coracle/raft/state_machine.h>
 
-namespace coracle::raft::sim {
-class Workload;  // sim/workload.h
-}
-
 namespace coracle::raft::service_detail {
 
 // The prefix of Refused::code() in RPC, so that no code of a service means something to clients.
@@ -138,14 +134,12 @@ struct Definition {
   std::vector<DemoCommand> demo_commands;
   std::function<std::string(const SharedBytes&)> describe_command;
   std::function<std::string(const StateMachine&)> describe_state;
-  // For `replay`: the result of a command whose method cannot be told; nothing if it is malformed.
   std::function<std::optional<std::string>(const SharedBytes&)> json_of_result;
 
   std::function<ServiceRequest(const StateMachine&, Random&)> draw;
   std::vector<Invariant> invariants;
   bool simulates_on_start = false;
   std::vector<std::function<void(SimulationPlan&)>> on_simulation;
-  // Has the simulator run its own servers (raft/sim/) with these clients, instead of the service.
   std::function<std::unique_ptr<sim::Workload>()> make_workload;
 };
 

@@ -309,4 +309,13 @@ void Program::add_demo_command(std::string_view usage, std::string_view about, D
   definition_->demo_commands.push_back({std::string(usage), std::string(about), std::move(act)});
 }
 
+void Program::set_workload(std::function<std::unique_ptr<sim::Workload>()> make) {
+  definition_->make_workload = std::move(make);
+}
+
+void Program::set_result_json(
+    std::function<std::optional<std::string>(const SharedBytes&)> json_of) {
+  definition_->json_of_result = std::move(json_of);
+}
+
 }  // namespace coracle::raft
