@@ -7,8 +7,7 @@
 #include <bit>
 #include <utility>
 
-namespace coracle::inline CORACLE_BUILD_MODE::inline CORACLE_LAYOUT_MODE {
-namespace frame_detail {
+namespace coracle::inline CORACLE_BUILD_MODE::inline CORACLE_LAYOUT_MODE::frame_detail {
 namespace {
 
 // The size of the header before a frame: the alignment that operator new guarantees.
@@ -87,7 +86,6 @@ std::size_t FramePool::frame_bytes(const void* frame) noexcept {
   return *reinterpret_cast<const std::size_t*>(static_cast<const std::byte*>(frame) - kHeaderBytes);
 }
 
-}  // namespace frame_detail
-}  // namespace coracle::inline CORACLE_BUILD_MODE::inline CORACLE_LAYOUT_MODE
+}  // namespace coracle::inline CORACLE_BUILD_MODE::inline CORACLE_LAYOUT_MODE::frame_detail
 
 bool coracle::layout_detail::is_layout_of_library() { return true; }
