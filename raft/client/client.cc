@@ -6,6 +6,7 @@
 #include <coracle/raft/client/client_watches.h>
 #include <coracle/raft/client/dispatcher.h>
 #include <coracle/raft/client_service.h>
+#include <coracle/raft/machine/sessions.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/condition.h>
 #include <coracle/runtime/core/forks.h>

@@ -7,6 +7,7 @@
 #include <coracle/raft/node/internals.h>
 #include <coracle/raft/proposal_errors.h>
 #include <coracle/raft/sim/hosted_service.h>
+#include <coracle/raft/state/state.h>
 #include <coracle/runtime/check.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/sleep.h>
