@@ -3,11 +3,9 @@
 
 #include <sysexits.h>
 
-#include <cstdio>
 #include <utility>
 
-#include <spdlog/fmt/fmt.h>
-
+#include <coracle/raft/service/commands/commands.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/task.h>
 
@@ -20,7 +18,7 @@ inline constexpr int kNoAnswer = EX_UNAVAILABLE;
 inline Task<int> no_answer_if_it_fails(Task<int> command) try {
   co_return co_await std::move(command);
 } catch (const Error& error) {
-  fmt::print(stderr, "coracle: {}\n", error.what());
+  raft::service_detail::report_failure(error);
   co_return kNoAnswer;
 }
 

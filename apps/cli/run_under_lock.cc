@@ -2,16 +2,15 @@
 
 #include <spdlog/fmt/fmt.h>
 
-#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <optional>
 
-#include <coracle/raft/store.h>
+#include <coracle/raft/store/lock_key.h>
 #include <coracle/runtime/combinators.h>
+#include <coracle/runtime/error.h>
 #include <coracle/runtime/run.h>
 #include <coracle/runtime/run/guardian.h>
-#include <coracle/runtime/timeout.h>
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/map/map_text.h"
 
@@ -27,11 +26,8 @@ bool is_periodic(const LockedCommand& command) {
   return command.lock.hold_at_least > Duration::zero();
 }
 
-// A short lease cannot wait for a server as long as other clients do.
 raft::ClientOptions client_options_of(const LockedCommand& command) {
-  raft::ClientOptions options = command.options();
-  options.attempt_timeout = std::min(options.attempt_timeout, command.lock.ttl / 2);
-  return options;
+  return raft::store_detail::client_options_for(command.lock, command.options());
 }
 
 RunOptions options_of_loop() {
@@ -46,9 +42,7 @@ Task<> release_for_the_dead(const LockedCommand& command) {
   const char* const holder = std::getenv(kHolderVariable);
   if (holder == nullptr || is_periodic(command)) co_return;
   raft::Client client(command.addresses(), client_options_of(command));
-  const raft::store::CompareAndDelete release{.key = command.name, .expected = holder};
-  co_await try_for(std::min<Duration>(command.lock.ttl, std::chrono::seconds(2)),
-                   client.read<raft::store::Written>("compare_and_delete", release));
+  co_await raft::store_detail::delete_lock(client, command.name, holder, command.lock.ttl);
 }
 
 // The guardian knows best whether the command has ended in time: this process may have been
@@ -84,9 +78,7 @@ Task<ExitStatus> hold_lock_for(const LockedCommand& command, Guardian& guardian)
   if (const std::optional<GuardedEnd> end = guardian.end()) co_return status_after(*end, command);
   // Cron mails what a job prints. But a key that is no lock would keep the job from ever running.
   const std::string& holder = lock.other_holder();
-  constexpr std::ptrdiff_t kSuffixBytes = 17;  // a slash, and the random number
-  const bool is_lock = std::ssize(holder) > kSuffixBytes && holder.end()[-kSuffixBytes] == '/';
-  if (!is_periodic(command) || !is_lock) {
+  if (!is_periodic(command) || !raft::store_detail::is_value_of_lock(holder)) {
     fmt::print(stderr, "coracle: the lock {} is held by {}\n", map_text(command.name),
                map_text(holder));
   }

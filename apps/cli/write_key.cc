@@ -57,11 +57,6 @@ Task<raft::store::Written> send_typed(StoreClient& client, const raft::MapComman
 
 // Only the typed methods have positions and tokens. And the method `command` of a server of 0.5
 // would ignore the condition of a delete.
-bool needs_version_5(const raft::MapCommand& command) {
-  return command.returns_token ||
-         (command.kind == raft::MapCommand::Kind::remove && command.expected);
-}
-
 Task<raft::MapResult> write_typed(StoreClient& client, const raft::MapCommand& command,
                                   raft::WatchPosition& position) {
   constexpr const char* kTooOld =  // until 0.7
@@ -72,10 +67,10 @@ Task<raft::MapResult> write_typed(StoreClient& client, const raft::MapCommand& c
     result.found = std::move(written.previous);
     co_return result;
   } catch (const raft::Refused& refused) {
-    if (!needs_version_5(command) || refused.code() != "bad_request")
+    if (!command.needs_version_5() || refused.code() != "bad_request")
       throw net::RpcError(refused.code(), refused.message());
   } catch (const net::RpcError& refusal) {
-    if (!needs_version_5(command) || refusal.fault().code != net::kUnknownMethod) throw;
+    if (!command.needs_version_5() || refusal.fault().code != net::kUnknownMethod) throw;
   }
   throw net::RpcError(kBadCommand, kTooOld);
 }
@@ -97,7 +92,7 @@ Task<int> write_key(const WriteFlags& flags, raft::MapCommand command) {
   raft::MapResult result;
   raft::Freshness seen;
   try {
-    if (flags.position.shows_position() || needs_version_5(command)) {
+    if (flags.position.shows_position() || command.needs_version_5()) {
       result = co_await write_typed(*cluster, command, seen.position);
     } else {
       result = co_await client.apply(command);

@@ -1,6 +1,7 @@
 // An operation of a Client, with its arguments and its result. Internal to client.h.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -21,6 +22,9 @@ class Client;
 struct KnownServer;
 
 namespace client_detail {
+
+// How long a server holds back the answer to a call that waits for news.
+inline constexpr Duration kLongestPoll = std::chrono::seconds(10);
 
 // One operation, which may be sent several times.
 class Call {

@@ -23,8 +23,6 @@ namespace {
 
 using client_detail::with_codes;
 
-constexpr Duration kLongestPoll = std::chrono::seconds(10);
-
 }  // namespace
 
 void ClientService::add_to(net::RpcServer& server) {
@@ -74,7 +72,8 @@ Task<WatchBatch> ClientService::watch(net::RpcPeer& caller, WatchPosition after,
   if (check_watch_) check_watch_(prefix);
   co_await caller.caught_up();
   WatchBatch batch = co_await with_codes(
-      node_, node_.watch(after, std::move(prefix), std::min(wait_max, kLongestPoll)));
+      node_,
+      node_.watch(after, std::move(prefix), std::min(wait_max, client_detail::kLongestPoll)));
   std::size_t bytes = 0;  // which all watchers share, until each reply has its copy
   for (const WatchEvent& event : batch.events) bytes += event.key.size() + event.data.size();
   if (bytes > net::HeldBytes::kFreeBytes && caller.room_for_replies() != nullptr)
@@ -99,8 +98,9 @@ Task<LeaderInfo> ClientService::await_leader(net::RpcPeer& caller, std::optional
     });
     coracle::Event* const earlier = std::exchange(awaiting_[&caller], &replaced);
     if (earlier != nullptr) earlier->set();
-    co_await when_any(node_.await_leader_after(*after, deadline_after(now(), kLongestPoll)),
-                      replaced.wait());
+    co_await when_any(
+        node_.await_leader_after(*after, deadline_after(now(), client_detail::kLongestPoll)),
+        replaced.wait());
   }
   const NodeInternals& internals = NodeInternals::of(node_);
   co_return LeaderInfo{.server = internals.identity().self,

@@ -16,7 +16,6 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::size_t kWatchesPerConnection = 16;
-constexpr Duration kLongestWatch = 10s;  // that a server holds
 
 class WatchCall final : public Call {
  public:
@@ -117,7 +116,7 @@ Task<WatchBatch> ClientWatches::next(WatchPosition after, std::string prefix, Du
   const ScopeGuard at_end([&lane] { --lane.watches; });
   ++lane.watches;
   Dispatcher& dispatcher = lane.own ? *lane.own : shared_;
-  WatchCall call(after, std::move(prefix), std::clamp<Duration>(wait_max, 0s, kLongestWatch));
+  WatchCall call(after, std::move(prefix), std::clamp<Duration>(wait_max, 0s, kLongestPoll));
   Operation operation("watch", false,
                       deadline_after(now() + call.wait_max(), shared_.options().timeout));
   try {

@@ -26,9 +26,8 @@ constexpr unsigned kRemovesIfExpected = 0x40;  // without it, a stored `remove` 
 constexpr unsigned kReturnsToken = 0x80;
 
 std::uint8_t first_byte_of(const MapCommand& command) {
-  const bool removes_if = command.kind == MapCommand::Kind::remove && command.expected;
   return static_cast<std::uint8_t>(static_cast<unsigned>(command.kind) |
-                                   (removes_if ? kRemovesIfExpected : 0) |
+                                   (command.is_conditional_remove() ? kRemovesIfExpected : 0) |
                                    (command.returns_token ? kReturnsToken : 0));
 }
 

@@ -34,18 +34,14 @@ SharedBytes map_event(std::string_view kind, std::optional<std::string_view> val
 }
 
 bool is_known_at(const Release& version, const MapCommand& command) {
-  using enum MapCommand::Kind;
   if (command.time_to_live > Duration::zero() && !has_time_to_live(version)) return false;
-  const bool is_for_locks = command.returns_token || command.kind == renew ||
-                            (command.kind == remove && command.expected);
-  return !is_for_locks || has_locks(version);
+  return !command.needs_version_5() || has_locks(version);
 }
 
 bool meets_condition(const MapCommand& command, const std::optional<std::string>& current) {
   using enum MapCommand::Kind;
   if (command.kind == renew) return current && current == command.expected;
-  const bool has_condition =
-      command.kind == compare_and_set || (command.kind == remove && command.expected);
+  const bool has_condition = command.kind == compare_and_set || command.is_conditional_remove();
   return !has_condition || current == command.expected;
 }
 

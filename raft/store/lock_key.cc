@@ -29,12 +29,13 @@ constexpr int kRenewalsPerLease = 5;
 constexpr Duration kReleaseWithin = 2s;
 constexpr Duration kPauseAfterOutage = 50ms;
 constexpr Duration kLargestSpread = 16ms;
+constexpr std::size_t kRandomDigits = 16;  // at the end of a value, after a slash
 
 // Processes that were forked from one parent, or simulated with one seed, must differ, too.
 std::string new_value(const LockOptions& options) {
   runtime_detail::BackEnd& system = Loop::current().back_end();
-  return fmt::format("{}/{:016x}", options.holder.empty() ? system.process_name() : options.holder,
-                     system.secret_seed(rng()));
+  return fmt::format("{}/{:0{}x}", options.holder.empty() ? system.process_name() : options.holder,
+                     system.secret_seed(rng()), kRandomDigits);
 }
 
 std::string cause_of(const Error& error) {
@@ -55,7 +56,28 @@ void throw_if_refused(const Error& error, const std::string& name) {
                   "servers from 0.5, and drop --keep-release)");
 }
 
+// The key expires anyway.
+Task<> try_to_release(Duration ttl, Task<Written> sending) try {
+  co_await with_timeout(std::min(ttl, kReleaseWithin), std::move(sending));
+} catch (const Error&) {
+  co_return;
+}
+
 }  // namespace
+
+Task<> delete_lock(Client& client, std::string name, std::string value, Duration ttl) {
+  const store::CompareAndDelete remove{.key = std::move(name), .expected = std::move(value)};
+  return try_to_release(ttl, client.read<Written>("compare_and_delete", remove));
+}
+
+bool is_value_of_lock(std::string_view value) {
+  return value.size() > kRandomDigits + 1 && value[value.size() - kRandomDigits - 1] == '/';
+}
+
+ClientOptions client_options_for(const LockOptions& lock, ClientOptions options) {
+  options.attempt_timeout = std::min(options.attempt_timeout, lock.ttl / 2);
+  return options;
+}
 
 LockKey::LockKey(Client& client, const std::string& name, const LockOptions& options)
     : client_(client), name_(name), options_(options), value_(new_value(options)) {}
@@ -198,18 +220,14 @@ bool LockKey::is_fresh() const {
   return time + (time - sent_) < deadline_ - stop_time_of(options_);
 }
 
-Task<> LockKey::release() try {
+Task<> LockKey::release() {
   if (!std::exchange(may_own_, false) || !client_.has_sent_write()) co_return;
   const std::string value = std::exchange(value_, new_value(options_));
   const auto left = std::chrono::ceil<std::chrono::milliseconds>(held_until_ - now());
+  if (!is_acquired_ || left <= 0s)
+    co_return co_await delete_lock(client_, name_, value, options_.ttl);
   const store::Renew keep{.key = name_, .expected = value, .ttl_ms = left};
-  const store::CompareAndDelete remove{.key = name_, .expected = value};
-  Task<Written> sending = is_acquired_ && left > 0s
-                              ? client_.read<Written>("renew", keep)
-                              : client_.read<Written>("compare_and_delete", remove);
-  co_await with_timeout(std::min(options_.ttl, kReleaseWithin), std::move(sending));
-} catch (const Error&) {
-  co_return;
+  co_await try_to_release(options_.ttl, client_.read<Written>("renew", keep));
 }
 
 void LockKey::report_outage(const Error& error) {

@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include <coracle/raft/lock.h>
 #include <coracle/runtime/log_throttle.h>
@@ -63,6 +64,13 @@ class LockKey {
   Duration spread_{};  // of the pause before a race for the free lock
   LogThrottle outages_;
 };
+
+// Deletes the key of a lock if it has this value. Gives up as LockKey::release() does.
+[[nodiscard]] Task<> delete_lock(Client& client, std::string name, std::string value, Duration ttl);
+// Returns    whether a key with this value looks like a lock.
+[[nodiscard]] bool is_value_of_lock(std::string_view value);
+// Returns    `options` for the own client of a lock: a short lease cannot wait long for a server.
+[[nodiscard]] ClientOptions client_options_for(const LockOptions& lock, ClientOptions options);
 
 // The holder counts on this part of a lease. The rest is for a leader's clock that is faster than
 // the holder's: chrony changes the rate of a clock by up to 8.3 %.

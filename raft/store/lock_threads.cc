@@ -7,6 +7,7 @@
 #include <coracle/raft/lock.h>
 #include <coracle/raft/log/version_rules.h>
 #include <coracle/raft/service_server.h>
+#include <coracle/raft/store/lock_key.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/oneshot.h>
@@ -34,7 +35,7 @@ Task<> work_on_thread(const ThreadWork& work, Lease lease) {
 struct ThreadLock {
   ThreadLock(const std::vector<net::HostPort>& servers, const ClientOptions& client_options,
              std::string name, LockOptions options, ThreadWork to_do)
-      : client(servers, client_options),
+      : client(servers, store_detail::client_options_for(options, client_options)),
         lock(client, std::move(name), std::move(options)),
         work(std::move(to_do)) {}
 

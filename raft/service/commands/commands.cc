@@ -74,12 +74,16 @@ int parse_and_run(const Program& whole, int argc, char** argv, AddCommands add_s
   report_last_error("cannot " + std::string(error.operation()) + ' ' + named(error.subject()));
   return EX_CONFIG;  // tells a supervisor not to restart it
 } catch (const std::exception& error) {
-  const bool is_reported_later = prints_to_nobody();  // by finish_output()
-  if (!is_reported_later) report_last_error(error.what() + hint_for(error));
+  report_failure(error);
   return 1;
 }
 
 }  // namespace
+
+void report_failure(const std::exception& error) {
+  const bool is_reported_later = prints_to_nobody();  // by finish_output()
+  if (!is_reported_later) report_last_error(error.what() + hint_for(error));
+}
 
 ClusterVersion binary_of(const Definition& service) {
   if (service.state == nullptr) return {{}, traits_of(*service.make_machine(""))};
