@@ -20,6 +20,8 @@ namespace coracle {
 class [[nodiscard]] PipeReadOperation final : public runtime_detail::Leaf,
                                               private runtime_detail::PipeSink {
  public:
+  static constexpr bool kSelectable = true;
+
   PipeReadOperation(runtime_detail::PipeEnd& end, std::span<std::byte> buffer)
       : end_(end), buffer_(buffer) {}
 

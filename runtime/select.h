@@ -1,4 +1,5 @@
-// select(): waits for several channels at once, and lets exactly one operation take effect.
+// select(): waits for several channels, sockets and timers, and lets exactly one operation take
+// effect.
 //
 //   const auto next = co_await select(orders.receive(), refunds.receive(), sleep_for(1s));
 //   if (next.index() == 0) handle(std::get<0>(next));
@@ -37,6 +38,8 @@ class Select;
 // - sleep_for(), sleep_until(), or tick() of a Ticker. A time that has passed is ready like any
 //   other branch. For a deadline that comes last, put try_for() around select().
 // - wait() of an Event or a Completion, receive() of a Oneshot, or next() of Signals.
+// - receive() or receive_batch() of a UdpSocket, accept() of a listener, or read() of a Stream or
+//   a PipeReader.
 //
 // The other branches are as if they had never begun. If one is in a variable, you can pass it
 // again, and a send still has its value in unsent(). The value of a temporary send is destroyed
@@ -70,6 +73,7 @@ struct Slot {
   bool (*try_complete)(runtime_detail::Leaf&) = nullptr;
   void (*start)(runtime_detail::Leaf&) = nullptr;
   std::size_t index = 0;
+  bool is_polled = false;
 };
 
 // The part of select() that does not depend on the types. The fiber waits in this operation, and
@@ -97,6 +101,7 @@ class Choice : public runtime_detail::Leaf {
   [[nodiscard]] std::size_t chosen() const { return chosen_->index; }
 
  private:
+  static bool poll(const Slot& slot);
   void withdraw_waiting();
 
   std::span<Slot> slots_;
@@ -124,8 +129,8 @@ class Branch {
   static_assert(
       Selectable<Operation>,
       "select() takes only operations that it can withdraw without a loss, such as "
-      "channel.receive(), channel.send(value) or sleep_for(span): let a child task send its result "
-      "into a channel, or use when_any()");
+      "channel.receive(), socket.receive(buffer) or sleep_for(span): let a child task send its "
+      "result into a channel, or use when_any()");
   static_assert(!std::is_const_v<Operation>, "a branch of select() must not be const");
   static_assert(
       std::is_reference_v<Given> ||
@@ -139,7 +144,7 @@ class Branch {
       : operation_(std::forward<Given>(operation)), is_on_(is_on) {}
 
   [[nodiscard]] Slot slot(std::size_t index) {
-    return {is_on_ ? &operation_ : nullptr, try_complete, start, index};
+    return {is_on_ ? &operation_ : nullptr, try_complete, start, index, kIsPolled};
   }
   AwaitedValue<Operation> take() {
     if constexpr (std::is_void_v<Awaited<Operation>>) {
@@ -151,6 +156,8 @@ class Branch {
   }
 
  private:
+  static constexpr bool kIsPolled = requires { requires Operation::kIsPolled; };
+
   // A timer that is due would wait for its turn, and so always lose against a busy channel.
   static bool try_complete(runtime_detail::Leaf& leaf) {
     auto& operation = static_cast<Operation&>(leaf);

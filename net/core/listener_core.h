@@ -22,6 +22,8 @@ class Combined;
 // An accept in progress, for any kind of stream.
 class PendingAccept : public runtime_detail::Leaf {
  public:
+  static constexpr bool kSelectable = true;
+
   bool try_complete();
   void start();
   void on_cancel() override;

@@ -32,6 +32,9 @@ class StreamLayer;
 
 class [[nodiscard]] ReadOperation final : public runtime_detail::Leaf {
  public:
+  static constexpr bool kSelectable = true;
+  static constexpr bool kIsPolled = true;
+
   ReadOperation(StreamCore& core, std::span<std::byte> buffer) : core_(&core), buffer_(buffer) {}
 
   bool try_complete();

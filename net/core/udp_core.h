@@ -21,6 +21,9 @@ class UdpSocket;
 // Waits for a datagram, and takes all that have arrived by then and for which there is a slot.
 class ReceiveDatagrams : public runtime_detail::Leaf {
  public:
+  static constexpr bool kSelectable = true;
+  static constexpr bool kIsPolled = true;
+
   bool try_complete();
   void start();
   void on_cancel() override;

@@ -42,7 +42,8 @@ namespace runtime_detail {
 // until it is awaited. The code that wakes it stores the result in the operation, then calls
 // complete(). A join, which never throws Canceled, declares `static constexpr bool kJoin = true`.
 // An operation may declare `kSelectable` in the same way, for select(), if it takes effect only by
-// completing, and can begin again after an on_tear_down() while it waits.
+// completing, and can begin again after an on_tear_down() while it waits. It also declares
+// `kIsPolled` if try_complete() finds only what has arrived since a start().
 class Leaf {
  public:
   virtual void on_cancel() = 0;
@@ -87,7 +88,8 @@ class Leaf {
   friend class coracle::Fiber;
 
   // `branch`: it waits as a branch of the select() in which its fiber is suspended.
-  enum class Phase : std::uint8_t { idle, completed, canceled, waiting, branch };
+  // `polled`: select() has started it only for a moment, and its fiber still runs.
+  enum class Phase : std::uint8_t { idle, completed, canceled, waiting, branch, polled };
 
   void wake(Phase phase) {
     if (phase_ != Phase::waiting) [[unlikely]]

@@ -10,6 +10,10 @@ namespace coracle {
 using runtime_detail::Leaf;
 
 void Leaf::complete_as_branch() {
+  if (phase_ == Phase::polled) {
+    phase_ = Phase::completed;
+    return;
+  }
   CORACLE_CHECK(phase_ == Phase::branch,
                 "an operation must be completed only once, while it waits");
   select_detail::Choice::branch_completed(*this);
@@ -31,11 +35,23 @@ bool Choice::try_each(std::span<Slot> slots) {
     Slot& slot = slots_[tried];
     const std::size_t left = slots_.size() - tried;
     if (left > 1) std::swap(slot, slots_[tried + random.below(left)]);
-    if (!slot.try_complete(*slot.leaf)) continue;
+    const bool is_ready = slot.try_complete(*slot.leaf) || (left > 1 && poll(slot));
+    if (!is_ready) continue;
     slot.leaf->phase_ = Phase::completed;
     chosen_ = &slot;
     return true;
   }
+  return false;
+}
+
+// Beside a branch that is always ready, a socket would never be started, and so never be ready.
+bool Choice::poll(const Slot& slot) {
+  if (!slot.is_polled) return false;
+  slot.leaf->phase_ = Phase::polled;
+  slot.start(*slot.leaf);
+  if (slot.leaf->completed()) return true;
+  slot.leaf->on_tear_down();
+  slot.leaf->phase_ = Phase::idle;
   return false;
 }
 

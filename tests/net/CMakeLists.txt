@@ -29,6 +29,7 @@ coracle_test(net_tests
     rpc/rpc_reserved_test.cc
     rpc/rpc_sweep_test.cc
     rpc/rpc_udp_test.cc
+    select_sockets_test.cc
     serve_rejects_test.cc
     serve_test.cc
     shortage_test.cc
