@@ -197,7 +197,7 @@ if(DEFINED CORACLE_DEPENDENCY_llhttp AND DEFINED CORACLE_DEPENDENCY_zlib)
       http/http_request.cc
       http/http_server.cc
       json/base64.cc
-      json/date_text.cc
+      json/time_text.cc
       json/json_reader.cc
       json/json_writer.cc
       json/shape.cc

@@ -11,7 +11,8 @@
 //   BinaryString (binary_string.h)           string; {"base64": "..."} if it is not UTF-8
 //   bytes                                    string in base64
 //   enums with CORACLE_ENUM                  string
-//   other enums; durations                   number; the count, in the type's own unit
+//   other enums                              number
+//   durations                                number, in the type's own unit; also accepts "10s"
 //   std::chrono::sys_time                    string, as in RFC 3339: "2027-01-31T08:30:00.250Z"
 //   std::chrono::sys_days                    string: "2027-01-31"
 //   pairs, tuples, structs with fields()     array

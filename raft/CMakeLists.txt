@@ -2,6 +2,7 @@
 # sockets; snapshots and watches use its codec. service/ builds a program from all of net/.
 coracle_library(raft
   SOURCES
+    advice/program_name.cc
     client/attempt_watch.cc
     client/client.cc
     client/client_service.cc
@@ -299,6 +300,7 @@ coracle_library(program
     service/commands/backup_command.cc
     service/commands/call_command.cc
     service/commands/certificates_command.cc
+    service/commands/client_commands.cc
     service/commands/commands.cc
     service/commands/elections_command.cc
     service/commands/entry_json.cc
@@ -321,6 +323,7 @@ coracle_library(program
     service/commands/tls_flag.cc
     service/commands/transfer_command.cc
     service/commands/verify_command.cc
+    service/commands/watch_command.cc
     service/commands/whole_file.cc
     service/demo/demo_client.cc
     service/demo/demo_cluster.cc
@@ -342,7 +345,6 @@ coracle_library(program
     service/elections/server_reports.cc
     service/elections/timeout_advice.cc
     service/flags/members_flag.cc
-    service/flags/program_name.cc
     service/page/entry_texts.cc
     service/page/leader_gaps.cc
     service/page/lessons.cc

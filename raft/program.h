@@ -32,6 +32,7 @@ struct RpcServerOptions;   // net/rpc_server.h
 
 namespace coracle::raft {
 
+struct ClientSetup;     // client.h
 struct DiskLogOptions;  // disk_options.h
 class LocalCluster;     // local_cluster.h
 struct Migrations;      // migrations.h
@@ -64,6 +65,8 @@ class ServiceMethod {
 
   // Says what it does, in `call --help` and in OpenAPI.
   ServiceMethod& describe(std::string_view text);
+  // Declares one of its own error codes there, with the arguments of the Refused that it throws.
+  ServiceMethod& refuses(std::string_view code, std::string_view when, int status = 409);
   // It is new in this Service::version(), and is refused until all servers have that version.
   //   Requires   a command of a struct or a DatabaseState.
   ServiceMethod& since(std::uint64_t version);
@@ -164,9 +167,9 @@ class Program {
   // Lets clients of `--api` send a bearer token in place of a certificate, and refuses those who
   // have neither. `verify(const std::string& token)` returns a
   // std::optional<TokenOwner>, or a Task of that: nothing for an invalid token. It may have
-  // `ServiceServer&` as its first parameter, and calls that server as the service. It runs for each
-  // request, and is canceled after 10 s. Then, and if it throws anything but Refused, the client
-  // gets 503.
+  // `ServiceServer&` or `ServerOf<Data>&` as its first parameter, and calls that server as the
+  // service. It runs for each request, and is canceled after 10 s. Then, and if it throws anything
+  // but Refused, the client gets 503.
   template <class Verify>
   void accept_tokens(Verify verify);
 
@@ -215,6 +218,10 @@ class Program {
   service_detail::Method& add_method(std::string_view name, service_detail::Method::Kind kind,
                                      const service_detail::Type& request,
                                      const service_detail::Type& reply);
+  using ClientAction =
+      std::function<Task<int>(const service_detail::Definition&, const ClientSetup&)>;
+  void add_client_action(std::string_view name, std::string_view about, ClientAction act,
+                         std::function<void(Flags&)> add_flags);
   void set_events(const service_detail::Type& type);
   void set_version(std::uint64_t version);
   void set_migrations(Migrations& (*in_state)(void* state));

@@ -42,6 +42,7 @@ struct ServerStatus {
   std::optional<bool> bootstraps_alone{};      // as in Status
   std::vector<ServerId> read_replicas{};       // the learners that stay so
   std::optional<MigrationStatus> migration{};  // of a service whose state has `migrations`
+  std::string upgrade_problem{};               // why each of `release_waits_for` blocks
 
   static constexpr std::size_t kRequiredFields = 8;
   static auto fields(auto& self) {
@@ -50,7 +51,8 @@ struct ServerStatus {
                     self.snapshot_bytes, self.members, self.awaited_members, self.release,
                     self.known_release, self.release_waits_for, self.founding_problem,
                     self.objection, self.state_machine, self.comparisons, self.state_machine_kind,
-                    self.cluster, self.bootstraps_alone, self.read_replicas, self.migration);
+                    self.cluster, self.bootstraps_alone, self.read_replicas, self.migration,
+                    self.upgrade_problem);
   }
 };
 

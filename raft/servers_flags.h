@@ -28,7 +28,16 @@ struct ServersFlags {
   //   Throws     FlagError when an address is malformed; Error when a certificate is unusable.
   [[nodiscard]] std::vector<net::HostPort> addresses() const;
   [[nodiscard]] raft::ClientOptions options() const;
+
+  // Returns    both, for a client that may outlive this object: `Client client(flags.setup())`.
+  //   Throws     as above.
+  [[nodiscard]] ClientSetup setup() const;
 };
+
+// Returns    the servers in CORACLE_SERVERS, and the certificates in the folder CORACLE_TLS:
+//            `ServiceClient client(jobs, setup_from_environment())`.
+//   Throws     as ServersFlags::setup(); FlagError also if CORACLE_SERVERS is not set.
+[[nodiscard]] ClientSetup setup_from_environment();
 
 // For commands that talk to single servers instead of to the leader. They take --servers, or one
 // server under a name of their own, which wins.

@@ -137,6 +137,8 @@ class TimersAndEvents {
 template <class Data>
 class ServerOf;  // service_server.h
 template <class Data>
+class ServiceClient;  // service_client.h
+template <class Data>
 class ServiceSimulation;  // service_simulation.h
 
 // Data is the replicated state: a struct with CORACLE_FIELDS, a DatabaseState (database_state.h),
@@ -311,6 +313,35 @@ class Service : public Program {
     set_server_type(ServerOf<Data>::make);
     Program::on_start(
         [extend](ServiceServer& server) mutable { extend(static_cast<ServerOf<Data>&>(server)); });
+  }
+
+  // So does Program::accept_tokens().
+  template <class Verify>
+  void accept_tokens(Verify verify) {
+    if constexpr (std::invocable<Verify&, const std::string&> ||
+                  std::invocable<Verify&, ServiceServer&, const std::string&>) {
+      Program::accept_tokens(std::move(verify));
+    } else {
+      set_server_type(ServerOf<Data>::make);
+      Program::accept_tokens(
+          [verify = std::move(verify)](ServiceServer& server, const std::string& token) mutable {
+            return verify(static_cast<ServerOf<Data>&>(server), token);
+          });
+    }
+  }
+
+  // Adds a subcommand with the flags --servers, --timeout and --tls, and those of `add_flags`. It
+  // runs `Task<> act(ServiceClient<Data>&)` (service_client.h), and has the exit codes of `call`.
+  template <class Act>
+  void add_client_command(std::string_view name, std::string_view about, Act act,
+                          std::function<void(Flags& command)> add_flags = {}) {
+    add_client_action(
+        name, about,
+        [act = std::move(act)](const service_detail::Definition& service,
+                               const ClientSetup& setup) mutable {
+          return ServiceClient<Data>::run_command(service, setup, std::ref(act));
+        },
+        std::move(add_flags));
   }
 
   // For the simulator: `ServiceRequest draw(const Data&, Random&)` makes a random command or query.

@@ -5,7 +5,11 @@
 //   const Job job = co_await client.call(submit);
 #pragma once
 
+#include <chrono>
+#include <functional>
+#include <string>
 #include <type_traits>
+#include <utility>
 #include <vector>
 
 #include <coracle/raft/client.h>
@@ -60,12 +64,31 @@ const Method& method_for(const Definition& service) {
                                                     SharedBytes request, ReadBounds bounds,
                                                     Freshness* freshness);
 
+//   Throws     std::logic_error unless the service's events have this type.
+void check_event_type(const Definition& service, const Type& event);
+
+// Awaits what a subcommand does with `client`, closes the session, and reports the outcome.
+//   Returns    an exit code of `call`.
+[[nodiscard]] Task<int> exit_code_of(Client& client, Task<> calling);
+
 }  // namespace coracle::raft::service_detail
 
 namespace coracle::raft {
 
-// A Client (client.h): it finds the leader, retries, and has each command applied once. Decode the
-// events of watch() with unpack() (client_codec.h).
+// A WatchBatch (watch.h) whose events are decoded.
+template <class Published>
+struct EventsOf {
+  struct Event {
+    std::string key{};
+    Published value{};
+    WatchPosition position{};  // to continue after this event
+  };
+
+  std::vector<Event> events{};
+  WatchPosition position{};  // to continue after this batch
+};
+
+// A Client (client.h): it finds the leader, retries, and has each command applied once.
 template <class Data>
 class ServiceClient : public Client {
  public:
@@ -75,11 +98,15 @@ class ServiceClient : public Client {
       : Client(servers, options), service_(service.definition()) {}
   ServiceClient(Service<Data>&&, const std::vector<net::HostPort>&,
                 const ClientOptions& = {}) = delete;
+  ServiceClient(const Service<Data>& service, const ClientSetup& setup)
+      : ServiceClient(service.definition(), setup) {}
+  ServiceClient(Service<Data>&&, const ClientSetup&) = delete;
 
   // Calls a command or query. If the state is a StateMachine, name the type of the reply. A query
   // can also set `position`, to watch from the state that it has read. For a command, `position`
   // includes the command, for a later call_local().
-  // An older server accepts a request whose newer fields have their defaults.
+  // An older server accepts a request whose newer fields have their defaults. If it lacks the
+  // method, each other server is asked once.
   //   Returns    a Task of the reply.
   //   Throws     Refused, without its HTTP status; what Client::write() throws. std::logic_error
   //              if the service has no such request, with such a reply.
@@ -109,7 +136,35 @@ class ServiceClient : public Client {
         service_detail::Value(request).packed(), bounds, freshness));
   }
 
+  // Client::watch() with the type that Service::events() names: `client.watch<Job>(position)`.
+  //   Throws     also std::logic_error for another type; Error for an event that this binary cannot
+  //              read, such as a newer alternative of a variant.
+  template <class Published>
+  [[nodiscard]] Task<EventsOf<Published>> watch(WatchPosition after, std::string prefix = {},
+                                                Duration wait_max = std::chrono::seconds(1)) {
+    service_detail::check_event_type(service_, service_detail::TypeOf<Published>::kType);
+    WatchBatch batch = co_await Client::watch(after, std::move(prefix), wait_max);
+    EventsOf<Published> decoded{.position = batch.position};
+    for (WatchEvent& event : batch.events) {
+      decoded.events.push_back(
+          {std::move(event.key), service_detail::unpacked<Published>(event.data), event.position});
+    }
+    co_return decoded;
+  }
+  using Client::watch;
+
  private:
+  friend class Service<Data>;
+
+  ServiceClient(const service_detail::Definition& service, const ClientSetup& setup)
+      : Client(setup), service_(service) {}
+
+  static Task<int> run_command(const service_detail::Definition& service, const ClientSetup& setup,
+                               std::function<Task<>(ServiceClient&)> act) {
+    ServiceClient client(service, setup);
+    co_return co_await service_detail::exit_code_of(client, act(client));
+  }
+
   template <class Reply>
   static Task<Reply> reply_of(Task<SharedBytes> calling) {
     const SharedBytes reply = co_await std::move(calling);

@@ -13,6 +13,9 @@ namespace coracle::raft {
 // and Kubernetes make them.
 class TlsFlag {
  public:
+  // Has the folder that CORACLE_TLS names, if any.
+  [[nodiscard]] static TlsFlag from_environment();
+
   // Adds --tls, whose value can also come from the environment variable CORACLE_TLS.
   //   Borrows    this object until `command` has been parsed.
   void add_to(Flags& command);
@@ -22,6 +25,9 @@ class TlsFlag {
   //   Returns    nullptr without --tls; else an object that lives as long as this one.
   //   Throws     Error when a file is missing or unusable.
   [[nodiscard]] const net::Encryption* encryption() const;
+
+  // The same object, for an owner that outlives this flag.
+  [[nodiscard]] std::shared_ptr<const net::Encryption> shared_encryption() const;
 
   // For an HTTP server: the same certificate, but clients need none.
   //   Returns, Throws   as above.

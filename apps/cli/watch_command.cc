@@ -1,14 +1,11 @@
 // `coracle watch`: prints the changes of the key-value store.
 #include <spdlog/fmt/fmt.h>
 
-#include <cstdio>
 #include <memory>
 #include <optional>
 #include <string>
 
-#include <coracle/raft/servers_flags.h>
-#include <coracle/runtime/quote.h>
-#include <coracle/runtime/standard_output.h>
+#include <coracle/raft/service/commands/watch_command.h>
 #include "apps/cli/commands.h"
 #include "apps/cli/map/map_client.h"
 #include "apps/cli/map/map_text.h"
@@ -16,34 +13,9 @@
 namespace coracle::app {
 namespace {
 
-constexpr int kPositionExpired = 3;
-
-struct WatchFlags : raft::ServersFlags {
-  std::string prefix;
-  std::string from;
+struct WatchFlags : raft::service_detail::WatchFlags {
   bool existing = false;
-  bool progress = false;
-  std::optional<std::uint64_t> count;
 };
-
-// A script that keeps the position in a file may add a line end.
-raft::WatchPosition position_in(const std::string& flag) {
-  constexpr std::string_view kSpace = " \t\r\n";
-  std::string text = flag.substr(0, flag.find_last_not_of(kSpace) + 1);
-  text.erase(0, text.find_first_not_of(kSpace));
-  const std::optional<raft::WatchPosition> position = raft::WatchPosition::parse(text);
-  if (position) return *position;
-  throw FlagError("--from", quote(flag) + " is not a position: take the first word of a line");
-}
-
-// In `watch --servers A B`, B is the prefix. Keys may begin with an address, so that is no error.
-void warn_if_prefix_is_a_server(const WatchFlags& flags) {
-  const std::optional<net::HostPort> place = net::HostPort::parse(flags.prefix);
-  const net::HostPort server = flags.addresses().back();
-  if (!place || (place->host() != server.host() && place->port() != server.port())) return;
-  fmt::print(stderr, "coracle: watching the prefix {}; if that is a server, write --servers A,B\n",
-             quote(flags.prefix));
-}
 
 void print_change(const raft::WatchEvent& event) {
   const std::optional<raft::MapEvent> change = raft::decode_map_event(event.data);
@@ -54,39 +26,24 @@ void print_change(const raft::WatchEvent& event) {
              shown.value ? "=" + map_text(*shown.value) : "");
 }
 
-// The position comes first, so no change is missed, though the keys may include some already.
-Task<raft::WatchPosition> begin_watch(MapClient& client, const WatchFlags& flags) {
-  const raft::WatchBatch first = co_await client.watch({}, flags.prefix);
-  MapPairs pairs;
-  if (flags.existing) pairs = co_await client.list(flags.prefix);
-  for (const auto& [key, value] : pairs) {
+void print_position(const raft::WatchPosition& position) {
+  fmt::print("{} watching\n", position.to_string());
+}
+
+Task<> print_existing(MapClient client, std::string prefix) {
+  const MapPairs pairs = co_await client.list(prefix);
+  for (const auto& [key, value] : pairs)
     fmt::print("- exists {}={}\n", map_text(key), map_text(value));
-  }
-  fmt::print("{} watching\n", first.position.to_string());
-  co_return first.position;
 }
 
 Task<int> watch(const WatchFlags& flags) {
-  raft::WatchPosition position = position_in(flags.from);
-  warn_if_prefix_is_a_server(flags);
-  MapClient client(flags.addresses(), flags.options());
-  if (position == raft::WatchPosition()) position = co_await begin_watch(client, flags);
-  for (std::uint64_t printed = 0; printed != flags.count;) {
-    if (std::fflush(stdout) != 0) co_return kOutputFailed;
-    try {
-      const raft::WatchBatch batch = co_await client.watch(position, flags.prefix);
-      for (const raft::WatchEvent& event : batch.events) {
-        print_change(event);
-        if (++printed == flags.count) break;
-      }
-      position = batch.position;
-      if (flags.progress && batch.events.empty()) fmt::print("{} watching\n", position.to_string());
-    } catch (const raft::WatchExpired& expired) {
-      fmt::print(stderr, "coracle: cannot watch {}; use --existing\n", expired.subject());
-      co_return kPositionExpired;
-    }
-  }
-  co_return 0;
+  const auto client = std::make_shared<raft::Client>(flags.setup());
+  raft::service_detail::WatchOutput output{.print_event = print_change,
+                                           .print_position = print_position,
+                                           .after_expiry = "use --existing"};
+  if (flags.existing)
+    output.print_state = [&] { return print_existing(MapClient(client), flags.prefix); };
+  co_return co_await print_events(*client, flags, output);
 }
 
 }  // namespace
@@ -94,14 +51,8 @@ Task<int> watch(const WatchFlags& flags) {
 void add_watch(Flags& program) {
   Flags command = program.add_command("watch", "Prints the changes of the key-value store");
   const auto flags = std::make_shared<WatchFlags>();
-  command.add("prefix", flags->prefix, "Only keys that begin with this");
-  command.add("--from", flags->from, "Continues after this position, instead of from now on");
+  flags->add_all_to(command);
   command.add("--existing", flags->existing, "First prints the keys that exist").excludes("--from");
-  command.add(
-      "--progress", flags->progress,
-      "Prints the position each second without a change, so that a saved position stays recent");
-  command.add("--count", flags->count, "Exits after this many changes");
-  flags->add_to(command).one_word();
   run_when_chosen(command, flags, watch);
   command.explain(
       "Each line is a position, and `set KEY=VALUE`, `deleted KEY` or `expired KEY`.\n"

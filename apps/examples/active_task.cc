@@ -20,7 +20,7 @@ static Task<> send_mail(raft::Lease lease) {
 }
 
 static Task<> be_one_copy(const raft::ServersFlags& cluster) {
-  raft::Client client(cluster.addresses(), cluster.options());
+  raft::Client client(cluster.setup());
   raft::Lock lock(client, "mailer");
   co_await lock.while_holding(send_mail);
 }

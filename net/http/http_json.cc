@@ -63,6 +63,8 @@ void pack_parameter(Packer& out, const std::string& text, const json_detail::Sha
   try {
     out.packed(json_detail::to_packed(json, shape));
   } catch (const JsonError&) {
+    if (shape.without_optional().is_duration() && !text.starts_with('"'))
+      return out.packed(json_detail::to_packed(print_json(text), shape));
     if (kind == Kind::bytes || text.starts_with('{') || text.starts_with('[')) throw;
     out.string(text);  // the codec says what it has expected
   }

@@ -8,7 +8,7 @@
 
 #include <coracle/net/json.h>
 #include <coracle/net/json/base64.h>
-#include <coracle/net/json/date_text.h>
+#include <coracle/net/json/time_text.h>
 #include <coracle/runtime/quote.h>
 
 namespace coracle::net::json_detail {
@@ -53,6 +53,7 @@ class JsonReader final : public nlohmann::json_sax<nlohmann::json> {
     if (shape.is_date()) return add(ticks_in(text, shape));
     const bool may_be_quoted = shape.is_quoted || shape.highest > std::uint64_t{1} << 53U;
     if (may_be_quoted && pack_integer(text)) return count();
+    if (shape.is_duration()) return add(ticks_in(text, shape));
     if (shape.kind != Kind::bytes) return add(text);
     const std::optional<std::string> bytes = decode_base64(text);
     if (!bytes) fail("expected bytes in base64");
@@ -167,9 +168,10 @@ class JsonReader final : public nlohmann::json_sax<nlohmann::json> {
     return true;
   }
 
-  [[nodiscard]] std::int64_t ticks_in(std::string_view text, const Shape& date) const {
+  [[nodiscard]] std::int64_t ticks_in(std::string_view text, const Shape& time) const {
     std::string why;
-    const std::optional<std::int64_t> ticks = parse_date(text, date, why);
+    const std::optional<std::int64_t> ticks =
+        time.is_date() ? parse_date(text, time, why) : parse_span(text, time, why);
     if (!ticks) fail(why);
     return *ticks;
   }

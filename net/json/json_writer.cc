@@ -8,7 +8,7 @@
 
 #include <coracle/net/json.h>
 #include <coracle/net/json/base64.h>
-#include <coracle/net/json/date_text.h>
+#include <coracle/net/json/time_text.h>
 
 namespace coracle::net::json_detail {
 namespace {

@@ -58,8 +58,9 @@ struct Shape {
   outline_detail::ItemSink* (*new_item_sink)() = nullptr;  // of a map that is read pair by pair
   bool is_quoted = false;                                  // an integer that JSON has as a string
   std::int64_t tick_nanoseconds = 0;                       // of an integer that is a date
-  double tick_seconds = 0;                                 // of an integer that is a duration
-  int digits = 0;                                          // binary ones, of a real
+  std::intmax_t period_num = 0;  // of an integer that is a duration: its std::ratio
+  std::intmax_t period_den = 1;
+  int digits = 0;              // binary ones, of a real
   bool is_set = false;         // a list that keeps neither the order nor repeated elements
   bool may_be_binary = false;  // a string that JSON has in base64 unless it is UTF-8
 
@@ -70,6 +71,11 @@ struct Shape {
   // Returns    whether JSON has this map as an object, and not as an array of pairs.
   [[nodiscard]] bool has_plain_keys() const;
   [[nodiscard]] bool is_date() const { return tick_nanoseconds != 0; }
+  [[nodiscard]] bool is_duration() const { return period_num != 0; }
+  // Returns    the unit of this duration.
+  [[nodiscard]] double tick_seconds() const {
+    return static_cast<double>(period_num) / static_cast<double>(period_den);
+  }
   // Returns    whether this date has no time of day.
   [[nodiscard]] bool has_whole_days() const {
     return tick_nanoseconds % (86'400 * std::nano::den) == 0;
@@ -142,7 +148,8 @@ constexpr Shape describe(Is<T>) {
     return describe(Is<typename Codec<T>::Number>());
   } else if constexpr (requires { typename Codec<T>::Span::rep; }) {  // a duration
     Shape span = describe(Is<typename T::rep>());
-    span.tick_seconds = std::chrono::duration<double>(T(1)).count();
+    span.period_num = T::period::num;
+    span.period_den = T::period::den;
     return span;
   } else if constexpr (LacksCodec<T> && requires { FallbackCodec<T>::kTickNanoseconds; }) {
     Shape date = describe(Is<typename T::rep>());

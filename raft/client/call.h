@@ -43,6 +43,8 @@ class Call {
   [[nodiscard]] virtual bool is_read() const { return false; }
   [[nodiscard]] virtual bool is_local_read() const { return false; }
   [[nodiscard]] virtual bool is_typed() const { return false; }
+  // Returns    whether any server that has the method can answer, also while others lack it.
+  [[nodiscard]] virtual bool may_be_newer() const { return false; }
   // Returns    whether the server waits for other servers, and answers by itself if they fail.
   [[nodiscard]] virtual bool is_forwarded() const { return false; }
   // Returns    how long a healthy server may hold back its answer.

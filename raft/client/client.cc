@@ -138,7 +138,7 @@ class Client::Core {
     for (;;) {
       const SessionCommand once = number.command();
       const bool done =
-          co_await dispatcher_.attempt(operation, dispatcher_.servers().target(), call, once);
+          co_await dispatcher_.attempt(operation, dispatcher_.server_for(operation), call, once);
       if (done) co_return true;
       if (operation.expired) co_return false;
       co_await operation.rest();
@@ -174,6 +174,12 @@ class Client::Core {
 
 Client::Client(const std::vector<net::HostPort>& servers, const ClientOptions& options)
     : core_(std::make_unique<Core>(servers, options)) {}
+
+Client::Client(const ClientSetup& setup) : encryption_(setup.encryption) {
+  ClientOptions options = setup.options;
+  if (encryption_ != nullptr) options.encryption = encryption_.get();
+  core_ = std::make_unique<Core>(setup.servers, options);
+}
 
 Client::~Client() = default;
 

@@ -31,10 +31,20 @@ bool is_no_member(const KnownServer& server) { return server.cluster_id() == 0; 
 Task<> Dispatcher::persist(Operation& operation, Call& call) {
   const SessionCommand none;
   for (;;) {
-    const bool done = co_await attempt(operation, servers_.target(), call, none);
+    const bool done = co_await attempt(operation, server_for(operation), call, none);
     if (done) co_return;
     co_await operation.rest();
   }
+}
+
+KnownServer& Dispatcher::server_for(const Operation& operation) {
+  KnownServer& target = servers_.target();
+  if (!operation.unknown_method) return target;
+  for (KnownServer* const server : servers_.in_order()) {
+    if (std::ranges::count(operation.lacking, server) == 0) return *server;
+  }
+  if (operation.may_have_effect) operation.give_up();
+  throw net::RpcError(*operation.unknown_method);
 }
 
 Task<bool> Dispatcher::attempt(Operation& operation, KnownServer& server, Call& call,
@@ -49,14 +59,16 @@ Task<bool> Dispatcher::attempt(Operation& operation, KnownServer& server, Call& 
   try {
     const auto ended =
         co_await when_any(send(operation, attempt, client, call, once), watch_.watch(attempt));
-    if (const std::optional<bool>& is_done = std::get<0>(ended.results)) co_return *is_done;
-    give_up(operation, attempt, client, std::get<1>(ended.results)->value());
+    const std::optional<bool>& is_done = std::get<0>(ended.results);
+    if (is_done == true) co_return true;
+    if (!is_done) give_up(operation, attempt, client, std::get<1>(ended.results)->value());
   } catch (const net::RpcError& refusal) {
     server.note_answer();
     operation.silent_in_a_row = 0;
     // Behind a load balancer, the next connection may lead to a member.
     if (is_no_member(server) && server.client == client) server.client.reset();
     refused(operation, server, call, refusal.fault());
+    co_return false;
   } catch (const Error& error) {
     if (error.code() == std::errc::message_size) {  // nothing was sent, and never will be
       operation.failed(error.what(), Operation::Reason::refusal);
@@ -75,6 +87,7 @@ Task<bool> Dispatcher::attempt(Operation& operation, KnownServer& server, Call& 
     if (is_late) operation.be_more_patient();
     servers_.leave(server);
   }
+  if (operation.unknown_method) operation.lacking.push_back(&server);
   co_return false;
 }
 
@@ -192,6 +205,12 @@ void Dispatcher::refused(Operation& operation, KnownServer& server, const Call& 
   operation.failed(answer, refusal);
   if (fault.code == kSessionExpired && operation.writes()) {
     operation.expired = true;
+    return;
+  }
+  if (fault.code == net::kUnknownMethod && call.may_be_newer()) {
+    operation.unknown_method.emplace(fault, server.address.to_string());
+    operation.lacking.push_back(&server);
+    operation.goes_on_at_once = true;
     return;
   }
   if (fault.code == kLocalReadRefused) {  // final once the listed servers have had their turns

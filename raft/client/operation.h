@@ -4,9 +4,13 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include <coracle/net/rpc_fault.h>
+#include <coracle/raft/client/call.h>
 #include <coracle/raft/proposal_errors.h>
 #include <coracle/raft/types.h>
 #include <coracle/runtime/random.h>
@@ -82,6 +86,9 @@ class Operation {
   int doublings = 0;               // of its timeouts (attempt_watch.h)
   std::size_t local_refusals = 0;  // of a local read
   bool unlisted_has_refused = false;  // that first refusal is not counted
+  // Once a server has said that it lacks the method: that refusal, and who has had a turn since.
+  std::optional<net::RpcError> unknown_method;
+  std::vector<const KnownServer*> lacking;
 
  private:
   const bool writes_;

@@ -35,7 +35,8 @@ ServerStatus status_of(const Node& node) {
           .cluster = status.cluster,
           .bootstraps_alone = status.bootstraps_alone,
           .read_replicas = read_replicas,
-          .migration = NodeInternals::of(node).machine_call().migration};
+          .migration = NodeInternals::of(node).machine_call().migration,
+          .upgrade_problem = status.upgrade_problem};
 }
 
 }  // namespace coracle::raft

@@ -12,6 +12,11 @@
 namespace coracle::raft {
 namespace {
 
+Release newest_of(const Release& one, const Release& other) {
+  return {.number = std::max(one.number, other.number),
+          .behaviour = std::max(one.behaviour, other.behaviour)};
+}
+
 std::string machine_named(const std::string& name) {
   return name.empty() ? "a state machine without a name" : "the state machine " + quote(name);
 }
@@ -148,8 +153,7 @@ std::optional<Membership> ClusterVersion::finalized(const Membership& members, c
   if (members.release.includes(newest) && !can_add_kind(members) && !adds_layout)
     return std::nullopt;
   Membership next = members;
-  next.release = {.number = std::max(newest.number, members.release.number),
-                  .behaviour = std::max(newest.behaviour, members.release.behaviour)};
+  next.release = newest_of(newest, members.release);
   if (!names_state_machine(next.release)) return next;
   if (!have_one_machine) return std::nullopt;
   next.state_machine = own_.state_machine;
@@ -157,17 +161,36 @@ std::optional<Membership> ClusterVersion::finalized(const Membership& members, c
   return have_one_layout ? with_own_layout(std::move(next)) : next;
 }
 
-std::vector<ServerId> ClusterVersion::waits_for(const Membership& members, const Peers& peers,
-                                                const Leading& leading, TimePoint now) const {
-  std::vector<ServerId> waits;
-  if (members.release.includes(own_.knows)) return waits;
+std::string ClusterVersion::obstacle_in(const Binary& binary, const Release& next) const {
+  if (!binary.knows.includes(next))
+    return "runs an earlier binary, which knows only " + to_string(binary.knows);
+  if (binary.accepts.number < next.number)
+    return "runs with --keep-release " + std::to_string(binary.accepts.number);
+  if (binary.accepts.behaviour < next.behaviour)
+    return "runs with --keep-behaviour " + std::to_string(binary.accepts.behaviour);
+  return has_same_machine(binary) ? "" : "has another state machine than the leader";
+}
+
+UpgradeWait ClusterVersion::waits_for(const Membership& members, const Peers& peers,
+                                      const Leading& leading, TimePoint now) const {
+  Release next = own_.knows;
   for (const Member& member : members.members) {
     const Binary* const binary = binary_of(member.id, peers, leading, now);
-    const bool is_ready =
-        binary != nullptr && binary->accepts.includes(own_.knows) && has_same_machine(*binary);
-    if (!is_ready) waits.push_back(member.id);
+    if (binary != nullptr) next = newest_of(next, binary->knows);
   }
-  return waits;
+  UpgradeWait wait;
+  if (members.release.includes(next)) return wait;
+  for (const Member& member : members.members) {
+    const Binary* const binary = binary_of(member.id, peers, leading, now);
+    const std::string reason = binary != nullptr ? obstacle_in(*binary, next) : "does not answer";
+    if (!reason.empty()) wait.add(member.id, reason);
+  }
+  return wait;
+}
+
+void UpgradeWait::add(ServerId member, const std::string& reason) {
+  members.push_back(member);
+  reasons += (reasons.empty() ? "server " : "; server ") + std::to_string(member) + " " + reason;
 }
 
 }  // namespace coracle::raft

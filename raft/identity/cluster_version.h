@@ -36,6 +36,14 @@ struct MachineTraits {
 class StateMachine;
 [[nodiscard]] MachineTraits traits_of(const StateMachine& machine);
 
+// What keeps an upgrade from being finalized.
+struct UpgradeWait {
+  std::vector<ServerId> members{};
+  std::string reasons{};  // as "server 3 does not answer"; empty if there is none
+
+  void add(ServerId member, const std::string& reason);
+};
+
 class ClusterVersion {
  public:
   //   Requires   a name of at most kStateMachineNameBytesMax bytes.
@@ -72,11 +80,13 @@ class ClusterVersion {
   [[nodiscard]] std::optional<Membership> finalized(const Membership& members, const Peers& peers,
                                                     const Leading& leading, TimePoint now) const;
   // Returns    the members, this server included, that hold up the upgrade to the newest version
-  //            that this server knows.
-  [[nodiscard]] std::vector<ServerId> waits_for(const Membership& members, const Peers& peers,
-                                                const Leading& leading, TimePoint now) const;
+  //            that any member knows.
+  [[nodiscard]] UpgradeWait waits_for(const Membership& members, const Peers& peers,
+                                      const Leading& leading, TimePoint now) const;
 
  private:
+  // Returns    why a member with this binary holds up the upgrade to `next`; empty if it does not.
+  [[nodiscard]] std::string obstacle_in(const Binary& binary, const Release& next) const;
   [[nodiscard]] bool can_add_kind(const Membership& members) const;
   [[nodiscard]] bool can_record_layout(const Membership& members) const;
   [[nodiscard]] std::optional<Objection> objection_to_layout(const Membership& members) const;

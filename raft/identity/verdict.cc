@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include <coracle/raft/advice/program_name.h>
 #include <coracle/raft/membership.h>
 
 namespace coracle::raft {
@@ -12,7 +13,7 @@ std::string lost_directory(ServerId self, ServerId peer) {
   const std::string other = "server " + std::to_string(peer);
   return other + " knows a different data directory of " + own + ". Start " + own +
          " on that one: is its disk mounted? If that directory is lost, start " + own +
-         " with --join, and replace the old one (`coracle replace " + std::to_string(self) +
+         named(" with --join, and replace the old one (`coracle replace ") + std::to_string(self) +
          "`). If you are setting up a new cluster, there are two other possible causes. The "
          "address of " +
          other +
@@ -29,15 +30,19 @@ std::string copied(ServerId self, ServerId peer) {
                                 ? "it answers at its address"
                                 : "server " + std::to_string(peer) + " is in touch with it";
   return "this is a copy of the directory of " + own + ", which still runs: " + proof +
-         ". That one goes on. For a second cluster with the same data, restore this directory into "
-         "a new one (`coracle restore`)";
+         named(
+             ". That one goes on. For a second cluster with the same data, restore this directory "
+             "into "
+             "a new one (`coracle restore`)");
 }
 
 std::string removed(ServerId self, ServerId peer) {
   return "server " + std::to_string(self) + " was removed from its cluster, as server " +
          std::to_string(peer) +
-         " reports. To use this machine for the cluster again, start the server with --join and a "
-         "new data directory, and add it (`coracle add`). This directory is no longer needed";
+         named(
+             " reports. To use this machine for the cluster again, start the server with --join "
+             "and a "
+             "new data directory, and add it (`coracle add`). This directory is no longer needed");
 }
 
 }  // namespace
@@ -57,30 +62,36 @@ Objection Objection::of(const HelloReply& refusal, const Release& knows) {
 }
 
 Objection Objection::to_old_copy() {
-  return {MessageFault::old_copy,
+  return {
+      MessageFault::old_copy,
+      named(
           "this is an old copy of the server's directory: the server has run on since the copy was "
           "made. Start the server on its latest directory. If that is lost, so is everything that "
           "the server has acknowledged since: replace the server (`coracle replace`). For a new "
-          "cluster with this data, use `coracle restore`"};
+          "cluster with this data, use `coracle restore`")};
 }
 
 Objection Objection::to_members(const std::vector<ServerId>& members,
                                 const std::vector<ServerId>& started_with) {
-  return {MessageFault::other_members,
-          "the members of its cluster are " + print_ids(members) +
-              ", but the server was started with " + print_ids(started_with) +
+  return {
+      MessageFault::other_members,
+      "the members of its cluster are " + print_ids(members) +
+          ", but the server was started with " + print_ids(started_with) +
+          named(
               ". That does not change the cluster: start the server with the cluster's members. To "
               "grow the cluster, start each new server with --join, and run `coracle add`. To "
               "use this machine for a new cluster, choose another data directory, and keep this "
-              "one"};
+              "one")};
 }
 
 Objection Objection::to_lone_start(const std::vector<ServerId>& members) {
-  return {MessageFault::other_members,
-          "the members of its cluster are " + print_ids(members) +
-              ", but --members names only this server. With an empty directory, as when a volume "
-              "is not mounted, that command would bootstrap a second cluster: list the other "
-              "members, too. For a cluster of one from this data, use `coracle restore --members`"};
+  return {
+      MessageFault::other_members,
+      "the members of its cluster are " + print_ids(members) +
+          named(", but --members names only this server. With an empty directory, as when a volume "
+                "is not mounted, that command would bootstrap a second cluster: list the other "
+                "members, too. For a cluster of one from this data, use `coracle restore "
+                "--members`")};
 }
 
 bool Verdict::raise(ServerId member, Objection objection) {

@@ -446,7 +446,9 @@ Status Node::Server::status() const {
     status.snapshot_bytes = folder->kept().back().bytes;
   }
   if (state_.role() != Role::leader) return status;
-  status.release_waits_for = state_.release_waits_for(now());
+  UpgradeWait wait = state_.release_waits_for(now());
+  status.release_waits_for = std::move(wait.members);
+  status.upgrade_problem = std::move(wait.reasons);
   for (const ServerId peer : state_.peers()) {
     status.members.push_back({.id = peer,
                               .matched_index = state_.progress(peer).matched(),

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <string>
 
+#include <coracle/raft/advice/program_name.h>
 #include <coracle/raft/machine/machine_call.h>
 #include <coracle/runtime/core/back_end.h>
 #include <coracle/runtime/core/loop.h>
@@ -142,8 +143,8 @@ void Watchdog::check_machine() {
       "and reads on this server wait for it (docs/operate/bugs.md){}\"",
       state_.identity().self, call_->describe(room), since(call_began_) / 1s,
       state_.applied_index(), state_.commit_index(),
-      stays ? "; `coracle transfer` lets another server lead, and --apply-timeout "
-              "(Options::apply_timeout) does so by itself"
+      stays ? named("; `coracle transfer` lets another server lead, and --apply-timeout "
+                    "(Options::apply_timeout) does so by itself")
             : "");
 }
 
@@ -183,9 +184,9 @@ void Watchdog::check_leader() {
   const Duration uncommitted = since(committed_.observe(commit, waits));
   if (uncommitted >= patience && commits_nothing_.rings()) {
     log_warn(
-        "node={} event=commits_nothing for={}s advice=\"no majority stores entries: `coracle "
-        "status` shows who is behind\"",
-        state_.identity().self, uncommitted / 1s);
+        "node={} event=commits_nothing for={}s advice=\"no majority stores entries: {} shows who "
+        "is behind\"",
+        state_.identity().self, uncommitted / 1s, named("`coracle status`"));
   }
 }
 

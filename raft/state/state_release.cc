@@ -15,9 +15,18 @@ bool State::is_outdated(ServerId server) const {
 
 // ---- As leader ----
 
-std::vector<ServerId> State::release_waits_for(TimePoint now) const {
+// The other conditions of finalize_upgrade() hold within a round trip.
+UpgradeWait State::release_waits_for(TimePoint now) const {
   if (role() != Role::leader) return {};
-  return handshake_.version().waits_for(members(), peers_, *leading_, now);
+  const ClusterVersion& version = handshake_.version();
+  UpgradeWait wait = version.waits_for(members(), peers_, *leading_, now);
+  if (!wait.members.empty() || release().includes(version.binary().knows)) return wait;
+  if (space_ != Space::enough) {
+    wait.add(identity_.self, "has a full disk");
+  } else if (applied_index_ < leading_->first_index) {
+    wait.add(identity_.self, "still applies its log");
+  }
+  return wait;
 }
 
 void State::finalize_upgrade(TimePoint now) {

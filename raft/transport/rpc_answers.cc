@@ -4,6 +4,7 @@
 #include <utility>
 #include <variant>
 
+#include <coracle/raft/advice/program_name.h>
 #include <coracle/raft/events.h>
 #include <coracle/raft/log/version_rules.h>
 #include <coracle/raft/transport/rpc_link.h>
@@ -113,10 +114,12 @@ void RpcTransport::check_certificate(const net::RpcPeer& caller) {
 }
 
 net::RpcError RpcTransport::not_a_member(ServerId id, bool is_new) {
-  const std::string advice = "server " + std::to_string(id) +
-                             " is not a member of this cluster: add it (`coracle add`), or compare "
-                             "the members that both servers were started with, and their cluster "
-                             "ids (`coracle status`)";
+  const std::string advice =
+      "server " + std::to_string(id) +
+      named(
+          " is not a member of this cluster: add it (`coracle add`), or compare "
+          "the members that both servers were started with, and their cluster "
+          "ids (`coracle status`)");
   if (const std::uint64_t count = is_new ? newcomers_.count() : 0) {
     log_info(
         "peer={} event=met_new_server count={} note=\"it is no member until it joins by "

@@ -72,7 +72,7 @@ def forgotten_option(program: str, directory: pathlib.Path) -> None:
         cluster.start(1, flags=["--keep-release", "1"])
         cluster.start(2, 3)
         await_text(all_statuses,
-                   "waits_for=1 (to be up, know release 5, and have no --keep-release;")
+                   "waits_for=1 (server 1 runs with --keep-release 1)")
         await_text(all_statuses, " leads: ")
 
         cluster.stop(1)

@@ -15,8 +15,8 @@ ORDER = {
     "runtime": "core basics tasks files flags run uv sim",
     "net": "core msgpack json rpc tls http_wire websocket http http2 grpc metrics postgres redis "
            "uv sim",
-    "raft": "log delays peers machine transport disk identity policy state node report client "
-            "table map sim/linearizability sim sim/script service/typed service/flags "
+    "raft": "advice log delays peers machine transport disk identity policy state node report "
+            "client table map sim/linearizability sim sim/script service/typed service/flags "
             "service/text service/page service/ask service/observer service/view "
             "service/elections service/server service/commands service/recorder service/sim "
             "service/demo store",

@@ -77,11 +77,6 @@ class MapClient {
   //   Returns, Throws, Canceled   as for the writes above.
   [[nodiscard]] Task<raft::MapResult> apply(raft::MapCommand command);
 
-  // See raft::Client::watch(). The data of each event is a raft::MapEvent.
-  [[nodiscard]] Task<raft::WatchBatch> watch(raft::WatchPosition after, std::string prefix = {}) {
-    return client_->watch(after, std::move(prefix));
-  }
-
   // Returns    whether it has sent a write. If not, canceling one means that it never takes effect.
   [[nodiscard]] bool has_sent_write() const { return client_->has_sent_write(); }
 

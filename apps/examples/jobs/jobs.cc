@@ -73,10 +73,10 @@ CORACLE_FIELDS(Queue, jobs, ready)
 
 int main(int argc, char** argv) {
   raft::Service<Queue> jobs("jobs");
-  jobs.command<Submit>("submit");
+  jobs.command<Submit>("submit").refuses("no_id", "the id is empty", 400);
   jobs.command<Take>("take");
-  jobs.command<Renew>("renew");
-  jobs.command<Finish>("finish");
+  jobs.command<Renew>("renew").refuses("lease_lost", "the token does not hold the job");
+  jobs.command<Finish>("finish").refuses("lease_lost", "the token does not hold the job");
   jobs.timer<Expire>("expire");
   jobs.query<List>("list");
   jobs.query<Page>("page");

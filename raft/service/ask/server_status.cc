@@ -138,13 +138,8 @@ std::string describe_log(const ServerStatus& status) {
                         status.known_release.behaviour);
   }
   if (!status.release_waits_for.empty()) {
-    text += fmt::format(
-        " waits_for={} (to be up, know {}, and have no --keep-release{}; all need the same state "
-        "machine)",
-        print_ids(status.release_waits_for), raft::to_string(status.known_release),
-        status.known_release.behaviour > std::max<std::uint64_t>(status.release.behaviour, 1)
-            ? " or --keep-behaviour"
-            : "");
+    text += fmt::format(" waits_for={}", print_ids(status.release_waits_for));
+    if (!status.upgrade_problem.empty()) text += " (" + status.upgrade_problem + ")";
   } else if (status.leader != 0 && status.leader != status.id &&
              !status.release.includes(status.known_release)) {
     text += fmt::format(" (server {} leads: its status shows what the cluster waits for)",
@@ -196,6 +191,7 @@ std::string to_json(const ServerStatus& status) {
       {"known_release", status.known_release.number},
       {"known_behaviour", status.known_release.behaviour},
       {"release_waits_for", status.release_waits_for},
+      {"upgrade_problem", status.upgrade_problem},
       {"comparisons", comparisons},
       {"read_replicas", status.read_replicas},
       {"migration", json_of_migration(status)},

@@ -5,9 +5,9 @@
 #include <memory>
 #include <vector>
 
+#include <coracle/raft/advice/program_name.h>
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/commands/membership_flags.h>
-#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/runtime/error.h>
 
 namespace coracle::raft::service_detail {

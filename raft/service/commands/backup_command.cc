@@ -10,12 +10,12 @@
 #include <vector>
 
 #include <coracle/net/rpc_fault.h>
+#include <coracle/raft/advice/program_name.h>
 #include <coracle/raft/client_backup.h>
 #include <coracle/raft/servers_flags.h>
 #include <coracle/raft/service/ask/server_status.h>
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/commands/membership_flags.h>
-#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/raft/tls_flag.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/files/named_stream.h>

@@ -6,20 +6,14 @@
 #include <memory>
 
 #include <coracle/net/json.h>
-#include <coracle/raft/proposal_errors.h>
 #include <coracle/raft/read_flags.h>
 #include <coracle/raft/servers_flags.h>
 #include <coracle/raft/service/commands/commands.h>
-#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/raft/service_client.h>
 #include <coracle/runtime/quote.h>
-#include <coracle/runtime/shielded.h>
 
 namespace coracle::raft::service_detail {
 namespace {
-
-constexpr int kOutcomeIsUnknown = 2;
-constexpr int kWasRefused = 3;
 
 struct CallFlags : ServersFlags {
   std::string method;
@@ -35,6 +29,8 @@ std::string list_methods(const Definition& service) {
     const SharedBytes defaults = Value(method.request, make_object(method.request).get()).packed();
     text += fmt::format("\n  {} {}", method.name, to_text(defaults, method.request.shape()));
     if (!method.about.empty()) text += "\n      " + method.about;
+    for (const DeclaredRefusal& refusal : method.refusals)
+      text += fmt::format("\n      Refused with {}: {}", refusal.code, refusal.about);
   }
   return text;
 }
@@ -57,27 +53,9 @@ Task<> call_and_print(const Definition& service, Client& client, const CallFlags
 
 Task<int> call_once(const Definition& service, const CallFlags& flags) {
   ClientOptions options = flags.options();
-  options.limits.message_bytes_max = std::size_t{1} << 30;  // the servers' limits decide
+  options.limits.message_bytes_max = kServersDecideBytes;
   Client client(flags.addresses(), options);
-  int exit_code = 0;
-  try {
-    co_await call_and_print(service, client, flags);
-  } catch (const Refused& refused) {
-    std::string why;
-    append_printable(why, refused.what(), 2000);
-    fmt::print(stderr, "{}: refused: {}\n", program_name(), why);
-    exit_code = kWasRefused;
-  } catch (const OutcomeUnknown& unknown) {
-    fmt::print(stderr, "{}: {}\n", program_name(), unknown.what());
-    co_return kOutcomeIsUnknown;
-  } catch (const Canceled&) {
-    if (!client.has_sent_write()) throw;  // so it never takes effect
-    fmt::print(stderr, "{}: interrupted: the command may have taken effect, or may still do so\n",
-               program_name());
-    co_return kOutcomeIsUnknown;
-  }
-  co_await shielded(kCleanupTimeout, client.close());  // an interrupt no longer changes the result
-  co_return exit_code;
+  co_return co_await exit_code_of(client, call_and_print(service, client, flags));
 }
 
 }  // namespace
@@ -122,9 +100,9 @@ void add_call(Flags& program, const Definition& service) {
   });
   command.explain(
       "Commands and queries, with the defaults of their fields:" + list_methods(service) +
-      "\n\nA command never takes effect more than once, even if it has to be sent several times.\n"
-      "Exit codes: 0 done; 1 not done; 2 unknown: it may have taken effect; 3 the service has "
-      "refused it.");
+      "\n\nA command never takes effect more than once, even if it has to be sent several "
+      "times.\n" +
+      kExitCodesOfCalls);
 }
 
 }  // namespace coracle::raft::service_detail

@@ -13,10 +13,10 @@
 #include <coracle/net/certificate_authority.h>
 #include <coracle/net/tls/certificate_names.h>
 #include <coracle/net/tls/pem_file.h>
+#include <coracle/raft/advice/program_name.h>
 #include <coracle/raft/rpc_transport.h>
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/commands/whole_file.h>
-#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
 #include <coracle/runtime/quote.h>

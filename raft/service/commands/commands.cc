@@ -6,10 +6,10 @@
 
 #include <coracle/net/reserved_method.h>
 #include <coracle/net/rpc_fault.h>
+#include <coracle/raft/advice/program_name.h>
 #include <coracle/raft/must_not_run.h>
 #include <coracle/raft/release.h>
 #include <coracle/raft/service/commands/commands.h>
-#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/raft/service/typed/layout.h>
 #include <coracle/runtime/core/standard_streams.h>
 #include <coracle/runtime/standard_output.h>
@@ -43,10 +43,12 @@ int parse_and_run(const Program& whole, int argc, char** argv, AddCommands add_s
   own.add_version(service.version_line.empty() ? service.name + its_version + ours
                                                : service.version_line);
   for (const auto& add : service.add_commands) add(own);
+  add_client_commands(own, service);
   Flags program = own.giving_way();
   add_demo(program, service);
   add_serve(program, whole);
   add_call(program, service);
+  if (service.event != nullptr && !own.has("watch")) add_watch(program, service);
   add_status(program);
   add_members(program);
   add_add(program);
@@ -71,7 +73,7 @@ int parse_and_run(const Program& whole, int argc, char** argv, AddCommands add_s
   renamed_words() = program.renamed();
   return program.parse(argc, argv).value_or(0);
 } catch (const MustNotRun& error) {
-  report_last_error("cannot " + std::string(error.operation()) + ' ' + named(error.subject()));
+  report_last_error("cannot " + std::string(error.operation()) + ' ' + error.subject());
   return EX_CONFIG;  // tells a supervisor not to restart it
 } catch (const std::exception& error) {
   report_failure(error);

@@ -44,6 +44,14 @@ void add_verify(Flags& program);
 void add_elections(Flags& program);
 void add_measure(Flags& program);
 void add_promote(Flags& program);
+void add_watch(Flags& program, const Definition& service);
+void add_client_commands(Flags& program, const Definition& service);
+
+// A limit for messages that is so high that the servers' limits decide.
+inline constexpr std::size_t kServersDecideBytes = std::size_t{1} << 30;
+inline constexpr const char* kExitCodesOfCalls =
+    "Exit codes: 0 done; 1 not done; 2 unknown: it may have taken effect; 3 the service has "
+    "refused it.";
 
 // Returns    what decides which data the program can serve. For that, it makes a StateMachine, but
 //            opens no DatabaseState.

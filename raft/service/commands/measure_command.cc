@@ -1,13 +1,13 @@
 // `measure`: how long commits take, and for how long writes pause.
 #include <spdlog/fmt/fmt.h>
 
+#include <coracle/raft/advice/program_name.h>
 #include <coracle/raft/servers_flags.h>
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/commands/result_files.h>
 #include <coracle/raft/service/commands/whole_file.h>
 #include <coracle/raft/service/elections/account_text.h>
 #include <coracle/raft/service/elections/measurement_report.h>
-#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/runtime/shielded.h>
 
 namespace coracle::raft::service_detail {

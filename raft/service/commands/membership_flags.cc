@@ -6,9 +6,9 @@
 #include <set>
 #include <vector>
 
+#include <coracle/raft/advice/program_name.h>
 #include <coracle/raft/client/one_cluster.h>
 #include <coracle/raft/service/flags/members_flag.h>
-#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task_group.h>

@@ -7,11 +7,11 @@
 #include <string>
 #include <vector>
 
+#include <coracle/raft/advice/program_name.h>
 #include <coracle/raft/client/one_cluster.h>
 #include <coracle/raft/identity/cluster_version.h>
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/commands/membership_flags.h>
-#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/runtime/error.h>
 
 namespace coracle::raft::service_detail {

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include <coracle/raft/advice/program_name.h>
 #include <coracle/raft/disk/snapshot_file.h>
 #include <coracle/raft/durable_state_machine.h>
 #include <coracle/raft/identity/cluster_version.h>
@@ -16,7 +17,6 @@
 #include <coracle/raft/restore.h>
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/flags/members_flag.h>
-#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/file.h>
 #include <coracle/runtime/files/named_stream.h>

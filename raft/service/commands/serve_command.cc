@@ -8,10 +8,10 @@
 #include <string>
 #include <vector>
 
+#include <coracle/raft/advice/program_name.h>
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/commands/settings_file.h>
 #include <coracle/raft/service/flags/members_flag.h>
-#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/raft/service/server/run_server.h>
 #include <coracle/raft/service_server.h>
 #include <coracle/raft/timing_flags.h>

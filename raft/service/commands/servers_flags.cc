@@ -1,14 +1,18 @@
 #include <coracle/raft/servers_flags.h>
 
 #include <algorithm>
+#include <cstdlib>
+#include <sstream>
 
 #include <coracle/raft/service/flags/members_flag.h>
 
 namespace coracle::raft {
 namespace {
 
+constexpr const char* kServersVariable = "CORACLE_SERVERS";
+
 Flag add_servers_flag(Flags& command, std::vector<std::string>& servers, const std::string& help) {
-  return command.add("--servers", servers, help + ": HOST:PORT,...").environment("CORACLE_SERVERS");
+  return command.add("--servers", servers, help + ": HOST:PORT,...").environment(kServersVariable);
 }
 
 std::vector<net::HostPort> addresses_of(const std::vector<std::string>& servers) {
@@ -39,6 +43,23 @@ raft::ClientOptions ServersFlags::options() const {
   options.attempt_timeout = std::min(timeout, options.attempt_timeout);
   options.encryption = tls.encryption();
   return options;
+}
+
+ClientSetup ServersFlags::setup() const {
+  return {.servers = addresses(), .options = options(), .encryption = tls.shared_encryption()};
+}
+
+ClientSetup setup_from_environment() {
+  const char* const value = std::getenv(kServersVariable);
+  std::string list = value != nullptr ? value : "";
+  std::ranges::replace(list, ',', ' ');
+  ClientSetup setup;
+  std::istringstream words(list);
+  for (std::string word; words >> word;)
+    setup.servers.push_back(service_detail::host_port_of(kServersVariable, word));
+  if (setup.servers.empty()) throw FlagError(kServersVariable, "set it to HOST:PORT,...");
+  setup.encryption = TlsFlag::from_environment().shared_encryption();
+  return setup;
 }
 
 void ServerListFlags::add_to(Flags& command, const std::string& help) {

@@ -6,13 +6,13 @@
 #include <system_error>
 #include <vector>
 
+#include <coracle/raft/advice/program_name.h>
 #include <coracle/raft/client/operator_methods.h>
 #include <coracle/raft/log/version_rules.h>
 #include <coracle/raft/servers_flags.h>
 #include <coracle/raft/service/ask/server_status.h>
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/commands/membership_flags.h>
-#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/raft/tls_flag.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/quote.h>

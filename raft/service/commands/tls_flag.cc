@@ -1,13 +1,16 @@
 #include <coracle/raft/tls_flag.h>
 
+#include <cstdlib>
 #include <string>
 
 #include <coracle/net/tls.h>
+#include <coracle/raft/advice/program_name.h>
 #include <coracle/raft/rpc_transport.h>
-#include <coracle/raft/service/flags/program_name.h>
 
 namespace coracle::raft {
 namespace {
+
+constexpr const char* kTlsVariable = "CORACLE_TLS";
 
 net::TlsOptions files_in(const std::string& folder) {
   net::TlsOptions options;
@@ -19,13 +22,19 @@ net::TlsOptions files_in(const std::string& folder) {
 
 }  // namespace
 
+TlsFlag TlsFlag::from_environment() {
+  TlsFlag flag;
+  if (const char* const folder = std::getenv(kTlsVariable)) flag.folder_ = folder;
+  return flag;
+}
+
 void TlsFlag::add_to(Flags& command) {
   command
       .add("--tls", folder_,
-           service_detail::named("Encrypts all connections, with mutual TLS. A folder with ca.crt, "
-                                 "tls.crt and tls.key, "
-                                 "as made by `coracle certificates`"))
-      .environment("CORACLE_TLS")
+           named("Encrypts all connections, with mutual TLS. A folder with ca.crt, "
+                 "tls.crt and tls.key, "
+                 "as made by `coracle certificates`"))
+      .environment(kTlsVariable)
       .path();
 }
 
@@ -38,6 +47,10 @@ const net::Encryption* TlsFlag::encryption() const {
     encryption_ = std::make_shared<net::Tls>(std::move(options));
   }
   return encryption_.get();
+}
+
+std::shared_ptr<const net::Encryption> TlsFlag::shared_encryption() const {
+  return encryption() != nullptr ? encryption_ : nullptr;
 }
 
 const net::Encryption* TlsFlag::encryption_for_anyone() const {

@@ -2,7 +2,7 @@
 
 #include <cerrno>
 
-#include <coracle/raft/service/flags/program_name.h>
+#include <coracle/raft/advice/program_name.h>
 #include <coracle/raft/service/page/page.h>
 #include <coracle/raft/service/page/page_index.h>
 #include <coracle/runtime/error.h>

@@ -4,7 +4,7 @@
 
 #include <coracle/net/rpc_client.h>
 #include <coracle/net/tcp.h>
-#include <coracle/raft/service/flags/program_name.h>
+#include <coracle/raft/advice/program_name.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/random.h>

@@ -8,10 +8,10 @@
 #include <optional>
 #include <string>
 
+#include <coracle/raft/advice/program_name.h>
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/demo/demo_console.h>
 #include <coracle/raft/service/demo/demo_page.h>
-#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/raft/timing_flags.h>
 #include <coracle/runtime/file.h>
 #include <coracle/runtime/run.h>

@@ -5,8 +5,8 @@
 #include <csignal>
 #include <utility>
 
+#include <coracle/raft/advice/program_name.h>
 #include <coracle/raft/service/demo/pipe_lines.h>
-#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/flags/settings.h>
 

@@ -1,7 +1,7 @@
 #include <coracle/raft/local_cluster.h>
 
+#include <coracle/raft/advice/program_name.h>
 #include <coracle/raft/service/demo/demo_cluster.h>
-#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/runtime/file.h>
 #include <coracle/runtime/shielded.h>
 
@@ -39,8 +39,7 @@ Task<> use_cluster_in(const std::string& directory, std::size_t servers, const T
 
 Task<> LocalCluster::with(std::size_t servers, TimingFlags timing,
                           std::function<Task<>(LocalCluster&)> use) {
-  const std::string directory =
-      co_await make_temporary_directory(service_detail::program_name() + "-cluster-");
+  const std::string directory = co_await make_temporary_directory(program_name() + "-cluster-");
   co_await with_cleanup(use_cluster_in(directory, servers, timing, use), remove_tree(directory));
 }
 

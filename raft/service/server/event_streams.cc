@@ -1,5 +1,6 @@
 // `GET /events`, as server-sent events or over a WebSocket. An event is encoded once for all
 // streams of a kind, and a stream holds little more than its position.
+#include <algorithm>
 #include <deque>
 #include <functional>
 #include <map>
@@ -11,6 +12,7 @@
 #include <coracle/raft/service/server/access_control.h>
 #include <coracle/raft/service/server/interfaces.h>
 #include <coracle/runtime/combinators.h>
+#include <coracle/runtime/duration_text.h>
 #include <coracle/runtime/mutex.h>
 #include <coracle/runtime/quote.h>
 
@@ -100,6 +102,17 @@ WatchPosition position_asked_in(const net::HttpRequest& request) {
   return *position;
 }
 
+// A client can tell a quiet stream from a server that hangs only by heartbeats.
+std::optional<Duration> heartbeat_asked_in(const net::HttpRequest& request) {
+  constexpr Duration kShortest = std::chrono::milliseconds(50);
+  const std::optional<std::string_view> text = request.header("Watch-Heartbeat");
+  if (!text) return std::nullopt;
+  const std::optional<Duration> interval = parse_duration(*text);
+  if (interval) return std::clamp(*interval, kShortest, client_detail::kLongestPoll);
+  throw net::HttpError(400,
+                       "Watch-Heartbeat must be a duration such as 1s, not " + quote(*text, 64));
+}
+
 // A slow stream would keep the events of its batch after the history has dropped them.
 void shorten_batch(WatchBatch& batch) {
   std::size_t bytes = 0;
@@ -113,16 +126,17 @@ void shorten_batch(WatchBatch& batch) {
   }
 }
 
-// Calls `send(id, message)` for each event, and with nullptr when only the position has moved.
-//   Throws     WatchExpired; NotLeader.
+// Calls `send(id, message)` for each event, and with nullptr for only the position.
+//   Throws     WatchExpired; NotLeader; HttpError.
 template <class Message>
 Task<> follow_events(EncodedEvents<Message>& encoded, Node& node, net::HttpRequest& request,
                      WatchPosition position,
                      const std::function<Task<>(std::string id, const Message* message)>& send) {
   const std::string prefix = request.query("prefix").value_or("");
   HeldBytes::Share& memory = net::HttpExchange::of(request).memory().sending;
+  const std::optional<Duration> heartbeat = heartbeat_asked_in(request);
   for (bool has_begun = false;; has_begun = true) {
-    const Duration wait = std::chrono::seconds(has_begun ? 1 : 0);
+    const Duration wait = has_begun ? heartbeat.value_or(std::chrono::seconds(1)) : Duration();
     WatchBatch batch = co_await node.watch(position, prefix, wait);
     shorten_batch(batch);
     for (WatchEvent& event : batch.events) {
@@ -131,7 +145,7 @@ Task<> follow_events(EncodedEvents<Message>& encoded, Node& node, net::HttpReque
       co_await send(std::move(id), message.get());
     }
     const bool has_moved = std::exchange(position, batch.position) != batch.position;
-    if (batch.events.empty() && (has_moved || !has_begun))
+    if (batch.events.empty() && (has_moved || heartbeat || !has_begun))
       co_await send(position.to_string(), nullptr);
   }
 }

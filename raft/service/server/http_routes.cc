@@ -12,6 +12,7 @@
 #include <coracle/raft/service/server/interfaces.h>
 #include <coracle/raft/service/server/read_options.h>
 #include <coracle/raft/service/server/status_pages.h>
+#include <coracle/runtime/task_local.h>
 
 namespace coracle::raft::service_detail {
 namespace {
@@ -19,6 +20,67 @@ namespace {
 using net::HttpError;
 using net::HttpRequest;
 using net::HttpResponse;
+
+// The values of the header `Outcome` (docs/reference/service-api.md). Without `final`, a value
+// speaks only of this attempt.
+constexpr std::string_view kOutcomeHeader = "Outcome";
+constexpr std::string_view kApplied = "applied;final";
+constexpr std::string_view kNeverApplied = "not-applied;final";
+constexpr std::string_view kAppliedInPart = "unknown;final";
+constexpr std::string_view kNotThisTime = "not-applied";
+constexpr std::string_view kUnknown = "unknown";
+
+// The outcome of this request, from the moment when its command may be proposed. So it also holds
+// for a response that replaces that of the route, such as one of the service's own on_exception().
+const TaskLocal<std::string_view> kOutcomeSoFar;
+
+std::string_view outcome_after(const Error& error) {
+  using enum ProposalFailure;
+  switch (classify(error)) {
+    case not_leader:
+    case overloaded:
+    case disk_full:
+    case key_refused:
+    case command_too_large: return kNotThisTime;
+    case key_reused:
+    case skipped: return kNeverApplied;
+    case result_too_large:
+    case result_dropped: return kApplied;
+    case outcome_unknown:
+    case session_expired:
+    case none: break;
+  }
+  return kUnknown;
+}
+
+Task<SharedBytes> result_of(Task<SharedBytes> applying) try {
+  kOutcomeSoFar.set(kUnknown);
+  co_return co_await std::move(applying);
+} catch (const Refused&) {  // before the upgrade
+  kOutcomeSoFar.set(kNotThisTime);
+  throw;
+} catch (const Error& error) {
+  kOutcomeSoFar.set(outcome_after(error));
+  throw;
+}
+
+SharedBytes final_reply_for(const Method& method, SharedBytes result) try {
+  return reply_for(method, std::move(result));
+} catch (const Refused& refused) {
+  kOutcomeSoFar.set(refused.code() == kThrew ? kAppliedInPart : kNeverApplied);
+  throw;
+}
+
+void add_outcome(const Definition& service, const HttpRequest& request, HttpResponse& response) {
+  if (response.header(kOutcomeHeader) || request.route().empty()) return;
+  if (const std::string_view* const outcome = kOutcomeSoFar.get()) {
+    response.set_header(kOutcomeHeader, *outcome);
+  } else if (response.status() >= 400 && request.method() == "POST") {
+    const Method* const method = service.find(request.route().substr(1));
+    if (method != nullptr && method->kind != Method::Kind::timer)
+      response.set_header(kOutcomeHeader, kNotThisTime);
+  }
+}
 
 // Keys belong to their client, so nobody gets the reply to somebody else's command. The fingerprint
 // is that of the body, because the command's bytes change when its struct gets another field.
@@ -62,21 +124,24 @@ Task<HttpResponse> respond_with(HttpRequest& request, const Method& method, Shar
 
 Task<HttpResponse> command_by_http(Duration key_lifetime, ServiceServer& server,
                                    const Method& method, HttpRequest& request) {
+  if (request.header("Read-Only") == "true")
+    throw HttpError(400, method.name + " is a command, but was called as a query");
   std::vector<std::byte> body = co_await packed_request(method, request);
   Task<SharedBytes> applying =
       server.begin(method, checked_request(body, method).get(), key_of(key_lifetime, request, body),
                    /*is_key_of_api=*/true);
   body = std::vector<std::byte>();
-  SharedBytes result = co_await std::move(applying);
+  SharedBytes result = co_await result_of(std::move(applying));
   const WatchPosition position = server.node().position_of_own_commands();
   HttpResponse response =
-      co_await respond_with(request, method, reply_for(method, std::move(result)));
+      co_await respond_with(request, method, final_reply_for(method, std::move(result)));
+  response.set_header(kOutcomeHeader, kApplied);
   response.set_header("Write-Position", position.to_string());
   co_return response;
 }
 
 Task<HttpResponse> query_by_http(const Definition& service, ServiceServer& server,
-                                 const Method& method, HttpRequest& request) {
+                                 const Method& method, HttpRequest& request) try {
   const std::vector<std::byte> body = co_await packed_request(method, request);
   const std::optional<ReadBounds> local = bounds_in_headers(request);
   net::HttpExchange& exchange = net::HttpExchange::of(request);
@@ -87,6 +152,9 @@ Task<HttpResponse> query_by_http(const Definition& service, ServiceServer& serve
   response.set_header("Watch-Position", answered.position.to_string());
   if (local) response.set_header("Read-Age", print_age(answered.age));
   co_return response;
+} catch (const Refused&) {
+  kOutcomeSoFar.set(kNeverApplied);
+  throw;
 }
 
 std::optional<HttpResponse> response_for(const HttpRequest& /*request*/, const Error& error) {
@@ -155,6 +223,9 @@ void add_http_routes(const Definition& service, Duration key_lifetime, ServiceSe
     return HttpResponse::json(*text);
   });
   add_health_checks(api, server.node());
+  api.on_response([&service](const HttpRequest& request, HttpResponse& response) {
+    add_outcome(service, request, response);
+  });
 }
 
 void add_http_errors(net::HttpServer& api) {

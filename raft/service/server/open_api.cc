@@ -4,8 +4,9 @@
 #include <limits>
 #include <map>
 #include <set>
+#include <utility>
 
-#include <coracle/net/json/date_text.h>
+#include <coracle/net/json/time_text.h>
 #include <coracle/raft/service/server/interfaces.h>
 #include <coracle/raft/service/text/json.h>
 #include <coracle/runtime/duration_text.h>
@@ -45,6 +46,49 @@ std::vector<Json> local_read_parameters() {
                      "A local read of a state that includes this position.")};
 }
 
+Json text_header(const char* about) {
+  return {{"description", about}, {"schema", of_type("string")}};
+}
+
+Json outcome_header() {
+  return text_header(
+      "`applied`, `not-applied` or `unknown`. With `;final`, that holds for all attempts with this "
+      "Idempotency-Key, and otherwise only for this attempt.");
+}
+
+Json failure(const std::string& about, const Json& code) {
+  const Json error{{"type", "object"},
+                   {"properties", {{"error", code}, {"message", of_type("string")}}},
+                   {"required", json_list("error", "message")}};
+  return {{"description", about},
+          {"headers",
+           {{"Outcome", outcome_header()},
+            {"Retry-After",
+             text_header("How many seconds to wait before this server is asked again.")}}},
+          {"content", json_content(error)}};
+}
+
+// Coracle and the service's rules may use other codes with the same status.
+Json declared_failures(const std::vector<DeclaredRefusal>& refusals) {
+  struct OfStatus {
+    std::vector<std::string> codes;
+    std::string about;
+  };
+  std::map<int, OfStatus> statuses;
+  for (const DeclaredRefusal& refusal : refusals) {
+    OfStatus& those = statuses[refusal.status];
+    those.codes.push_back(refusal.code);
+    those.about += "- `" + refusal.code + "`: " + refusal.about + "\n";
+  }
+  Json responses;
+  for (const auto& [status, those] : statuses) {
+    const Json declared{{"type", "string"}, {"enum", those.codes}};
+    const Json code = object_with("anyOf", json_list(declared, of_type("string")));
+    responses.update(object_with(std::to_string(status), failure(those.about, code)));
+  }
+  return responses;
+}
+
 struct Components {
   Json schemas;
   std::set<std::string> titles;
@@ -65,12 +109,12 @@ class Schemas {
       case Shape::Kind::nil: return of_type("null");
       case Shape::Kind::boolean: return of_type("boolean");
       case Shape::Kind::integer: return integer(shape);
-      case Shape::Kind::real: return of_type("number");
+      case Shape::Kind::real:
+        if (is_request_) return of_type("number");
+        return {{"type", json_list("number", "null")},
+                {"description", "null stands for an infinite number, or for NaN"}};
       case Shape::Kind::string:
-        if (shape.may_be_binary) {
-          return {{"type", "string"},
-                  {"description", R"(Bytes that are not UTF-8 are {"base64": "..."} instead)"}};
-        }
+        if (shape.may_be_binary) return text_or_bytes();
         if (shape.names.empty()) return of_type("string");
         return {{"type", "string"},
                 {"enum", std::vector<std::string>(shape.names.begin(), shape.names.end())}};
@@ -83,22 +127,43 @@ class Schemas {
       case Shape::Kind::variant: return variant(shape);
       case Shape::Kind::map: break;
     }
-    if (!shape.has_plain_keys()) return {{"type", "array"}, {"items", tuple(shape)}};
-    return {{"type", "object"}, {"additionalProperties", schema(shape.part(1))}};
+    const auto pairs = [&] { return Json{{"type", "array"}, {"items", tuple(shape)}}; };
+    if (!shape.has_plain_keys()) return pairs();
+    Json object{{"type", "object"}, {"additionalProperties", schema(shape.part(1))}};
+    if (!shape.part(0).may_be_binary) return object;
+    return {{"anyOf", json_list(object, pairs())},
+            {"description", "An array of pairs if a key is not UTF-8"}};
   }
 
  private:
-  static Json integer(const Shape& shape) {
+  static Json text_or_bytes() {
+    const Json bytes{
+        {"type", "object"},
+        {"properties", object_with("base64", {{"type", "string"}, {"contentEncoding", "base64"}})},
+        {"required", json_list("base64")}};
+    return {{"anyOf", json_list(of_type("string"), bytes)},
+            {"description", "An object if the bytes are not UTF-8"}};
+  }
+
+  [[nodiscard]] Json integer(const Shape& shape) const {
     if (shape.is_date() && shape.has_whole_days()) return {{"type", "string"}, {"format", "date"}};
     if (shape.is_date()) {
       return {{"type", "string"},
               {"format", "date-time"},
-              {"description", "In whole " + net::json_detail::unit_of(shape) +
-                                  ": a more precise date is refused"}};
+              {"x-unit", unit_of(shape)},
+              {"description", "In whole " + unit_of(shape) +
+                                  (is_request_ ? ": a more precise date is refused" : "")}};
     }
     if (shape.is_quoted) return {{"type", "string"}, {"pattern", "^-?[0-9]+$"}};
     const bool is_small = shape.highest <= std::numeric_limits<std::int32_t>::max();
-    Json all{{"type", "integer"}, {"format", is_small ? "int32" : "int64"}};
+    const bool is_huge = std::cmp_greater(shape.highest, std::numeric_limits<std::int64_t>::max());
+    Json all{{"type", "integer"}, {"format", is_small ? "int32" : is_huge ? "uint64" : "int64"}};
+    if (shape.is_duration()) {
+      all.update(
+          {{"x-unit", unit_of(shape)},
+           {"description",
+            "In " + unit_of(shape) + (is_request_ ? R"(; a text such as "10s" works, too)" : "")}});
+    }
     if (is_small || shape.lowest == 0)
       all.update(object_with("minimum", static_cast<int>(shape.lowest)));
     if (shape.highest <= std::numeric_limits<std::uint32_t>::max())
@@ -175,12 +240,9 @@ class OpenApi {
     }
     if (service_.event != nullptr)
       paths.update(object_with("/events", object_with("get", events())));
-    const Json error{{"type", "object"},
-                     {"properties", {{"error", of_type("string")}, {"message", of_type("string")}}},
-                     {"required", json_list("error", "message")}};
-    const Json failure{{"description", "`error` is a code for programs."},
-                       {"content", json_content(error)}};
-    Json components{{"schemas", components_.schemas}, {"responses", object_with("Error", failure)}};
+    Json components{{"schemas", components_.schemas},
+                    {"responses", object_with("Error", failure("`error` is a code for programs.",
+                                                               of_type("string")))}};
     Json all{{"openapi", "3.1.0"},
              {"info",
               {{"title", service_.name},
@@ -198,23 +260,22 @@ class OpenApi {
   }
 
  private:
-  static Json operation(const std::string& id, const std::string& about, const Json& success) {
-    return {{"operationId", id},
-            {"summary", about.empty() ? id : about},
-            {"responses",
-             {{"200", success}, {"default", object_with("$ref", "#/components/responses/Error")}}}};
+  static Json operation(const std::string& id, const std::string& about, const Json& success,
+                        const std::vector<DeclaredRefusal>& refusals = {}) {
+    Json responses = object_with("200", success);
+    responses.update(declared_failures(refusals));
+    responses.update(object_with("default", object_with("$ref", "#/components/responses/Error")));
+    return {{"operationId", id}, {"summary", about.empty() ? id : about}, {"responses", responses}};
   }
 
   Json reply(const Method& method) {
     Json success{{"description", "The reply."},
                  {"content", json_content(replies_.schema(method.reply.shape()))}};
-    const auto header = [](const char* about) {
-      return Json{{"description", about}, {"schema", of_type("string")}};
-    };
-    Json headers = object_with("Write-Position", header("For Read-Min-Position."));
+    Json headers{{"Write-Position", text_header("For Read-Min-Position.")},
+                 {"Outcome", outcome_header()}};
     if (method.kind == Method::Kind::query) {
-      headers = Json{{"Watch-Position", header("For `after` of /events.")},
-                     {"Read-Age", header("Of a local read: such as 120ms, or `unknown`.")}};
+      headers = Json{{"Watch-Position", text_header("For `after` of /events.")},
+                     {"Read-Age", text_header("Of a local read: such as 120ms, or `unknown`.")}};
     }
     success.update(object_with("headers", headers));
     return success;
@@ -222,7 +283,8 @@ class OpenApi {
 
   Json post(const Method& method) {
     const bool is_query = method.kind == Method::Kind::query;
-    Json all = operation(method.name + (is_query ? ".post" : ""), method.about, reply(method));
+    Json all = operation(method.name + (is_query ? ".post" : ""), method.about, reply(method),
+                         method.refusals);
     const Json body{{"required", method.request.shape().required > 0},
                     {"content", json_content(requests_.schema(method.request.shape()))}};
     all.update(object_with("requestBody", body));
@@ -244,31 +306,42 @@ class OpenApi {
       Json parameter{
           {"name", request.names[at]}, {"in", "query"}, {"required", at < request.required}};
       const bool is_plain = field.kind <= Shape::Kind::bytes;
-      parameter.update(is_plain ? object_with("schema", requests_.schema(field))
-                                : object_with("content", json_content(requests_.schema(field))));
+      const Json schema = field.may_be_binary ? of_type("string") : requests_.schema(field);
+      parameter.update(is_plain ? object_with("schema", schema)
+                                : object_with("content", json_content(schema)));
       parameters.push_back(parameter);
     }
     for (const Json& header : local_read_parameters()) parameters.push_back(header);
-    Json all = operation(method.name, method.about, reply(method));
+    Json all = operation(method.name, method.about, reply(method), method.refusals);
     all.update(object_with("parameters", parameters));
     return all;
   }
 
   Json events() {
-    const Json data{
+    const Json published{
         {"type", "object"},
         {"properties",
-         {{"key", of_type("string")}, {"value", replies_.schema(service_.event->shape())}}},
+         {{"key", replies_.schema(net::json_detail::shape_of<net::BinaryString>())},
+          {"value", replies_.schema(service_.event->shape())}}},
         {"required", json_list("key", "value")}};
+    const Json named{
+        {"type", "object"},
+        {"maxProperties", 0},
+        {"description",
+         "Of the events named `position` and `unavailable`. A stream may begin with either"}};
+    const Json data = object_with("oneOf", json_list(published, named));
     Json all =
         operation("events", "Server-sent events",
                   {{"description", "The schema is that of each event's data."},
                    {"content", object_with("text/event-stream", object_with("schema", data))}});
     all.update(object_with(
         "parameters",
-        json_list(text_parameter("prefix", "query", "Only keys that begin with this."),
-                  text_parameter("after", "query", "The id of an event, or a Watch-Position."),
-                  text_parameter("Last-Event-ID", "header", "Replaces `after`."))));
+        json_list(
+            text_parameter("prefix", "query", "Only keys that begin with this."),
+            text_parameter("after", "query", "The id of an event, or a Watch-Position."),
+            text_parameter("Last-Event-ID", "header", "Replaces `after`."),
+            text_parameter("Watch-Heartbeat", "header",
+                           "Asks for the event `position` after this much silence, such as 1s."))));
     return all;
   }
 

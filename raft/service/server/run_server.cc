@@ -10,6 +10,7 @@
 #include <coracle/net/resolve.h>
 #include <coracle/net/service_manager.h>
 #include <coracle/net/tcp.h>
+#include <coracle/raft/advice/program_name.h>
 #include <coracle/raft/disk_storage.h>
 #include <coracle/raft/must_not_run.h>
 #include <coracle/raft/node.h>
@@ -17,7 +18,6 @@
 #include <coracle/raft/rpc_transport.h>
 #include <coracle/raft/service/ask/server_status.h>
 #include <coracle/raft/service/flags/members_flag.h>
-#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/raft/service/observer/data_window.h>
 #include <coracle/raft/service/observer/server_observer.h>
 #include <coracle/raft/service/server/access_control.h>

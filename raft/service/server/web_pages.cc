@@ -88,7 +88,7 @@ void let_pages_read(const ServerSetup& setup, net::HttpServer& api) {
     // A browser ignores `*` if the request has a cookie or a certificate.
     response.add_header(
         "Access-Control-Expose-Headers",
-        "Watch-Position, Retry-After, WWW-Authenticate, Write-Position, Read-Age, *");
+        "Watch-Position, Retry-After, WWW-Authenticate, Write-Position, Read-Age, Outcome, *");
   });
 }
 

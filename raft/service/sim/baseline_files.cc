@@ -4,8 +4,8 @@
 
 #include <sstream>
 
+#include <coracle/raft/advice/program_name.h>
 #include <coracle/raft/service/commands/whole_file.h>
-#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/raft/service/sim/baseline.h>
 #include <coracle/raft/service/sim/crash_report.h>
 #include <coracle/raft/service/sim/simulated_program.h>

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <utility>
 
-#include <coracle/raft/service/flags/program_name.h>
+#include <coracle/raft/advice/program_name.h>
 #include <coracle/raft/service/sim/crash_report.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/event.h>

@@ -15,9 +15,9 @@
 #include <utility>
 #include <vector>
 
+#include <coracle/raft/advice/program_name.h>
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/commands/whole_file.h>
-#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/raft/service/recorder/recording.h>
 #include <coracle/raft/service/sim/baseline_files.h>
 #include <coracle/raft/service/sim/crash_report.h>

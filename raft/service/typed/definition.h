@@ -46,6 +46,13 @@ struct DemoCommand {
   Program::DemoAction act;
 };
 
+struct ClientCommand {
+  std::string name;
+  std::string about;
+  std::function<Task<int>(const Definition&, const ClientSetup&)> act;
+  std::function<void(Flags&)> add_flags;
+};
+
 struct Invariant {
   std::string rule;
   std::function<bool(const StateMachine& before, const StateMachine& after,
@@ -131,6 +138,7 @@ struct Definition {
 
   std::vector<std::function<void(Flags&)>> add_flags;
   std::vector<std::function<void(Flags&)>> add_commands;
+  std::vector<ClientCommand> client_commands;
   std::vector<DemoCommand> demo_commands;
   std::function<std::string(const SharedBytes&)> describe_command;
   std::function<std::string(const StateMachine&)> describe_state;

@@ -40,8 +40,8 @@ void add_parts(Layout& layout, const Shape& shape, const std::string& path, cons
   const std::string unit =
       shape.is_date() ? fmt::format("{}{}", kUnitMark, shape.tick_nanoseconds) : "";
   layout[fmt::format("{}:{}{}", path, static_cast<int>(shape.kind), unit)] = name;
-  if (shape.tick_seconds != 0)
-    layout[fmt::format("{}:{}{}s", path, kUnitMark, shape.tick_seconds)] = name;
+  if (shape.is_duration())
+    layout[fmt::format("{}:{}{}s", path, kUnitMark, shape.tick_seconds())] = name;
   if (const std::string capacity = capacity_of(shape); !capacity.empty())
     layout[fmt::format("{}{}{}", path, kCapacityMark, capacity)] = name;
   if (!around.insert(&shape).second) return;

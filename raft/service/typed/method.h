@@ -8,6 +8,7 @@
 #include <string>
 #include <typeinfo>
 #include <variant>
+#include <vector>
 
 #include <coracle/net/json/shape.h>
 #include <coracle/raft/caller.h>
@@ -112,6 +113,12 @@ struct ReplyIn : std::type_identity<T> {};
 template <class Reply>
 struct ReplyIn<LongRead<Reply>> : std::type_identity<Reply> {};
 
+struct DeclaredRefusal {
+  std::string code;
+  std::string about;
+  int status = 0;
+};
+
 struct Method {
   enum class Kind : std::uint8_t { command, timer, query };
 
@@ -120,6 +127,7 @@ struct Method {
   const Type& request;
   const Type& reply;
   std::string about{};
+  std::vector<DeclaredRefusal> refusals{};
   std::uint64_t since = 1;
   bool has_own_codec = false;  // a part of the request, which may refuse what it has written
 

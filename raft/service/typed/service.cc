@@ -110,6 +110,13 @@ ServiceMethod& ServiceMethod::describe(std::string_view text) {
   return *this;
 }
 
+ServiceMethod& ServiceMethod::refuses(std::string_view code, std::string_view when, int status) {
+  method_.refusals.push_back({.code = std::string(code),
+                              .about = std::string(when),
+                              .status = Refused(code, when, status).status()});
+  return *this;
+}
+
 ServiceMethod& ServiceMethod::since(std::uint64_t version) {
   CORACLE_CHECK(method_.run != nullptr && method_.kind != Method::Kind::query,
                 "since() must be used for a command of a state that is a struct");
@@ -303,6 +310,14 @@ void Program::add_flags(std::function<void(Flags&)> add) {
 
 void Program::add_commands(std::function<void(Flags&)> add) {
   definition_->add_commands.push_back(std::move(add));
+}
+
+void Program::add_client_action(std::string_view name, std::string_view about, ClientAction act,
+                                std::function<void(Flags&)> add_flags) {
+  definition_->client_commands.push_back({.name = std::string(name),
+                                          .about = std::string(about),
+                                          .act = std::move(act),
+                                          .add_flags = std::move(add_flags)});
 }
 
 void Program::add_demo_command(std::string_view usage, std::string_view about, DemoAction act) {

@@ -60,6 +60,7 @@ class MethodCall final : public client_detail::Call {
   }
   [[nodiscard]] bool is_read() const override { return method_.kind != Method::Kind::command; }
   [[nodiscard]] bool is_local_read() const override { return local_.has_value(); }
+  [[nodiscard]] bool may_be_newer() const override { return true; }
   [[nodiscard]] bool is_typed() const override { return !is_read(); }
 
   Encoded reply;
@@ -92,6 +93,11 @@ const Method& method_with(const Definition& service, const Type& request, const 
   if (method->reply.id != reply.id && reply.id != typeid(std::monostate))
     throw std::logic_error("a call of " + method->name + " must name the type of its reply");
   return *method;
+}
+
+void check_event_type(const Definition& service, const Type& event) {
+  if (service.event == nullptr || service.event->id != event.id)
+    throw std::logic_error("watch<T>() must name the type that the service's events<T>() names");
 }
 
 Task<SharedBytes> call_packed(Client& client, const Method& method, SharedBytes request,

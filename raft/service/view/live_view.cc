@@ -7,8 +7,8 @@
 #include <utility>
 
 #include <coracle/net/rpc_client.h>
+#include <coracle/raft/advice/program_name.h>
 #include <coracle/raft/service/ask/server_status.h>
-#include <coracle/raft/service/flags/program_name.h>
 #include <coracle/raft/service/page/page.h>
 #include <coracle/runtime/duration_text.h>
 #include <coracle/runtime/error.h>

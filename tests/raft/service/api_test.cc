@@ -34,6 +34,10 @@ struct Forget {
 CORACLE_FIELDS(Forget, key)
 struct Clear {};
 CORACLE_FIELDS(Clear)
+struct Age {
+  std::chrono::milliseconds of{};
+};
+CORACLE_FIELDS(Age, of)
 
 struct Notes {
   std::map<std::string, std::string> texts;
@@ -48,6 +52,7 @@ struct Notes {
   }
   void apply(const Forget& forget, Step&) { texts.erase(forget.key); }
   void apply(Clear, Step&) { texts.clear(); }
+  static std::chrono::milliseconds query(const Age& age) { return age.of; }
   std::size_t query(const Count& count) const {
     const auto seconds = count.plus.value_or(std::chrono::sys_seconds()).time_since_epoch().count();
     return texts.at(count.key).size() * (count.twice ? 2 : 1) + static_cast<std::size_t>(seconds);
@@ -58,10 +63,11 @@ CORACLE_FIELDS(Notes, texts)
 Service<Notes> notes_service(std::uint64_t version) {
   Service<Notes> notes("notes");
   notes.version(version);
-  notes.command<Note>("note");
+  notes.command<Note>("note").refuses("not_leader", "the key is `no`", 418);
   notes.timer<Forget>("forget");
   notes.query<Count>("tasks");  // every server has a method with this name
   if (version > 1) notes.command<Clear>("clear").since(2);
+  if (version > 1) notes.query<Age>("age");
   if (version > 1) notes.run_on_thread();
   notes.events<Note>();
   notes.keep_idempotency_keys(1min);
@@ -152,6 +158,11 @@ TEST_F(ServiceApi, HasATypedClient) {
     co_await client.call(note);
     const WatchBatch batch = co_await client.watch(position);
     EXPECT_EQ(unpack<Note>(batch.events.at(0).data).value().text, "d");
+    const EventsOf<Note> typed = co_await client.watch<Note>(position, "brief");
+    EXPECT_EQ(typed.events.at(0).value.text, "d");
+    EXPECT_EQ(typed.events.at(0).position, batch.events.at(0).position);
+    EXPECT_EQ(typed.position, batch.position);
+    EXPECT_THROW(co_await client.watch<Count>(position), std::logic_error);
     co_await sleep_for(6s);
     const std::size_t anew = co_await client.call(note);
     EXPECT_EQ(anew, 1) << "the timer has fired";
@@ -186,6 +197,95 @@ TEST_F(ServiceApi, AnswersWithFittingStatuses) {
   EXPECT_HAS(ask(1, "POST /note", note_), R"(503 {"error":"no_leader")");
   EXPECT_HAS(raw_, "Retry-After: 1");
   EXPECT_HAS(ask(1, "GET /events"), "200 event: unavailable");
+}
+
+TEST_F(ServiceApi, SaysWhatHasBecomeOfACommandAndWhetherThatIsFinal) {
+  Service<Notes> strict = notes_service(2);
+  strict.permit<Note>([](const Caller&, const Note& note) {
+    if (note.key == "rule") throw Refused("not_leader", "as apply() refuses", 418);
+    return true;
+  });
+  strict.on_start([](ServiceServer& server) {
+    server.api().on_exception<Refused>([](const net::HttpRequest&, const Refused& refused) {
+      return net::HttpResponse(refused.status());
+    });
+    server.api().post("/own", [](net::HttpRequest&) { return net::HttpResponse(503); });
+  });
+  start(1, strict);
+  const auto outcome = [&](const std::string& line, const std::string& body,
+                           const std::string& header = "X: y") {
+    const std::string status = ask(1, line, body, header).substr(0, 4);
+    return status + (raw_.find("Outcome: ") != raw_.npos ? word_after("Outcome: ") : "none");
+  };
+  const std::string key = "Idempotency-Key: k";
+  EXPECT_EQ(outcome("POST /note", note_, key), "200 applied;final");
+  EXPECT_EQ(outcome("POST /note", R"({"key":"b"})", key), "422 not-applied;final");
+  EXPECT_EQ(outcome("POST /note", R"({"key":"no"})"), "418 not-applied;final");
+  EXPECT_EQ(outcome("POST /note", R"({"key":"rule"})"), "418 not-applied");
+  EXPECT_EQ(outcome("POST /note", R"({"key":"bug"})"), "500 unknown;final");
+  EXPECT_EQ(outcome("POST /note", "{"), "400 not-applied");
+  EXPECT_EQ(outcome("POST /note", note_, "Read-Only: true"), "400 not-applied");
+  EXPECT_EQ(outcome("POST /clear", "", "Idempotency-Key: c"), "501 not-applied");
+  EXPECT_EQ(outcome("POST /tasks", R"({"key":"none"})"), "500 not-applied;final");
+  EXPECT_EQ(outcome("POST /own", ""), "503 none");
+  EXPECT_EQ(ask(1, "POST /tasks", R"({"key":"a"})", "Read-Only: true"), "200 1");
+
+  run_client([&]() -> Task<> {
+    Client client(servers_);
+    co_await client.transfer_leadership(1);
+  });
+  hosts_[2]->crash();
+  hosts_[3]->crash();
+  EXPECT_EQ(outcome("POST /note", note_), "504 unknown");
+  EXPECT_EQ(outcome("POST /note", note_), "503 not-applied");
+  hosts_[1]->end_all();
+}
+
+TEST_F(ServiceApi, SendsHeartbeatsOnlyToStreamsThatAsk) {
+  const auto positions = [&](const std::string& header) {
+    const std::string stream = ask(1, "GET /events", "", header);
+    int count = 0;
+    for (auto at = stream.find("position"); at != stream.npos; at = stream.find("position", at + 1))
+      ++count;
+    return count;
+  };
+  EXPECT_EQ(positions("X: y"), 1);
+  EXPECT_EQ(positions("Watch-Heartbeat: 450ms"), 5);
+  EXPECT_LE(positions("Watch-Heartbeat: 0"), 40);
+  EXPECT_HAS(ask(1, "GET /events", "", "Watch-Heartbeat: often"), "400 ");
+}
+
+TEST_F(ServiceApi, TakesADurationAsText) {
+  start(1, second_);
+  for (const std::string of : {"90000", "1m30s", "%2290s%22", "1.5+minutes"})
+    EXPECT_EQ(ask(1, "GET /age?of=" + of), "200 90000");
+  EXPECT_EQ(ask(1, "POST /age", R"({"of":"10s"})"), "200 10000");
+  EXPECT_HAS(ask(1, "GET /age?of=1us"), "which has whole milliseconds");
+  EXPECT_HAS(ask(1, "POST /age", R"({"of":"soon"})"), "expected a number of milliseconds, or");
+}
+
+TEST_F(ServiceApi, AsksTheUpgradedServersForANewMethod) {
+  const Age age{5ms};
+  const auto call = [&] {
+    std::string said;
+    run_client([&]() -> Task<> {
+      ServiceClient client(second_, ClientSetup{.servers = servers_});
+      const TimePoint began = now();
+      try {
+        said = std::to_string((co_await client.call(age)).count());
+      } catch (const net::RpcError& refusal) {
+        said = refusal.fault().code;
+      }
+      EXPECT_LT(now() - began, 2s);
+    });
+    return said;
+  };
+  EXPECT_EQ(call(), "unknown_method");
+  start(3, second_);
+  EXPECT_EQ(call(), "5");
+  hosts_[3]->crash();
+  world_.run_for(2s);
+  EXPECT_EQ(call(), "unknown_method") << "it does not wait for a server that is down";
 }
 
 TEST_F(ServiceApi, SurvivesExceptionsOfCommandsAndQueries) {
@@ -358,9 +458,11 @@ TEST_F(ServiceApi, DescribesItself) {
   for (const auto& [path, operations] : routes.value()) paths += path;
   EXPECT_EQ(paths, "/events/note/tasks");
   EXPECT_EQ(net::print_json(document.at("servers")), R"([{"url":"."}])");
-  EXPECT_HAS(net::print_json(document.at("components")),
-             R"("Count":{"type":"object","properties":{"key":{"type":"string"},"plus":)"
-             R"({"anyOf":[{"type":"string","format":"date-time","description":"In whole )");
+  EXPECT_HAS(
+      net::print_json(document.at("components")),
+      R"("Count":{"type":"object","properties":{"key":{"type":"string"},"plus":)"
+      R"({"anyOf":[{"type":"string","format":"date-time","x-unit":"seconds","description":"In whole )");
+  EXPECT_HAS(net::print_json(document.at("paths")), "- `not_leader`: the key is `no`");
   const auto schemas =
       unpack<Object>(unpack<Object>(document.at("components").bytes).value().at("schemas").bytes);
   const std::string fields = R"("properties":{"key":{"type":"string"},"text":{"type":"string"}})";

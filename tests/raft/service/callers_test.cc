@@ -477,8 +477,8 @@ TEST_F(Callers, AreToldOfARefusalOnlyIfItHoldsForAllAttempts) {
   }
   for (const std::string code : {"unknown_method", "bad_params", "bad_message", "bad_command",
                                  "refused.bad_request", "rate_limited"}) {
-    EXPECT_HAS(sign("open", {code}), "by middleware");
-    EXPECT_EQ(sign("open", {lost, code}), "unknown") << code;
+    EXPECT_HAS(sign("open", {code, code, code}), "by middleware");
+    EXPECT_EQ(sign("open", {lost, code, code, code}), "unknown") << code;
   }
   EXPECT_EQ(sign("closed", {"not_leader"}), "closed: by a rule.");
   EXPECT_TRUE(rpc("sign", Sign{"closed"}, SessionCommand()).ends_with("refused.closed: by a rule"));
@@ -642,6 +642,19 @@ TEST_F(Callers, ReachAStateMachineThroughItsOwnEncoding) {
   start(&echo);
   EXPECT_HAS(ask("ann", "POST /seal"), "200 \"token:by service\"");
   EXPECT_HAS(ask("ann", "GET /who"), "403 ");
+  for (const auto& host : world_.hosts()) host->end_all();
+}
+
+TEST_F(Callers, AreVerifiedWithATypedServer) {
+  Service<Book> book("book");
+  book.query<Who>("who");
+  book.accept_tokens(
+      [](ServerOf<Book>& server, const std::string&) -> Task<std::optional<TokenOwner>> {
+        const auto name = co_await server.call(Who());
+        co_return TokenOwner{"by " + name};
+      });
+  start(&book);
+  EXPECT_HAS(ask("ann", "GET /who"), "200 \"token:by service\"");
   for (const auto& host : world_.hosts()) host->end_all();
 }
 

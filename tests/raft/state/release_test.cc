@@ -56,7 +56,7 @@ TEST(ClusterRelease, ChangesOnceAllMembersKnowTheNextOne) {
   leader.meet(3, kNext, Release{.number = 2, .behaviour = 2});
   leader.catch_up(2);
   EXPECT_EQ(leader.state.release(), kUnnamedRelease) << "server 3 has not answered this leader";
-  EXPECT_EQ(leader.state.release_waits_for(leader.now), std::vector<ServerId>{3});
+  EXPECT_EQ(leader.state.release_waits_for(leader.now).members, std::vector<ServerId>{3});
   leader.take_events();
   leader.catch_up(3);
   EXPECT_EQ(leader.state.release(), (Release{.number = 2, .behaviour = 2}));
@@ -74,7 +74,7 @@ TEST(ClusterRelease, StaysWhileAMemberHasFallenSilent) {
   leader.now += leader.state.options().timing.timeout_max;
   leader.catch_up(3);
   EXPECT_EQ(leader.state.release(), kUnnamedRelease);
-  EXPECT_EQ(leader.state.release_waits_for(leader.now), std::vector<ServerId>{2});
+  EXPECT_EQ(leader.state.release_waits_for(leader.now).reasons, "server 2 does not answer");
 }
 
 TEST(ClusterRelease, StaysWhileAMemberAcceptsOnlyAnEarlierOne) {
@@ -84,7 +84,28 @@ TEST(ClusterRelease, StaysWhileAMemberAcceptsOnlyAnEarlierOne) {
   leader.catch_up(2);
   leader.catch_up(3);
   EXPECT_EQ(leader.state.release(), kUnnamedRelease);
-  EXPECT_EQ(leader.state.release_waits_for(leader.now), std::vector<ServerId>{3});
+  EXPECT_EQ(leader.state.release_waits_for(leader.now).reasons,
+            "server 3 runs with --keep-release 1");
+}
+
+TEST(ClusterRelease, NamesWhatEachMemberLacks) {
+  Leader leader;
+  leader.meet(2, kUnnamedRelease);
+  leader.meet(3, kNext, Release{.number = kNext.number, .behaviour = 1});
+  leader.catch_up(2);
+  leader.catch_up(3);
+  EXPECT_EQ(leader.state.release_waits_for(leader.now).reasons,
+            "server 2 runs an earlier binary, which knows only release 1; server 3 runs with "
+            "--keep-behaviour 1");
+}
+
+TEST(ClusterRelease, NamesALeaderWithAnEarlierBinary) {
+  Leader leader;
+  const Release later{.number = kNext.number, .behaviour = kNext.behaviour + 1};
+  for (const ServerId peer : {2U, 3U}) leader.meet(peer, later);
+  for (const ServerId peer : {2U, 3U, 2U, 3U}) leader.catch_up(peer);
+  EXPECT_EQ(leader.state.release(), kNext);
+  EXPECT_EQ(leader.state.release_waits_for(leader.now).members, std::vector<ServerId>{1});
 }
 
 TEST(ClusterRelease, StaysWhileAMemberKeepsIt) {

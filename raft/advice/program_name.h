@@ -4,7 +4,7 @@
 #include <map>
 #include <string>
 
-namespace coracle::raft::service_detail {
+namespace coracle::raft {
 
 // Program::main() sets both, before there are threads. The second is Flags::renamed().
 [[nodiscard]] std::string& program_name();
@@ -16,4 +16,4 @@ namespace coracle::raft::service_detail {
 // Returns    the text, with this program's words in each command such as `coracle add`.
 [[nodiscard]] std::string named(std::string text);
 
-}  // namespace coracle::raft::service_detail
+}  // namespace coracle::raft

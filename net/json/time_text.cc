@@ -1,31 +1,56 @@
-#include <coracle/net/json/date_text.h>
+#include <coracle/net/json/time_text.h>
 
 #include <spdlog/fmt/fmt.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
+#include <limits>
 #include <utility>
 
 #include <coracle/net/msgpack/date_ticks.h>
 #include <coracle/runtime/basics/written_date.h>
+#include <coracle/runtime/duration_text.h>
 #include <coracle/runtime/quote.h>
 
 namespace coracle::net::json_detail {
 
-std::string unit_of(const Shape& date) {
-  switch (date.tick_nanoseconds) {
-    case 1: return "nanoseconds";
-    case 1'000: return "microseconds";
-    case 1'000'000: return "milliseconds";
-    case std::nano::den: return "seconds";
-    case 86'400 * std::nano::den: return "days in UTC";
-    default: return fmt::format("steps of {} s", static_cast<double>(date.tick_nanoseconds) / 1e9);
+__extension__ using Wide = __int128;
+
+std::string unit_of(const Shape& time) {
+  constexpr std::array<std::pair<double, const char*>, 7> kUnits = {{{1e-9, "nanoseconds"},
+                                                                     {1e-6, "microseconds"},
+                                                                     {1e-3, "milliseconds"},
+                                                                     {1, "seconds"},
+                                                                     {60, "minutes"},
+                                                                     {3600, "hours"},
+                                                                     {86'400, "days"}}};
+  const double tick =
+      time.is_date() ? static_cast<double>(time.tick_nanoseconds) / 1e9 : time.tick_seconds();
+  if (time.is_date() && tick == kUnits.back().first) return "days in UTC";
+  const auto known = std::ranges::find(kUnits, tick, &std::pair<double, const char*>::first);
+  return known != kUnits.end() ? known->second : fmt::format("steps of {} s", tick);
+}
+
+std::optional<std::int64_t> parse_span(std::string_view text, const Shape& span, std::string& why) {
+  const std::optional<Duration> written = parse_duration(text);
+  if (!written) {
+    why = fmt::format(R"(expected a number of {}, or a duration such as "10s", got {})",
+                      unit_of(span), quote(text, 64));
+    return std::nullopt;
   }
+  const Wide scaled = Wide{written->count()} * span.period_den;
+  const Wide tick = Wide{span.period_num} * std::nano::den;
+  const Wide most = std::min<Wide>(span.highest, std::numeric_limits<std::int64_t>::max());
+  if (scaled % tick == 0 && scaled / tick <= most) return static_cast<std::int64_t>(scaled / tick);
+  why = quote(text, 64) +
+        (scaled % tick == 0 ? " is too long for this field"
+                            : " is more precise than this field, which has whole " + unit_of(span));
+  return std::nullopt;
 }
 
 // The calendar repeats every 400 years, so only the date within such an era is looked up.
 std::string print_date(std::int64_t ticks, const Shape& date) {
-  __extension__ using Wide = __int128;
   constexpr Wide kEra = Wide{146'097} * 86'400 * std::nano::den;
   const Wide since_1970 = Wide{ticks} * date.tick_nanoseconds;
   const Wide in_era = (since_1970 % kEra + kEra) % kEra;

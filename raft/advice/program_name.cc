@@ -1,6 +1,6 @@
-#include <coracle/raft/service/flags/program_name.h>
+#include <coracle/raft/advice/program_name.h>
 
-namespace coracle::raft::service_detail {
+namespace coracle::raft {
 
 std::string& program_name() {
   static std::string name = "coracle";
@@ -27,4 +27,4 @@ std::string named(std::string text) {
   return text;
 }
 
-}  // namespace coracle::raft::service_detail
+}  // namespace coracle::raft

@@ -1,4 +1,4 @@
-// Dates as JSON has them: in the format of RFC 3339. `date` is a Shape with `tick_nanoseconds`.
+// Dates and durations as texts in JSON. Dates have the format of RFC 3339.
 #pragma once
 
 #include <cstdint>
@@ -20,8 +20,12 @@ namespace coracle::net::json_detail {
 [[nodiscard]] std::optional<std::int64_t> parse_date(std::string_view text, const Shape& date,
                                                      std::string& why);
 
-// Returns    `milliseconds`, or `days in UTC`.
-[[nodiscard]] std::string unit_of(const Shape& date);
+// The same for a duration, with the forms of parse_duration().
+[[nodiscard]] std::optional<std::int64_t> parse_span(std::string_view text, const Shape& span,
+                                                     std::string& why);
+
+// Returns    `milliseconds`, or `days in UTC`, for a date or a duration.
+[[nodiscard]] std::string unit_of(const Shape& time);
 
 // Returns    `expected a date such as "2027-01-04"`.
 [[nodiscard]] std::string expected_date(const Shape& date);
