@@ -34,6 +34,7 @@ add_subdirectory(guides)
 add_subdirectory(releases)
 add_subdirectory(deploy)
 add_subdirectory(page)
+add_subdirectory(clients)
 add_subdirectory(scripts)
 coracle_test(tidy_test OPTIMIZED PART tree
   SOURCES

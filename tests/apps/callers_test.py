@@ -97,14 +97,15 @@ class Flags(WithFlags):
 
 class Page(WithFlags):
     def test_in_chromium(self):
-        files = functools.partial(http.server.SimpleHTTPRequestHandler, directory=EXAMPLE)
+        files = functools.partial(http.server.SimpleHTTPRequestHandler, directory=ROOT)
         site = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), files))
         threading.Thread(target=site.serve_forever).start()
         self.addCleanup(site.shutdown)
         origin = f"http://localhost:{site.server_port}"
         self.begin(1, ["--api-origin", origin])
         self.ask("/set", {"flag": "red/<b>ü"})
-        urls = {"API": f"https://127.0.0.1:{self.api[1]}", "PAGE": origin}
+        urls = {"API": f"https://127.0.0.1:{self.api[1]}",
+                "PAGE": f"{origin}/{EXAMPLE.relative_to(ROOT)}/"}
         status = subprocess.call([ROOT / "tests/page/browser/run", self.program, "flags"],
                                  env=os.environ | urls)
         if status == 77:

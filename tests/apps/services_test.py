@@ -153,7 +153,8 @@ class Jobs(WithService):
         for name in "abc":
             workers.append(self.enterContext(subprocess.Popen(
                 [sys.executable, "-S", ROOT / "apps/examples/jobs/worker.py", name, *urls],
-                stdout=subprocess.DEVNULL)))
+                stdout=subprocess.DEVNULL,
+                env={"PYTHONPATH": ROOT / "clients/python", "PYTHONDONTWRITEBYTECODE": "1"})))
             self.addCleanup(workers[-1].kill)
             urls.append(urls.pop(0))
         self.until(done)

@@ -20,13 +20,14 @@ class InTree(unittest.TestCase):
             shutil.copy(ROOT / name, self.tree / name)
         self.stand_in("cmake/setup", "")
         self.stand_in("tests/mutants/run", 'echo "0 passed, 0 failed"')
+        self.stand_in("tests/clients/check", "")
         self.stand_in("bin/git", "")
         self.stand_in("bin/xargs", "")  # starts the linters
         self.stand_in("tests/run", 'echo "tests/run $*"; echo "7 passed, 0 failed"')
 
     def stand_in(self, name, script):
         path = self.tree / name
-        path.parent.mkdir(exist_ok=True)
+        path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(f"#!/bin/sh\n{script}\n", encoding="utf-8")
         path.chmod(0o755)
 
