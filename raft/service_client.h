@@ -106,7 +106,7 @@ class ServiceClient : public Client {
   // can also set `position`, to watch from the state that it has read. For a command, `position`
   // includes the command, for a later call_local().
   // An older server accepts a request whose newer fields have their defaults. If it lacks the
-  // method, each other server is asked once.
+  // method, the other servers are asked.
   //   Returns    a Task of the reply.
   //   Throws     Refused, without its HTTP status; what Client::write() throws. std::logic_error
   //              if the service has no such request, with such a reply.

@@ -60,6 +60,7 @@ export class Client extends BaseClient {
       hasTls: options.tls === true,
       page: globalThis.location?.href,
       holder: globalThis.location?.host ?? 'browser',
+      concurrency: 16,
       hint: 'does the server have --api-origin, and does the browser trust its certificate?',
     });
   }

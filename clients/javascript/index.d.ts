@@ -15,6 +15,8 @@ export interface ClientOptions {
   timeout?: number;
   /** After this much silence, the next server is asked, with twice the patience: 1 s. */
   attemptTimeout?: number;
+  /** Beyond so many calls in progress, further calls wait: 64, and in a browser 16. */
+  concurrency?: number;
   /** Only in browsers: as for `fetch()`. A client certificate for another origin needs `include`. */
   credentials?: 'include' | 'omit' | 'same-origin';
 }

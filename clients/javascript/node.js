@@ -157,6 +157,7 @@ export class Client extends BaseClient {
       randomHex: (bytes) => randomBytes(bytes).toString('hex'),
       hasTls: Boolean(given),
       holder: `${hostname()}:${process.pid}`,
+      concurrency: 64,
       hint: 'is that the address of --api, and does it need TLS?',
     });
   }

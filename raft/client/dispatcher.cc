@@ -37,14 +37,17 @@ Task<> Dispatcher::persist(Operation& operation, Call& call) {
   }
 }
 
-KnownServer& Dispatcher::server_for(const Operation& operation) {
-  KnownServer& target = servers_.target();
-  if (!operation.unknown_method) return target;
-  for (KnownServer* const server : servers_.in_order()) {
-    if (std::ranges::count(operation.lacking, server) == 0) return *server;
+// A candidate gets another turn only if it answers: a misspelled method must not wait for a server
+// that is down.
+KnownServer& Dispatcher::server_for(Operation& operation) {
+  if (!operation.unknown_method) return servers_.target();
+  if (operation.candidates.empty()) {
+    if (operation.may_have_effect) operation.give_up();
+    throw net::RpcError(*operation.unknown_method);
   }
-  if (operation.may_have_effect) operation.give_up();
-  throw net::RpcError(*operation.unknown_method);
+  KnownServer& next = *operation.candidates.front();
+  std::erase(operation.candidates, &next);
+  return next;
 }
 
 Task<bool> Dispatcher::attempt(Operation& operation, KnownServer& server, Call& call,
@@ -59,16 +62,14 @@ Task<bool> Dispatcher::attempt(Operation& operation, KnownServer& server, Call& 
   try {
     const auto ended =
         co_await when_any(send(operation, attempt, client, call, once), watch_.watch(attempt));
-    const std::optional<bool>& is_done = std::get<0>(ended.results);
-    if (is_done == true) co_return true;
-    if (!is_done) give_up(operation, attempt, client, std::get<1>(ended.results)->value());
+    if (const std::optional<bool>& is_done = std::get<0>(ended.results)) co_return *is_done;
+    give_up(operation, attempt, client, std::get<1>(ended.results)->value());
   } catch (const net::RpcError& refusal) {
     server.note_answer();
     operation.silent_in_a_row = 0;
     // Behind a load balancer, the next connection may lead to a member.
     if (is_no_member(server) && server.client == client) server.client.reset();
     refused(operation, server, call, refusal.fault());
-    co_return false;
   } catch (const Error& error) {
     if (error.code() == std::errc::message_size) {  // nothing was sent, and never will be
       operation.failed(error.what(), Operation::Reason::refusal);
@@ -87,7 +88,6 @@ Task<bool> Dispatcher::attempt(Operation& operation, KnownServer& server, Call& 
     if (is_late) operation.be_more_patient();
     servers_.leave(server);
   }
-  if (operation.unknown_method) operation.lacking.push_back(&server);
   co_return false;
 }
 
@@ -197,6 +197,15 @@ void Dispatcher::refused(Operation& operation, KnownServer& server, const Call& 
         "good, see docs/operate/restore.md)";
   }
   using enum Operation::Reason;
+  if (fault.code == net::kUnknownMethod && call.may_be_newer()) {
+    if (!operation.unknown_method) operation.candidates = servers_.in_order();
+    std::erase(operation.candidates, &server);
+    operation.unknown_method.emplace(fault, server.address.to_string());
+    operation.failed(answer, no_leader);
+    operation.goes_on_at_once = true;
+    return;
+  }
+  if (operation.unknown_method) operation.candidates.push_back(&server);
   if (fault.code == kNotLeader) {
     operation.failed(answer, fault.text.empty() ? no_leader : no_answer);
     operation.goes_on_at_once = servers_.follow(server, fault.text);
@@ -205,12 +214,6 @@ void Dispatcher::refused(Operation& operation, KnownServer& server, const Call& 
   operation.failed(answer, refusal);
   if (fault.code == kSessionExpired && operation.writes()) {
     operation.expired = true;
-    return;
-  }
-  if (fault.code == net::kUnknownMethod && call.may_be_newer()) {
-    operation.unknown_method.emplace(fault, server.address.to_string());
-    operation.lacking.push_back(&server);
-    operation.goes_on_at_once = true;
     return;
   }
   if (fault.code == kLocalReadRefused) {  // final once the listed servers have had their turns

@@ -24,7 +24,7 @@ class Dispatcher {
 
   // Returns    the server for the next attempt.
   //   Throws     net::RpcError or OutcomeUnknown if none that has the method is left.
-  [[nodiscard]] KnownServer& server_for(const Operation& operation);
+  [[nodiscard]] KnownServer& server_for(Operation& operation);
   // Tries once, until the operation's deadline or `until`, whichever comes first.
   //   Returns    whether there is a result; if not, `operation` records why.
   //   Throws     net::RpcError when it is no use to try again.

@@ -86,9 +86,9 @@ class Operation {
   int doublings = 0;               // of its timeouts (attempt_watch.h)
   std::size_t local_refusals = 0;  // of a local read
   bool unlisted_has_refused = false;  // that first refusal is not counted
-  // Once a server has said that it lacks the method: that refusal, and who has had a turn since.
+  // Once a server has said that it lacks the method: that refusal, and who may have the method.
   std::optional<net::RpcError> unknown_method;
-  std::vector<const KnownServer*> lacking;
+  std::vector<KnownServer*> candidates;  // in the order of their turns
 
  private:
   const bool writes_;

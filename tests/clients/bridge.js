@@ -26,7 +26,8 @@ const actionsOf = ({ Client }) => ({
   }),
   async abortCall(id, name) {
     const signal = AbortSignal.timeout(100);
-    return objects[id].call(name, {}, { signal }).catch((error) => error === signal.reason);
+    const call = () => objects[id].call(name, {}, { signal }).catch((error) => error === signal.reason);
+    return (await Promise.all(Array.from({ length: 100 }, call))).every(Boolean);
   },
 });
 

@@ -17,6 +17,7 @@ async function inChromium(origin) {
 
 const { answer, close } = process.argv[2]
   ? await inChromium(process.argv[2]) : { answer: (line) => handle(library, line) };
+process.on('warning', (warning) => { throw warning; });
 console.log('ready');
 for await (const line of createInterface({ input: process.stdin })) answer(line).then(console.log, () => {});
 await close?.();

@@ -3,6 +3,7 @@
 usage: rules_test.py [Python] [Node] [Chromium]
 """
 import collections
+import concurrent.futures
 import datetime
 import email.utils
 import http.server
@@ -70,6 +71,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
         answer = mock.answers.pop(0) if len(mock.answers) > 1 else mock.answers[0]
         answer = answer() if callable(answer) else answer
         self.close_connection = answer in (HANG, CUT, HALF)
+        if isinstance(answer, bytes):
+            self.close_connection = True
+            return self.wfile.write(answer)
         if answer == HALF:
             self.begin(200, {"Write-Position": "7-1-0", "Content-Length": 3})
             self.wfile.write(b"12")
@@ -139,6 +143,31 @@ class Rules:
                 if trouble != HANG:
                     self.assertEqual(len(self.mocks[0].asked), before, "it stays with the second")
 
+    def test_an_answer_that_is_cut_off_anywhere_is_none(self):
+        whole = (b"HTTP/1.1 200 OK\r\nAccess-Control-Allow-Origin: *\r\nOutcome: applied;final\r\n"
+                 b"Access-Control-Expose-Headers: *\r\nContent-Length: 2\r\n"
+                 b"Write-Position: 9-99-0\r\n\r\n12")
+        client = self.serve([], [])
+        for length in range(0, len(whole), 7 if self.is_browser else 1):
+            self.mocks[0].answers = self.mocks[1].answers = [whole[:length], reply(5)]
+            self.assertEqual((client.call("add"), client.position), (5, "7-1-0"), whole[:length])
+
+    def test_a_retry_tells_its_age(self):
+        def later():
+            time.sleep(0.3)
+            return HALF
+        self.serve([NO_LEADER, later, reply()]).call("add")
+        first, second, age = (each.headers["Idempotency-Key-Age"] for each in self.asked())
+        self.assertEqual((first, second), (None, None))
+        self.assertGreaterEqual(float(age.strip("ms")) / (1000 if "ms" in age else 1), 0.3)
+
+    def test_waits_a_moment_for_a_server_that_may_know_better(self):
+        self.assertEqual(self.serve([error(404, "not_found")], [NO_LEADER, reply()]).call("add"), 1)
+        self.assertEqual(self.serve([(500, {}, "a proxy"), reply()]).call("add"), 1)
+        client = self.serve([error(410, "watch_expired")], [HALF, events(2, hangs=True)])
+        with client.watch(after="7-1-0") as watch:
+            self.assertEqual(next(watch).value, 2)
+
     def test_says_whether_a_command_was_applied(self):
         forbidden = error(403, "forbidden", "not-applied")
         own = error(503, "own", "not-applied;final")
@@ -152,6 +181,7 @@ class Rules:
                 (coracle.OutcomeUnknown, "forbidden", ([CUT, forbidden], [forbidden])),
                 (coracle.OutcomeUnknown, "old", ([HALF, error(409, "old")],)),
                 (coracle.OutcomeUnknown, "bug", ([error(500, "bug", "unknown;final")], [reply()])),
+                (coracle.OutcomeUnknown, "new", ([error(409, "new", "a-later-word")],)),
                 (coracle.OutcomeUnknown, "", ([(200, {}, "<html>")],)),
                 (coracle.ReplyLost, "gone", ([CUT], [error(410, "gone", "applied; final")]))):
             if self.is_browser and scripts[0] == [CUT, forbidden]:
@@ -250,6 +280,14 @@ class Rules:
         self.assertEqual(list(watch), [])
         self.assertLess(time.monotonic() - began, 20)
 
+    def test_events_end_when_closed_while_no_server_answers(self):
+        for trouble in (HANG, error(503, "x", None, "60")):
+            watch = self.serve([events(-1), trouble]).watch()
+            threading.Timer(0.3, watch.close).start()
+            began = time.monotonic()
+            self.assertEqual(list(watch), [])
+            self.assertLess(time.monotonic() - began, 20)
+
     def test_a_lease_counts_from_the_sending(self):
         def slowly():
             time.sleep(0.4)
@@ -283,7 +321,8 @@ class Rules:
                               ([f"http://{alive}/api/v1/"], "/api/v1/add")):
             self.connect(servers).call("add")
             self.assertEqual(self.asked()[-1].path, path)
-        for servers in ("", "host", "1=a:1", "a:b", "ftp://a:1", "http://u:secret@a:1", "a:99999"):
+        for servers in ("", "host", "1=a:1", "a:b", "ftp://a:1", "http://:secret@a:1", "a:99999",
+                        "http://a:1/?token=secret"):
             with self.subTest(servers), self.assertRaises(ValueError) as caught:
                 self.connect(servers)
             self.assertNotIn("secret", str(caught.exception))
@@ -324,6 +363,13 @@ class Python(bridge.InPython, Rules, unittest.TestCase):
         self.assertRaises(ValueError, client.call, "add", {"a": float("nan")})
         self.assertRaises(TypeError, client.call, "add", {"a": b"bytes"})
 
+    def test_a_failure_to_get_a_token_hides_no_doubt(self):
+        self.serve([CUT])
+        token = unittest.mock.Mock(side_effect=["a", coracle.Refused("no login"), KeyError])
+        client = self.connect(f"http://{self.mocks[0].address}", token=token)
+        self.assertRaises(coracle.OutcomeUnknown, client.call, "add")
+        self.assertRaises(KeyError, client.call, "add")
+
     def test_a_child_process_has_connections_of_its_own(self):
         client = self.serve([reply()])
         client.call("add")
@@ -333,6 +379,30 @@ class Python(bridge.InPython, Rules, unittest.TestCase):
         client.call("add")
         first, second, third = (each.port for each in self.asked())
         self.assertTrue(first == third != second)
+
+    def test_a_child_process_leaves_the_lock_to_its_parent(self):
+        client, child = self.serve([reply({"done": True, "token": 1})]), None
+        with client.lock("a", ttl=3600):
+            child = os.fork()
+            if child:
+                os.waitpid(child, 0)
+                self.assertEqual([each.path for each in self.asked()], ["/compare_and_set"])
+        if not child:
+            os._exit(0)
+
+    def test_each_use_of_a_lock_is_a_new_acquisition(self):
+        lock = self.serve([reply({"done": True, "token": 1})]).lock("a")
+        with lock as first:
+            self.assertRaises(RuntimeError, lock.__enter__)
+        with lock as second:
+            self.assertNotEqual(first.value, second.value)
+            self.assertEqual((first.holds(), second.holds()), (False, True))
+        self.assertRaises(TypeError, lock, print)
+
+    def test_a_handler_of_a_signal_may_call(self):
+        client = self.serve([reply()])
+        with coracle._client.Position._lock:  # as if it had interrupted a call
+            self.assertEqual(client.call("add"), 1)
 
     def test_a_connection_that_the_server_has_closed_leaves_no_doubt(self):
         client = self.serve([reply(), error(403, "forbidden", "not-applied")])
@@ -357,6 +427,25 @@ class Python(bridge.InPython, Rules, unittest.TestCase):
 class Node(bridge.InNode, Rules, unittest.TestCase):
     def test_a_signal_ends_a_call(self):
         self.assertTrue(self.bridge("abortCall", self.serve([HANG]).id, "add"))
+
+    def test_calls_beyond_the_concurrency_wait_but_a_lock_does_not(self):
+        arrived, release = threading.Event(), threading.Event()
+
+        def held():
+            arrived.set()
+            release.wait()
+            return reply()
+        client = self.serve([held, reply({"done": True, "token": 1})], concurrency=1)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            calls = [pool.submit(client.call, "add") for _ in range(5)]
+            try:
+                self.assertTrue(arrived.wait(60))
+                self.fails(coracle.Unavailable, "", client.call, "add", timeout=0.2)
+                with client.lock("a"):
+                    self.assertEqual([each.path for each in self.asked()].count("/add"), 1)
+            finally:
+                release.set()
+        self.assertTrue(all(call.result() for call in calls))
 
 
 class Chromium(bridge.InChromium, Node):

@@ -20,7 +20,10 @@ def run(name: str, jobs: coracle.Client) -> None:
     job = None
     while True:
         # An idle worker spends no keys. If it loses a reply, that job waits until its lease ends.
-        job = jobs.call("take", {"worker": name}, repeatable=job is None)
+        try:
+            job = jobs.call("take", {"worker": name}, repeatable=job is None)
+        except coracle.ReplyLost:
+            job = None
         if job is None:
             time.sleep(0.2)
             continue
@@ -34,7 +37,7 @@ def run(name: str, jobs: coracle.Client) -> None:
             print("finished", job["id"], job["token"], flush=True)
         except coracle.Refused as refused:
             print("refused", job["id"], job["token"], refused, flush=True)
-        except coracle.OutcomeUnknown as unknown:
+        except (coracle.OutcomeUnknown, coracle.ReplyLost) as unknown:
             print("unknown", job["id"], job["token"], unknown, flush=True)
 
 

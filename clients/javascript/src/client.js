@@ -5,6 +5,7 @@ import { Broken } from './exchange.js';
 import { parseJson, printJson } from './json.js';
 import { Contender } from './lock.js';
 import { now } from './time.js';
+import { Turns } from './turns.js';
 import { Watch } from './watch.js';
 
 /**
@@ -17,9 +18,10 @@ import { Watch } from './watch.js';
  * @property {string} [page] The URL of this web page, for addresses that are paths.
  * @property {string} holder Of a lock, by default.
  * @property {string} hint What to check if no server has ever answered.
+ * @property {number} concurrency By default.
+ *
+ * @typedef {{ patience: number, turns: Turns }} Lane A lock has its own, so that no load delays it.
  */
-
-const KEY_TRUSTED_FOR = 30 * 60_000; // half of the time for which servers keep a key by default
 
 /**
  * @param {string} address
@@ -30,12 +32,13 @@ function urlOf(address, scheme, page) {
   const isHostAndPort = /^[^/=]+:\d+$/.test(address);
   try {
     const url = new URL(isHostAndPort ? `${scheme}://${address}` : address, page);
-    const isPlain = !url.username && !url.search && !url.hash && /^https?:$/.test(url.protocol);
+    const isPlain = !url.username && !url.password && !url.search && !url.hash && /^https?:$/.test(url.protocol);
     if (isPlain && (isHostAndPort || address.includes('/'))) return url;
   } catch {
-    // its message would show a password
+    // its message would show the whole address
   }
-  throw new TypeError(`${JSON.stringify(address.split('@').pop())} is neither HOST:PORT nor a URL`);
+  const shown = address.replace(/^.*@|(?<=[?#]).*/g, '...'); // those parts may be secret
+  throw new TypeError(`${JSON.stringify(shown)} is neither HOST:PORT nor a URL`);
 }
 
 /**
@@ -52,7 +55,7 @@ export class BaseClient {
   #platform;
   #cluster;
   #timeout;
-  #attemptTimeout;
+  #lane;
   #position = '';
 
   /**
@@ -60,18 +63,21 @@ export class BaseClient {
    * @param {api.ClientOptions} options
    * @param {Platform} platform
    */
-  constructor(servers, { token, timeout = 10_000, attemptTimeout = 1000 }, platform) {
+  constructor(servers, options, platform) {
+    const { token, timeout = 10_000, attemptTimeout = 1000, concurrency = platform.concurrency } = options;
     const addresses = String(servers).split(/[\s,]+/).filter(Boolean);
     if (addresses.length === 0) {
       throw new TypeError("name the servers' --api addresses, or in Node.js set CORACLE_API");
     }
-    if (!(timeout > 0 && attemptTimeout > 0)) throw new RangeError('a timeout must be above 0');
+    if (!(timeout > 0 && attemptTimeout > 0 && concurrency > 0)) {
+      throw new RangeError('the timeouts and the concurrency must be above 0');
+    }
     const scheme = platform.hasTls || token !== undefined ? 'https' : 'http';
     const all = addresses.map((each) => platform.serverAt(each, urlOf(each, scheme, platform.page)));
     this.#platform = platform;
     this.#cluster = new Cluster(all, token, platform.hint);
     this.#timeout = timeout;
-    this.#attemptTimeout = attemptTimeout;
+    this.#lane = { patience: attemptTimeout, turns: new Turns(concurrency) };
   }
 
   get position() {
@@ -80,7 +86,7 @@ export class BaseClient {
 
   /** @type {api.Client['call']} */
   call(command, fields, options) {
-    return this.#call(this.#attemptTimeout, command, fields, options);
+    return this.#call(this.#lane, command, fields, options);
   }
 
   /** @type {api.Client['query']} */
@@ -90,23 +96,23 @@ export class BaseClient {
 
   /** @type {api.Client['read']} */
   read(query, fields, options) {
-    return this.#read(this.#attemptTimeout, query, fields, options);
+    return this.#read(this.#lane, query, fields, options);
   }
 
   /** @type {api.Client['watch']} */
   watch(options) {
-    return this.#watch(this.#attemptTimeout, options);
+    return this.#watch(this.#lane, options);
   }
 
   /** @type {api.Client['lock']} */
   async lock(name, work, options = {}) {
     /** @type {ConstructorParameters<typeof Contender>[0]} */
     const storeWith = (limit) => {
-      const patience = Math.min(limit, this.#attemptTimeout);
+      const lane = { patience: Math.min(limit, this.#lane.patience), turns: new Turns(Infinity) };
       return {
-        call: (...given) => this.#call(patience, ...given),
-        read: (...given) => this.#read(patience, ...given),
-        watch: (...given) => this.#watch(patience, ...given),
+        call: (...given) => this.#call(lane, ...given),
+        read: (...given) => this.#read(lane, ...given),
+        watch: (...given) => this.#watch(lane, ...given),
       };
     };
     const holder = options.holder || this.#platform.holder;
@@ -118,27 +124,27 @@ export class BaseClient {
   }
 
   /**
-   * @param {number} patience
+   * @param {Lane} lane
    * @param {string} command
    * @param {object} [fields]
    * @param {api.CallOptions} options
    */
-  async #call(patience, command, fields, { key, repeatable, timeout = this.#timeout, signal } = {}) {
+  async #call(lane, command, fields, { key, repeatable, timeout = this.#timeout, signal } = {}) {
     if (repeatable && key !== undefined) throw new TypeError('a repeatable command has no key');
     /** @type {Record<string, string>} */
     const headers = repeatable ? {} : { 'Idempotency-Key': key ?? this.#platform.randomHex(16) };
-    const deadline = now() + Math.min(timeout, KEY_TRUSTED_FOR);
-    return (await this.#ask(command, fields, headers, { deadline, patience, isCommand: true, signal })).value;
+    const deadline = now() + timeout;
+    return (await this.#ask(command, fields, headers, { ...lane, deadline, isCommand: true, signal })).value;
   }
 
   /**
-   * @param {number} patience
+   * @param {Lane} lane
    * @param {string} query
    * @param {object} [fields]
    * @param {api.QueryOptions} options
    */
-  async #read(patience, query, fields, { local, maxAge, minPosition, timeout = this.#timeout, signal } = {}) {
-    const terms = { deadline: now() + timeout, patience, signal };
+  async #read(lane, query, fields, { local, maxAge, minPosition, timeout = this.#timeout, signal } = {}) {
+    const terms = { ...lane, deadline: now() + timeout, signal };
     /** @type {Record<string, string>} */
     const headers = { 'Read-Only': 'true' };
     if (local || maxAge !== undefined || minPosition !== undefined) {
@@ -157,14 +163,14 @@ export class BaseClient {
   }
 
   /**
-   * @param {number} patience
+   * @param {Lane} lane
    * @param {api.WatchOptions} options
    */
-  async #watch(patience, options = {}) {
+  async #watch(lane, options = {}) {
     if (typeof options !== 'object') throw new TypeError('write watch({ prefix })');
     return new Watch(this.#cluster, options, {
       timeout: this.#timeout,
-      patience,
+      patience: lane.patience,
       onEvent: (position) => this.#advance(position),
       parse: (text) => parseJson(text, this.#platform.randomHex),
     }).begin();
@@ -179,7 +185,7 @@ export class BaseClient {
    * @param {string} name
    * @param {object | undefined} fields
    * @param {Record<string, string>} headers
-   * @param {ConstructorParameters<typeof Operation>[2]} terms
+   * @param {ConstructorParameters<typeof Operation>[2] & Lane} terms
    * @returns {Promise<api.Reading<any>>}
    */
   #ask(name, fields, headers, terms) {
@@ -195,7 +201,7 @@ export class BaseClient {
       headers: { ...headers, 'Content-Type': 'application/json' },
       body: printJson(fields ?? {}, randomHex),
     }, terms);
-    return this.#cluster.persist(operation, async (exchange) => {
+    return terms.turns.take(operation, () => this.#cluster.persist(operation, async (exchange) => {
       const head = await exchange.head(operation.patience, terms.deadline);
       const body = await exchange.rest(operation.patience, terms.deadline);
       const position = head.header('write-position') || head.header('watch-position');
@@ -207,6 +213,6 @@ export class BaseClient {
       } catch (error) {
         throw new Broken(`the reply is cut off: ${error}`);
       }
-    });
+    }));
   }
 }

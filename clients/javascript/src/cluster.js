@@ -1,7 +1,7 @@
 // Asks one server after another, until there is a final answer or no time is left.
 import { OutcomeUnknown, Refused, ReplyLost, Unavailable } from './errors.js';
 import { Broken, Exchange } from './exchange.js';
-import { at, now, onAbort, sleepUntil } from './time.js';
+import { before, now, sleepUntil } from './time.js';
 
 /** @import { Head, Request, Server } from './exchange.js' */
 
@@ -9,6 +9,7 @@ const TEMPORARY = [408, 429, 502, 503, 504];
 const OF_ONE_SERVER = [404, 410]; // another server may have a newer binary, or older events
 export const SHORTEST_PAUSE = 20;
 export const LONGEST_PAUSE = 1000;
+const RETRIES_AFTER_REFUSAL = 2000; // for so long, at the servers that may know better
 
 /** An answer other than the one that was asked for. */
 export class Rejection extends Error {
@@ -26,6 +27,7 @@ export class Rejection extends Error {
     this.isWrong = status >= 300 && status < 500;
     this.outcome = outcome || (this.isWrong ? 'not-applied' : 'unknown');
     this.isFinal = marks.includes('final');
+    this.isTemporary = !this.isFinal && (TEMPORARY.includes(status) || (status >= 500 && !outcome));
     this.retryAfter = /^\d*$/.test(retryAfter)
       ? 1000 * Number(retryAfter) : Math.max(Date.parse(retryAfter) - Date.now(), 0) || 0;
   }
@@ -46,7 +48,8 @@ function explanationIn(body) {
 /** A call, and what its attempts have shown so far. */
 export class Operation {
   inDoubt = false; // an attempt may have been applied
-  isRefused = false;
+  began = [0, 0]; // the first such attempt, by both clocks
+  retriesUntil = Infinity; // unless it is in doubt; finite after a refusal
   trouble = 'no time was left';
   /** @type {Rejection | undefined} */
   rejection;
@@ -66,9 +69,31 @@ export class Operation {
     this.signal = signal;
   }
 
-  /** @param {typeof import('./errors.js').CoracleError} Kind */
-  failure(Kind) {
-    const details = { code: this.rejection?.code, status: this.rejection?.status };
+  get isRefused() {
+    return this.retriesUntil < Infinity;
+  }
+
+  /**
+   * A server refuses a retry whose key it may have forgotten.
+   * @param {string} [token]
+   * @returns {Request}
+   */
+  nextRequest(token) {
+    const times = [now(), Date.now()]; // the first may stand still while the machine sleeps
+    if (!this.inDoubt) this.began = times;
+    const age = Math.ceil(Math.max(times[0] - this.began[0], times[1] - this.began[1]));
+    const headers = { ...this.request.headers };
+    if (this.inDoubt) headers['Idempotency-Key-Age'] = `${age}ms`;
+    if (token !== undefined) headers.Authorization = `Bearer ${token}`;
+    return { ...this.request, headers };
+  }
+
+  /**
+   * @param {typeof import('./errors.js').CoracleError} Kind
+   * @param {unknown} [cause]
+   */
+  failure(Kind, cause) {
+    const details = { code: this.rejection?.code, status: this.rejection?.status, cause };
     if (!this.inDoubt) return new Kind(`${this.name}: ${this.trouble}`, details);
     return new OutcomeUnknown(`${this.name} may have been applied: ${this.trouble}`, details);
   }
@@ -79,20 +104,20 @@ export class Operation {
    * @returns {boolean} whether this server may yet answer otherwise. It throws if none will.
    */
   rejected(server, rejection) {
-    const isTemporary = TEMPORARY.includes(rejection.status) && !rejection.isFinal;
+    const { isTemporary } = rejection;
     if (!(isTemporary && this.isRefused)) {
       this.trouble = `${server.address} says ${rejection.message}`;
       this.rejection = rejection;
     }
     if (rejection.isFinal && 'Idempotency-Key' in this.request.headers) this.inDoubt = false;
-    this.inDoubt ||= this.isCommand && rejection.outcome === 'unknown';
+    this.inDoubt ||= this.isCommand && rejection.outcome !== 'not-applied';
     if (rejection.isFinal && rejection.outcome === 'applied') {
       this.inDoubt = false;
       throw this.failure(ReplyLost);
     }
     const isWrong = rejection.isWrong && !OF_ONE_SERVER.includes(rejection.status);
     if (rejection.isFinal || (isWrong && !isTemporary && !this.inDoubt)) throw this.failure(Refused);
-    this.isRefused ||= !isTemporary;
+    if (!isTemporary) this.retriesUntil = Math.min(this.retriesUntil, now() + RETRIES_AFTER_REFUSAL);
     return isTemporary;
   }
 
@@ -138,14 +163,14 @@ export class Cluster {
       .map((server) => ({ server, ready: 0, pause: SHORTEST_PAUSE }));
     for (let turn; (turn = turns.sort((one, other) => one.ready - other.ready).shift());) {
       if (turn.ready > 0) await sleepUntil(Math.min(turn.ready, operation.deadline), operation.signal);
-      const request = this.#token === undefined ? operation.request : await this.#signed(operation);
+      const token = this.#token === undefined ? undefined : await this.#tokenFor(operation);
       operation.signal?.throwIfAborted();
       if (now() >= operation.deadline) break;
       const { server } = turn;
       let pause = turn.pause * (1 + Math.random()) / 2;
       let mayHelp;
       try {
-        const result = await attempt(new Exchange(server, request, operation.signal));
+        const result = await attempt(new Exchange(server, operation.nextRequest(token), operation.signal));
         this.#first = this.servers.indexOf(server);
         this.#hint = '';
         return result;
@@ -161,8 +186,7 @@ export class Cluster {
         }
         this.leave(server, error instanceof Rejection);
       }
-      // After a refusal, each other server gets one turn.
-      if (mayHelp && (operation.inDoubt || !operation.isRefused)) {
+      if (mayHelp && (operation.inDoubt || now() + pause <= operation.retriesUntil)) {
         turns.push({ server, ready: now() + pause, pause: Math.min(2 * turn.pause, LONGEST_PAUSE) });
       }
     }
@@ -178,21 +202,15 @@ export class Cluster {
   /**
    * Gives up waiting for the token when the operation ends.
    * @param {Operation} operation
-   * @returns {Promise<Request>}
    */
-  async #signed({ request, deadline, signal }) {
-    /** @type {(() => void)[]} */
-    const cancels = [];
-    const ended = new Promise((end) => {
-      cancels.push(at(deadline, () => end('')), onAbort(signal, () => end('')));
-    });
+  async #tokenFor(operation) {
     try {
       const given = typeof this.#token === 'function' ? this.#token() : this.#token;
-      const token = String(await Promise.race([given, ended])).trim();
+      const token = String(await before(given, operation.deadline, operation.signal)).trim();
       if (/[^ -~]/.test(token)) throw new TypeError('a token must be one line of ASCII');
-      return { ...request, headers: { ...request.headers, Authorization: `Bearer ${token}` } };
-    } finally {
-      for (const cancel of cancels) cancel();
+      return token;
+    } catch (error) {
+      throw operation.inDoubt ? operation.failure(OutcomeUnknown, error) : error;
     }
   }
 }

@@ -2,6 +2,9 @@
 
 const LONGEST_TIMER = 2 ** 31 - 1; // a longer one would fire at once
 
+/** @type {WeakMap<AbortSignal, Set<(reason: unknown) => void>>} Node.js warns of many listeners. */
+const actionsOf = new WeakMap();
+
 /** @returns {number} */
 export function now() {
   return performance.now();
@@ -28,23 +31,44 @@ export function at(time, action) {
  * @returns {() => void} cancels it
  */
 export function onAbort(signal, action) {
-  const listener = () => action(signal?.reason);
-  if (signal?.aborted) listener();
-  signal?.addEventListener('abort', listener);
-  return () => signal?.removeEventListener('abort', listener);
+  if (!signal || signal.aborted) {
+    if (signal) action(signal.reason);
+    return () => {};
+  }
+  const actions = actionsOf.get(signal) ?? new Set();
+  if (!actionsOf.has(signal)) {
+    actionsOf.set(signal, actions);
+    signal.addEventListener('abort', () => actions.forEach((each) => each(signal.reason)));
+  }
+  actions.add(action);
+  return () => actions.delete(action);
+}
+
+/**
+ * @template T
+ * @param {T | Promise<T>} step
+ * @param {number} deadline as now()
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<T | undefined>} nothing if the deadline or the signal comes first
+ */
+export async function before(step, deadline, signal) {
+  /** @type {(() => void)[]} */
+  const cancels = [];
+  /** @type {Promise<undefined>} */
+  const ended = new Promise((end) => {
+    cancels.push(at(deadline, () => end(undefined)), onAbort(signal, () => end(undefined)));
+  });
+  try {
+    return await Promise.race([step, ended]);
+  } finally {
+    for (const cancel of cancels) cancel();
+  }
 }
 
 /**
  * @param {number} time as now()
  * @param {AbortSignal} [signal] ends the sleep early
- * @returns {Promise<void>}
  */
 export async function sleepUntil(time, signal) {
-  if (time <= now()) return;
-  /** @type {(() => void)[]} */
-  const cancels = [];
-  await new Promise((wake) => {
-    cancels.push(at(time, () => wake(undefined)), onAbort(signal, wake));
-  });
-  for (const cancel of cancels) cancel();
+  if (time > now()) await before(new Promise(() => {}), time, signal);
 }

@@ -7,8 +7,8 @@
 from ._client import Client, Reading
 from ._errors import (Error, LockLost, LockTaken, OutcomeUnknown, Refused, ReplyLost, Unavailable,
                       WatchExpired)
-from ._lock import Lease
+from ._lock import Lease, Lock
 from ._watch import Event, Watch
 
-__all__ = ["Client", "Error", "Event", "Lease", "LockLost", "LockTaken", "OutcomeUnknown",
+__all__ = ["Client", "Error", "Event", "Lease", "Lock", "LockLost", "LockTaken", "OutcomeUnknown",
            "Reading", "Refused", "ReplyLost", "Unavailable", "Watch", "WatchExpired"]

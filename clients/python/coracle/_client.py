@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import copy
 import datetime
 import json
@@ -21,11 +20,10 @@ from typing import Any, NamedTuple
 
 from ._cluster import Cluster, Operation, Rejection
 from ._errors import Refused
-from ._lock import Contender, Lease, Terms
+from ._lock import Lock, Terms
 from ._server import Request, Server, context_for
 from ._watch import Watch
 
-KEY_TRUSTED_FOR = 30 * 60  # half of the time for which servers keep a key by default
 METHOD_NAME = re.compile(r"[A-Za-z0-9_-]+")
 
 Fields = Mapping[str, Any] | None
@@ -40,9 +38,14 @@ class Reading(NamedTuple):
 class Position:
     """The latest position that a client has seen. Threads can share it."""
 
+    _lock = threading.RLock()  # a signal's handler may use a client, too
+
     def __init__(self) -> None:
         self.text = ""
-        self._lock = threading.Lock()
+
+    @classmethod
+    def after_fork(cls) -> None:
+        cls._lock = threading.RLock()
 
     def advance(self, text: str) -> None:
         with self._lock:
@@ -54,6 +57,10 @@ class Position:
         with self._lock:
             if self.text == text:
                 self.text = ""
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=Position.after_fork)
 
 
 def as_json(value: object) -> str:
@@ -123,8 +130,7 @@ class Client:
             raise ValueError("a repeatable command has no key")
         key = uuid.uuid4().hex if key is None else key
         headers = {} if repeatable else {"Idempotency-Key": key}
-        deadline = min(self._deadline(timeout), time.monotonic() + KEY_TRUSTED_FOR)
-        return self._ask(command, fields, headers, deadline, is_command=True)[0]
+        return self._ask(command, fields, headers, self._deadline(timeout), is_command=True)[0]
 
     def query(self, query: str, fields: Fields = None, *, local: bool = False,
               max_age: float | None = None, min_position: str | None = None,
@@ -170,7 +176,7 @@ class Client:
 
     def lock(self, name: str, *, ttl: float = 10, stop_time: float | None = None,
              wait: float = math.inf, hold_at_least: float = 0,
-             holder: str | None = None) -> contextlib.AbstractContextManager[Lease]:
+             holder: str | None = None) -> Lock:
         """Holds a lock of the key-value store during a `with` block. A thread renews it.
 
         The lock expires `ttl` after its last renewal. Lease.must_stop() tells the block `stop_time`
@@ -184,7 +190,7 @@ class Client:
                       ttl / 4 if stop_time is None else stop_time, hold_at_least)
         store = copy.copy(self)  # with the same connections
         store._attempt_timeout = min(self._attempt_timeout, ttl / 8)
-        return Contender(store, terms).holding(wait)
+        return Lock(store, terms, wait)
 
     def close(self) -> None:
         """Closes the idle connections."""

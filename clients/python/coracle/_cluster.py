@@ -7,6 +7,7 @@ import datetime
 import email.utils
 import http.client
 import json
+import math
 import random
 import time
 from collections.abc import Callable, Sequence
@@ -21,6 +22,7 @@ TEMPORARY = (408, 429, 502, 503, 504)
 OF_ONE_SERVER = (404, 410)  # another server may have a newer binary, or older events
 SHORTEST_PAUSE = 0.02
 LONGEST_PAUSE = 1.0
+RETRIES_AFTER_REFUSAL = 2.0  # for so long, at the servers that may know better
 
 
 class Rejection(Exception):
@@ -33,6 +35,8 @@ class Rejection(Exception):
         outcome, *marks = (each.strip() for each in response.headers.get("Outcome", "").split(";"))
         self.outcome = outcome or ("not-applied" if 300 <= self.status < 500 else "unknown")
         self.is_final = "final" in marks
+        self.is_temporary = not self.is_final and (self.status in TEMPORARY
+                                                   or (self.status >= 500 and not outcome))
         self.retry_after = seconds_in(response.headers.get("Retry-After", "0"))
 
 
@@ -63,10 +67,25 @@ class Operation:
     deadline: float
     patience: float  # with a silent server
     is_command: bool = False
+    sleep: Callable[[float], None] = time.sleep
     in_doubt: bool = False  # an attempt may have been applied
+    began: tuple[float, float] = (0, 0)  # the first such attempt, by both clocks
     trouble: str = "no time was left"
     rejection: Rejection | None = None
-    is_refused: bool = False
+    retries_until: float = math.inf  # unless it is in doubt; finite after a refusal
+
+    @property
+    def is_refused(self) -> bool:
+        return self.retries_until < math.inf
+
+    def next_request(self) -> Request:
+        """A server refuses a retry whose key it may have forgotten."""
+        now = time.monotonic(), time.time()  # the first stands still while the machine sleeps
+        if not self.in_doubt:
+            self.began = now
+            return self.request
+        age = max(now[0] - self.began[0], now[1] - self.began[1])
+        return self.request.with_header("Idempotency-Key-Age", f"{age:.3f}s")
 
     def failure(self, kind: type[Error]) -> Error:
         code, status = (self.rejection.code, self.rejection.status) if self.rejection else ("", 0)
@@ -77,19 +96,20 @@ class Operation:
 
     def rejected(self, server: Server, rejection: Rejection) -> bool:
         """Returns whether this server may yet answer otherwise, and raises if none will."""
-        is_temporary = rejection.status in TEMPORARY and not rejection.is_final
+        is_temporary = rejection.is_temporary
         if not (is_temporary and self.is_refused):
             self.trouble, self.rejection = f"{server.address} says {rejection}", rejection
         if rejection.is_final and "Idempotency-Key" in self.request.headers:
             self.in_doubt = False
-        self.in_doubt |= self.is_command and rejection.outcome == "unknown"
+        self.in_doubt |= self.is_command and rejection.outcome != "not-applied"
         if rejection.is_final and rejection.outcome == "applied":
             self.in_doubt = False
             raise self.failure(ReplyLost)
         is_wrong = 300 <= rejection.status < 500 and rejection.status not in OF_ONE_SERVER
         if rejection.is_final or (is_wrong and not is_temporary and not self.in_doubt):
             raise self.failure(Refused)
-        self.is_refused |= not is_temporary
+        if not is_temporary:
+            self.retries_until = min(self.retries_until, time.monotonic() + RETRIES_AFTER_REFUSAL)
         return is_temporary
 
     def broke(self, server: Server, error: Exception, hint: str) -> bool:
@@ -122,10 +142,10 @@ class Cluster:
         while ready:
             server = min(ready, key=ready.__getitem__)
             if (wait := min(ready.pop(server), operation.deadline) - time.monotonic()) > 0:
-                time.sleep(wait)
+                operation.sleep(wait)
             if time.monotonic() >= operation.deadline:
                 break
-            request = self._authorized(operation.request)
+            request = self._request_of(operation)
             pause = random.uniform(pauses[server] / 2, pauses[server])
             pauses[server] = min(2 * pauses[server], LONGEST_PAUSE)
             try:
@@ -141,9 +161,9 @@ class Cluster:
             else:
                 self._first, self._hint = self.servers.index(server), ""
                 return result
-            # After a refusal, each other server gets one turn.
-            if may_help and (operation.in_doubt or not operation.is_refused):
-                ready[server] = time.monotonic() + pause
+            again = time.monotonic() + pause
+            if may_help and (operation.in_doubt or again <= operation.retries_until):
+                ready[server] = again
         raise operation.failure(Refused if operation.is_refused else Unavailable)
 
     def leave(self, server: Server, has_answered: bool = False) -> None:
@@ -151,10 +171,15 @@ class Cluster:
         if self.servers[self._first] is server:
             self._first = (self.servers.index(server) + 1) % len(self.servers)
 
-    def _authorized(self, request: Request) -> Request:
+    def _request_of(self, operation: Operation) -> Request:
         if not self._token:
-            return request
-        token = self._token().strip()
-        if not (token.isascii() and token.isprintable()):
-            raise ValueError("a token must be one line of ASCII")  # http.client would show it
-        return request._replace(headers={**request.headers, "Authorization": f"Bearer {token}"})
+            return operation.next_request()
+        try:
+            token = self._token().strip()
+            if not (token.isascii() and token.isprintable()):
+                raise ValueError("a token must be one line of ASCII")  # http.client would show it
+        except Exception as error:
+            if operation.in_doubt:
+                raise operation.failure(OutcomeUnknown) from error
+            raise
+        return operation.next_request().with_header("Authorization", f"Bearer {token}")

@@ -10,12 +10,13 @@ import contextlib
 import dataclasses
 import logging
 import math
+import os
 import random
 import secrets
 import threading
 import time
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from ._errors import (Error, LockLost, LockTaken, OutcomeUnknown, Refused, Unavailable,
                       WatchExpired)
@@ -89,7 +90,31 @@ class Lease:
         self.must_stop()
 
 
+class Lock:
+    """A context manager for a lock. Each `with` is an acquisition of its own, on any thread."""
+
+    def __init__(self, store: Client, terms: Terms, wait: float) -> None:
+        self._store = store
+        self._terms = terms
+        self._wait = wait
+        self._of_thread = threading.local()
+
+    def __enter__(self) -> Lease:
+        if getattr(self._of_thread, "holding", None):
+            raise RuntimeError("a lock is not reentrant")
+        holding = Contender(self._store, self._terms).holding(self._wait)
+        lease = holding.__enter__()
+        self._of_thread.holding = holding
+        return lease
+
+    def __exit__(self, *exception: Any) -> None:
+        holding, self._of_thread.holding = self._of_thread.holding, None
+        holding.__exit__(*exception)
+
+
 class Contender:
+    """One acquisition."""
+
     def __init__(self, store: Client, terms: Terms) -> None:
         self._store = store
         self._terms = terms
@@ -103,7 +128,7 @@ class Contender:
 
     @contextlib.contextmanager
     def holding(self, wait: float) -> Iterator[Lease]:
-        lease = None
+        lease, process = None, os.getpid()
         try:
             lease = self._acquire(time.monotonic() + wait)
             threading.Thread(target=self._keep_renewing, args=(lease,), daemon=True,
@@ -112,11 +137,15 @@ class Contender:
             if lease.must_stop():
                 raise LockLost(f"the lock {self._terms.name!r} could not be kept")
         finally:
-            with self._moving:
-                self._ended.set()
-                if lease:
-                    lease._move(-math.inf)
-            self._release(self._held_until - time.monotonic() if lease else 0)
+            if os.getpid() == process:  # a forked child must not release its parent's lock
+                self._end(lease)
+
+    def _end(self, lease: Lease | None) -> None:
+        with self._moving:
+            self._ended.set()
+            if lease:
+                lease._move(-math.inf)
+        self._release(self._held_until - time.monotonic() if lease else 0)
 
     def _new_value(self) -> str:
         """No delayed request can renew or delete the key of a later acquisition."""
@@ -183,14 +212,23 @@ class Contender:
             holder = self._store.read("get", {"key": name})
             if holder.value in (None, self._value):
                 return
-            with (contextlib.suppress(WatchExpired),
-                  self._store.watch(name, after=holder.position) as events):
-                while event := events.poll(end - time.monotonic()):
-                    if event.key == name and event.value["value"] is None:
-                        break
+            with contextlib.suppress(WatchExpired):
+                self._await_removal(holder.position, end)
             if spread == 0:
                 return
             time.sleep(random.uniform(0, spread))
+
+    def _await_removal(self, after: str, end: float) -> None:
+        with self._store.watch(self._terms.name, after=after) as events:
+            timer = threading.Timer(end - time.monotonic(), events.close)
+            if timer.interval < threading.TIMEOUT_MAX:
+                timer.start()
+            try:
+                for event in events:
+                    if event.key == self._terms.name and event.value["value"] is None:
+                        return
+            finally:
+                timer.cancel()
 
     def _keep_renewing(self, lease: Lease) -> None:
         terms = self._terms

@@ -4,15 +4,17 @@ from __future__ import annotations
 
 import contextlib
 import http.client
+import io
 import os
 import pathlib
+import re
 import selectors
 import socket
 import ssl
 import time
 import urllib.parse
 from collections.abc import Iterator, Mapping
-from typing import NamedTuple
+from typing import NamedTuple, cast
 
 MEMBER_NAME = "member.coracle"  # each server's certificate has it
 CHUNK_BYTES = 1 << 16
@@ -31,6 +33,9 @@ class Request(NamedTuple):
     path: str
     headers: Mapping[str, str]
     body: bytes | None = None  # None for a GET
+
+    def with_header(self, name: str, value: str) -> Request:
+        return self._replace(headers={**self.headers, name: value})
 
 
 def context_for(folder: pathlib.Path) -> ssl.SSLContext:
@@ -54,12 +59,37 @@ def is_about_certificates(error: BaseException) -> bool:
     return isinstance(cause, ssl.SSLError) and ("CERTIFICATE" in reason or "UNKNOWN_CA" in reason)
 
 
+class WholeLines:
+    def __init__(self, file: io.BufferedReader) -> None:
+        self.file = file
+        self.close = file.close
+
+    def readline(self, limit: int) -> bytes:
+        line = self.file.readline(limit)
+        if not line.endswith(b"\n"):
+            raise ConnectionError("the connection has ended without a whole answer")
+        return line
+
+
+class Response(http.client.HTTPResponse):
+    def begin(self) -> None:
+        """http.client would take the end of the connection for that of the headers."""
+        file = self.fp
+        self.fp = cast(io.BufferedReader, WholeLines(file))
+        try:
+            super().begin()
+        finally:
+            self.fp = self.fp and file
+
+
 class Connection:
-    def __init__(self, host: str, port: int, stream: socket.socket) -> None:
+    def __init__(self, host: str, port: int, path: str, stream: socket.socket) -> None:
+        self.path = path
         self.socket = stream
         self.http = http.client.HTTPConnection(host, port)
         self.http.default_port = 443 if isinstance(stream, ssl.SSLSocket) else 80
         self.http.sock = stream
+        self.http.response_class = Response
         self.process = os.getpid()
 
     def is_usable(self) -> bool:
@@ -71,11 +101,11 @@ class Connection:
     def wait_at_most(self, patience: float, deadline: float) -> None:
         self.socket.settimeout(time_left(patience, deadline))
 
-    def send(self, path: str, request: Request) -> http.client.HTTPResponse:
+    def send(self, request: Request) -> http.client.HTTPResponse:
         # A server may refuse a request before it has read all of it.
         with contextlib.suppress(ConnectionError, ssl.SSLEOFError):
-            self.http.request("GET" if request.body is None else "POST", path, request.body,
-                              dict(request.headers))
+            self.http.request("GET" if request.body is None else "POST", self.path + request.path,
+                              request.body, dict(request.headers))
         return self.http.getresponse()
 
     def chunks(self, response: http.client.HTTPResponse, patience: float,
@@ -105,10 +135,11 @@ class Server:
         is_url = "://" in address
         scheme = "https" if tls or has_token else "http"
         url = urllib.parse.urlsplit(address if is_url else f"{scheme}://{address}")
-        is_plain = not (url.username or url.query or url.fragment or "=" in url.netloc)
+        is_plain = not (url.query or url.fragment or "@" in url.netloc or "=" in url.netloc)
         if not (is_plain and url.hostname and url.scheme in ("http", "https")
                 and (is_url or url.port)):
-            raise ValueError(f"{address.rpartition('@')[2]!r} is neither HOST:PORT nor a URL")
+            shown = re.sub(r"^.*@|(?<=[?#]).*", "...", address)  # those parts may be secret
+            raise ValueError(f"{shown!r} is neither HOST:PORT nor a URL")
         self.address = address
         self._host = url.hostname
         self._port = url.port or (443 if url.scheme == "https" else 80)
@@ -121,15 +152,15 @@ class Server:
 
     def exchange(self, request: Request, patience: float,
                  deadline: float) -> tuple[http.client.HTTPResponse, bytes]:
-        with self.opened(request, patience, deadline) as (connection, response):
+        with self.connected(patience, deadline) as connection:
+            response = connection.send(request)
             body = b"".join(connection.chunks(response, patience, deadline))
         if not response.will_close:
             self._idle.append(connection)
         return response, body
 
     @contextlib.contextmanager
-    def opened(self, request: Request, patience: float,
-               deadline: float) -> Iterator[tuple[Connection, http.client.HTTPResponse]]:
+    def connected(self, patience: float, deadline: float) -> Iterator[Connection]:
         """Closes the connection if the block fails."""
         try:
             connection = self._reuse() or self._connect(patience, deadline)
@@ -137,7 +168,7 @@ class Server:
             raise NotSent(str(error)) from error
         try:
             connection.wait_at_most(patience, deadline)
-            yield connection, connection.send(self._path + request.path, request)
+            yield connection
         except BaseException:
             connection.close()
             raise
@@ -170,7 +201,7 @@ class Server:
         stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, True)
         if context:
             stream = context.wrap_socket(stream, server_hostname=self._name)
-        return Connection(self._host, self._port, stream)
+        return Connection(self._host, self._port, self._path, stream)
 
     def _dial(self, patience: float, deadline: float) -> socket.socket:
         found = socket.getaddrinfo(self._host, self._port, type=socket.SOCK_STREAM)

@@ -8,6 +8,7 @@ import http.client
 import json
 import logging
 import math
+import os
 import random
 import socket
 import threading
@@ -16,7 +17,7 @@ import urllib.parse
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
-from ._cluster import SHORTEST_PAUSE, Cluster, Operation, Rejection
+from ._cluster import LONGEST_PAUSE, SHORTEST_PAUSE, Cluster, Operation, Rejection
 from ._errors import Refused, Unavailable, WatchExpired
 from ._server import BROKEN, CHUNK_BYTES, Connection, Request, Server
 
@@ -96,36 +97,31 @@ class Watch:
         self._closed = threading.Event()
         self._reading = threading.RLock()  # a signal's handler may close it
         self._is_reading = False
-        self._stream: Stream | None = self._connect(math.inf)
+        self._connection: Connection | None = None  # of the stream, or of the attempt to get one
+        self._stream: Stream | None = self._connect()
         self.position = after or self._stream.messages[0][b"id"].decode()
 
     def __iter__(self) -> Watch:
         return self
 
     def __next__(self) -> Event:
-        if event := self.poll(math.inf):
-            return event
-        raise StopIteration
-
-    def poll(self, timeout: float) -> Event | None:
-        """Returns the next event; None after `timeout`, or once it is closed."""
         with self._reading:
             self._is_reading = True
             try:
-                return self._next_before(time.monotonic() + timeout)
+                return self._next_event()
             except Closed:
-                return None
+                raise StopIteration from None
             finally:
                 self._is_reading = False
                 if self._closed.is_set():
                     self._drop()
 
     def close(self) -> None:
-        """Ends the iteration, also that of another thread."""
+        """Ends the iteration, also that of another thread: at once, unless that is connecting."""
         self._closed.set()
-        if stream := self._stream:
+        if (connection := self._connection) and connection.process == os.getpid():
             with contextlib.suppress(OSError):
-                socket.socket.shutdown(stream.connection.socket, socket.SHUT_RDWR)  # below TLS
+                socket.socket.shutdown(connection.socket, socket.SHUT_RDWR)  # below TLS
         if self._reading.acquire(blocking=False):
             if not self._is_reading:
                 self._drop()
@@ -137,57 +133,63 @@ class Watch:
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def _next_before(self, deadline: float) -> Event | None:
-        while not self._closed.is_set():
-            if self._stream and self._stream.messages:
+    def _check_open(self) -> None:
+        if self._closed.is_set():
+            raise Closed
+
+    def _sleep(self, span: float) -> None:
+        self._closed.wait(min(span, threading.TIMEOUT_MAX))
+        self._check_open()
+
+    def _next_event(self) -> Event:
+        while True:
+            self._check_open()
+            if not self._stream:
+                self._reconnect()
+            elif not self._stream.messages:
+                self._read_from(self._stream)
+            else:
                 message = self._stream.messages.popleft()
                 self.position = message[b"id"].decode()
                 if b"event" not in message:
                     self._on_event(self.position)
                     fields = json.loads(message[b"data"])
                     return Event(fields["key"], fields["value"], self.position)
-            elif time.monotonic() >= deadline:
-                break
-            else:
-                self._read_more(deadline)
-        return None
 
-    def _read_more(self, deadline: float) -> None:
+    def _read_from(self, stream: Stream) -> None:
         try:
-            if self._stream:
-                self._stream.fill(self._heartbeat + self._patience, deadline)
-            else:
-                self._stream = self._connect(deadline)
-            return
+            stream.fill(self._heartbeat + self._patience, math.inf)
         except BROKEN:
-            if self._stream is None:
-                raise  # by the function for tokens
-            if time.monotonic() < deadline and not self._closed.is_set():
-                self._cluster.leave(self._stream.server)
+            self._check_open()
+            self._cluster.leave(stream.server)
             self._drop()
-            pause = SHORTEST_PAUSE
+            self._closed.wait(random.uniform(0, SHORTEST_PAUSE))
+
+    def _reconnect(self) -> None:
+        try:
+            self._stream = self._connect()
         except Unavailable as outage:
-            if time.monotonic() < deadline:
-                log.warning("%s; it keeps trying", outage)
-            pause = 1
-        self._closed.wait(min(random.uniform(0, pause), deadline - time.monotonic()))
+            log.warning("%s; it keeps trying", outage)
+            self._closed.wait(random.uniform(0, LONGEST_PAUSE))
 
     def _drop(self) -> None:
         if stream := self._stream:
-            self._stream = None
+            self._stream = self._connection = None
             stream.close()
 
-    def _connect(self, deadline: float) -> Stream:
+    def _connect(self) -> Stream:
         query = urllib.parse.urlencode({"prefix": self._prefix, "after": self.position})
         request = Request(f"/events?{query}", {"Watch-Heartbeat": f"{self._heartbeat:.3f}s"})
-        operation = Operation("watch", request, min(deadline, time.monotonic() + self._timeout),
-                              self._patience)
+        operation = Operation("watch", request, time.monotonic() + self._timeout, self._patience,
+                              sleep=self._sleep)
 
         def attempt(server: Server, request: Request) -> Stream:
-            if self._closed.is_set():
-                raise Closed
+            self._check_open()
             limits = operation.patience, operation.deadline
-            with server.opened(request, *limits) as (connection, response):
+            with server.connected(*limits) as connection:
+                self._connection = connection
+                self._check_open()
+                response = connection.send(request)
                 if response.headers.get_content_type() != "text/event-stream":
                     raise Rejection(response, b"".join(connection.chunks(response, *limits)))
                 stream = Stream(server, connection, response)

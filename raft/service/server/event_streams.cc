@@ -11,8 +11,8 @@
 #include <coracle/net/http/http_exchange.h>
 #include <coracle/raft/service/server/access_control.h>
 #include <coracle/raft/service/server/interfaces.h>
+#include <coracle/raft/service/server/read_options.h>
 #include <coracle/runtime/combinators.h>
-#include <coracle/runtime/duration_text.h>
 #include <coracle/runtime/mutex.h>
 #include <coracle/runtime/quote.h>
 
@@ -105,12 +105,9 @@ WatchPosition position_asked_in(const net::HttpRequest& request) {
 // A client can tell a quiet stream from a server that hangs only by heartbeats.
 std::optional<Duration> heartbeat_asked_in(const net::HttpRequest& request) {
   constexpr Duration kShortest = std::chrono::milliseconds(50);
-  const std::optional<std::string_view> text = request.header("Watch-Heartbeat");
-  if (!text) return std::nullopt;
-  const std::optional<Duration> interval = parse_duration(*text);
-  if (interval) return std::clamp(*interval, kShortest, client_detail::kLongestPoll);
-  throw net::HttpError(400,
-                       "Watch-Heartbeat must be a duration such as 1s, not " + quote(*text, 64));
+  const std::optional<Duration> interval = duration_in_header(request, "Watch-Heartbeat");
+  if (!interval) return std::nullopt;
+  return std::clamp(*interval, kShortest, client_detail::kLongestPoll);
 }
 
 // A slow stream would keep the events of its batch after the history has dropped them.

@@ -26,7 +26,7 @@ using net::HttpResponse;
 constexpr std::string_view kOutcomeHeader = "Outcome";
 constexpr std::string_view kApplied = "applied;final";
 constexpr std::string_view kNeverApplied = "not-applied;final";
-constexpr std::string_view kAppliedInPart = "unknown;final";
+constexpr std::string_view kNeverKnown = "unknown;final";
 constexpr std::string_view kNotThisTime = "not-applied";
 constexpr std::string_view kUnknown = "unknown";
 
@@ -67,7 +67,7 @@ Task<SharedBytes> result_of(Task<SharedBytes> applying) try {
 SharedBytes final_reply_for(const Method& method, SharedBytes result) try {
   return reply_for(method, std::move(result));
 } catch (const Refused& refused) {
-  kOutcomeSoFar.set(refused.code() == kThrew ? kAppliedInPart : kNeverApplied);
+  kOutcomeSoFar.set(refused.code() == kThrew ? kNeverKnown : kNeverApplied);
   throw;
 }
 
@@ -80,6 +80,15 @@ void add_outcome(const Definition& service, const HttpRequest& request, HttpResp
     if (method != nullptr && method->kind != Method::Kind::timer)
       response.set_header(kOutcomeHeader, kNotThisTime);
   }
+}
+
+// The other half of the lifetime is for this attempt's way into the log.
+void refuse_late_retry(const HttpRequest& request, Duration key_lifetime) {
+  const std::optional<Duration> age = duration_in_header(request, "Idempotency-Key-Age");
+  if (!age || *age < key_lifetime / 2 || !request.header("Idempotency-Key")) return;
+  kOutcomeSoFar.set(kNeverKnown);
+  throw Refused("key_too_old", "this retry is too late: the servers may have forgotten its key",
+                410);
 }
 
 // Keys belong to their client, so nobody gets the reply to somebody else's command. The fingerprint
@@ -126,6 +135,7 @@ Task<HttpResponse> command_by_http(Duration key_lifetime, ServiceServer& server,
                                    const Method& method, HttpRequest& request) {
   if (request.header("Read-Only") == "true")
     throw HttpError(400, method.name + " is a command, but was called as a query");
+  refuse_late_retry(request, key_lifetime);
   std::vector<std::byte> body = co_await packed_request(method, request);
   Task<SharedBytes> applying =
       server.begin(method, checked_request(body, method).get(), key_of(key_lifetime, request, body),

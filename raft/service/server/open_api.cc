@@ -293,8 +293,11 @@ class OpenApi {
         ", the same request with this key gets the first reply, and is not applied again.";
     if (is_query) all.update(object_with("parameters", local_read_parameters()));
     if (!is_query)
-      all.update(
-          object_with("parameters", json_list(text_parameter("Idempotency-Key", "header", once))));
+      all.update(object_with(
+          "parameters",
+          json_list(text_parameter("Idempotency-Key", "header", once),
+                    text_parameter("Idempotency-Key-Age", "header",
+                                   "Of a retry: the time since the first attempt, such as 5s."))));
     return all;
   }
 

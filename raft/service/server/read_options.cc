@@ -39,6 +39,14 @@ std::optional<ReadBounds> bounds_in_headers(const net::HttpRequest& request) {
                    "Read-Max-Age", "Read-Min-Position");
 }
 
+std::optional<Duration> duration_in_header(const net::HttpRequest& request, std::string_view name) {
+  const std::optional<std::string_view> text = request.header(name);
+  if (!text) return std::nullopt;
+  if (const std::optional<Duration> span = parse_duration(*text)) return span;
+  throw net::HttpError(400,
+                       std::string(name) + " must be a duration such as 1s, not " + quote(*text));
+}
+
 std::optional<ReadBounds> bounds_in_url(const net::HttpRequest& request) {
   return bounds_in([&](std::string_view name) { return request.query(name); }, "consistency",
                    "max_age", "min_position");

@@ -220,6 +220,10 @@ TEST_F(ServiceApi, SaysWhatHasBecomeOfACommandAndWhetherThatIsFinal) {
   const std::string key = "Idempotency-Key: k";
   EXPECT_EQ(outcome("POST /note", note_, key), "200 applied;final");
   EXPECT_EQ(outcome("POST /note", R"({"key":"b"})", key), "422 not-applied;final");
+  EXPECT_EQ(outcome("POST /note", note_, key + "\r\nIdempotency-Key-Age: 29s"),
+            "200 applied;final");
+  EXPECT_EQ(outcome("POST /note", note_, key + "\r\nIdempotency-Key-Age: 30s"),
+            "410 unknown;final");
   EXPECT_EQ(outcome("POST /note", R"({"key":"no"})"), "418 not-applied;final");
   EXPECT_EQ(outcome("POST /note", R"({"key":"rule"})"), "418 not-applied");
   EXPECT_EQ(outcome("POST /note", R"({"key":"bug"})"), "500 unknown;final");
@@ -283,6 +287,15 @@ TEST_F(ServiceApi, AsksTheUpgradedServersForANewMethod) {
   EXPECT_EQ(call(), "unknown_method");
   start(3, second_);
   EXPECT_EQ(call(), "5");
+  Service<Notes> leaderless = notes_service(2);
+  leaderless.on_start([](ServiceServer& server) {
+    server.rpc().on_call([](const net::RpcPeer&, std::string_view method) {
+      if (method == "age") throw net::RpcError(kNotLeader, "");
+    });
+  });
+  start(2, leaderless);
+  EXPECT_EQ(call(), "5") << "it does not stay with a server that cannot answer";
+  start(2, first_);
   hosts_[3]->crash();
   world_.run_for(2s);
   EXPECT_EQ(call(), "unknown_method") << "it does not wait for a server that is down";
