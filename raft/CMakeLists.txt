@@ -381,6 +381,7 @@ coracle_library(program
     service_simulation.h
     timing_flags.h
     tls_flag.h
+    watch_flags.h
   USES raft_metrics raft http tls flags json toml xxhash)
 
 # The key-value store as a service, and its locks.

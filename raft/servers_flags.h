@@ -1,6 +1,7 @@
 // The flags of all commands that ask a running cluster for something.
 #pragma once
 
+#include <exception>
 #include <optional>
 #include <string>
 #include <utility>
@@ -38,6 +39,10 @@ struct ServersFlags {
 //            `ServiceClient client(jobs, setup_from_environment())`.
 //   Throws     as ServersFlags::setup(); FlagError also if CORACLE_SERVERS is not set.
 [[nodiscard]] ClientSetup setup_from_environment();
+
+// Prints an error as the program does when a command throws it: for a command that then ends with
+// another exit code than 1.
+void report_failure(const std::exception& error);
 
 // For commands that talk to single servers instead of to the leader. They take --servers, or one
 // server under a name of their own, which wins.

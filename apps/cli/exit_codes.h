@@ -5,7 +5,7 @@
 
 #include <utility>
 
-#include <coracle/raft/service/commands/commands.h>
+#include <coracle/raft/servers_flags.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/task.h>
 
@@ -18,7 +18,7 @@ inline constexpr int kNoAnswer = EX_UNAVAILABLE;
 inline Task<int> no_answer_if_it_fails(Task<int> command) try {
   co_return co_await std::move(command);
 } catch (const Error& error) {
-  raft::service_detail::report_failure(error);
+  raft::report_failure(error);
   co_return kNoAnswer;
 }
 

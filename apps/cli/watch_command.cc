@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include <coracle/raft/service/commands/watch_command.h>
+#include <coracle/raft/watch_flags.h>
 #include "apps/cli/commands.h"
 #include "apps/cli/map/map_client.h"
 #include "apps/cli/map/map_text.h"
@@ -13,7 +13,7 @@
 namespace coracle::app {
 namespace {
 
-struct WatchFlags : raft::service_detail::WatchFlags {
+struct WatchFlags : raft::WatchFlags {
   bool existing = false;
 };
 
@@ -38,9 +38,9 @@ Task<> print_existing(MapClient client, std::string prefix) {
 
 Task<int> watch(const WatchFlags& flags) {
   const auto client = std::make_shared<raft::Client>(flags.setup());
-  raft::service_detail::WatchOutput output{.print_event = print_change,
-                                           .print_position = print_position,
-                                           .after_expiry = "use --existing"};
+  raft::WatchOutput output{.print_event = print_change,
+                           .print_position = print_position,
+                           .after_expiry = "use --existing"};
   if (flags.existing)
     output.print_state = [&] { return print_existing(MapClient(client), flags.prefix); };
   co_return co_await print_events(*client, flags, output);

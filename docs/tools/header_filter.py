@@ -91,7 +91,8 @@ def parse_declaration(lines: list[str], in_enum: bool) -> Item:
                 break
     if comment is not None and not comment.startswith("NOLINT"):
         item.trailing.append(comment)
-        while lines and lines[0].startswith(" " * line.index("//", len(code)) + "//"):
+        column = line.index("//", len(split(line)[0]))
+        while lines and lines[0].startswith(" " * column + "//"):
             item.trailing.append(lines.pop(0).strip()[2:].strip())
     return item
 

@@ -49,13 +49,13 @@ class Steps(InTree):
     def test_ci_builds_nothing_after_a_linter_has_failed(self):
         self.stand_in("bin/xargs", "exit 1")
         status, lines = self.run_in_tree(".ci/run")
-        self.assertEqual((status, lines[-1]), (1, "0 passed, 2 failed"))
+        self.assertEqual((status, lines[-1]), (1, "1 passed, 2 failed"))
         self.assertNotIn("tests/run", "\n".join(lines))
 
     def test_ci_builds_nothing_if_a_mutant_does_not_apply(self):
         self.stand_in("tests/mutants/run", 'echo "4 passed, 1 failed"; exit 1')
         status, lines = self.run_in_tree(".ci/run")
-        self.assertEqual((status, lines[-1]), (1, "6 passed, 1 failed"))
+        self.assertEqual((status, lines[-1]), (1, "7 passed, 1 failed"))
 
     def test_the_last_lines_name_the_failed_tests(self):
         self.stand_in("tests/run", r"printf 'The following tests FAILED:\n\t 26 - a:b (Failed)\n'")
@@ -64,7 +64,7 @@ class Steps(InTree):
     def test_ci_stops_after_the_quick_tests_have_failed(self):
         self.stand_in("tests/run", 'echo "5 passed, 3 failed"; exit 1')
         status, lines = self.run_in_tree(".ci/run")
-        self.assertEqual((status, lines[-1]), (1, "7 passed, 3 failed"))
+        self.assertEqual((status, lines[-1]), (1, "8 passed, 3 failed"))
         self.assertNotIn("tests/long", "\n".join(lines))
 
     def test_a_step_fails_by_its_status_or_without_counts(self):

@@ -9,6 +9,7 @@
 #include <coracle/raft/advice/program_name.h>
 #include <coracle/raft/must_not_run.h>
 #include <coracle/raft/release.h>
+#include <coracle/raft/servers_flags.h>
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/typed/layout.h>
 #include <coracle/runtime/core/standard_streams.h>
@@ -82,11 +83,6 @@ int parse_and_run(const Program& whole, int argc, char** argv, AddCommands add_s
 
 }  // namespace
 
-void report_failure(const std::exception& error) {
-  const bool is_reported_later = prints_to_nobody();  // by finish_output()
-  if (!is_reported_later) report_last_error(error.what() + hint_for(error));
-}
-
 ClusterVersion binary_of(const Definition& service) {
   if (service.state == nullptr) return {{}, traits_of(*service.make_machine(""))};
   return {{},
@@ -103,6 +99,11 @@ int run_program(const Program& service, int argc, char** argv, AddCommands add_s
 }
 
 }  // namespace coracle::raft::service_detail
+
+void coracle::raft::report_failure(const std::exception& error) {
+  if (prints_to_nobody()) return;  // finish_output() reports that
+  service_detail::report_last_error(error.what() + service_detail::hint_for(error));
+}
 
 int coracle::raft::Program::main_without_simulator(int argc, char** argv) const {
   return service_detail::run_program(*this, argc, argv, nullptr);

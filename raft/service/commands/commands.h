@@ -4,7 +4,6 @@
 // docs/tools/cli.py. docs/internals/architecture.md follows a command to its server.
 #pragma once
 
-#include <exception>
 #include <string>
 #include <string_view>
 
@@ -19,9 +18,6 @@ namespace coracle::raft::service_detail {
 //   Returns    the exit code.
 using AddCommands = void (*)(Flags& program, const Definition& service);
 int run_program(const Program& service, int argc, char** argv, AddCommands add_simulations);
-
-// Prints the error by which a command ends.
-void report_failure(const std::exception& error);
 
 // Each adds one command to `program`: its flags, its help, and what it does.
 void add_serve(Flags& program, const Program& service);

@@ -1,6 +1,4 @@
 // `watch`: prints the events of the service as JSON.
-#include <coracle/raft/service/commands/watch_command.h>
-
 #include <spdlog/fmt/fmt.h>
 
 #include <cstdio>
@@ -10,10 +8,11 @@
 #include <coracle/net/json.h>
 #include <coracle/raft/advice/program_name.h>
 #include <coracle/raft/service/commands/commands.h>
+#include <coracle/raft/watch_flags.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/standard_output.h>
 
-namespace coracle::raft::service_detail {
+namespace coracle::raft {
 namespace {
 
 constexpr int kPositionExpired = 3;
@@ -35,25 +34,6 @@ void warn_if_prefix_is_a_server(const WatchFlags& flags) {
   if (!place || (place->host() != server.host() && place->port() != server.port())) return;
   fmt::print(stderr, "{}: watching the prefix {}; if that is a server, write --servers A,B\n",
              program_name(), quote(flags.prefix));
-}
-
-Task<int> print_events_as_json(const Shape& shape, const WatchFlags& flags) {
-  ClientSetup setup = flags.setup();
-  setup.options.limits.message_bytes_max = kServersDecideBytes;
-  Client client(setup);
-  const WatchOutput output{.print_event =
-                               [&shape](const WatchEvent& event) {
-                                 fmt::print("{{\"id\":\"{}\",\"key\":{},\"value\":{}}}\n",
-                                            event.position.to_string(),
-                                            net::print_json(net::BinaryString(event.key)),
-                                            to_text(or_nil(event.data), shape));
-                               },
-                           .print_position =
-                               [](const WatchPosition& position) {
-                                 fmt::print("{{\"id\":\"{}\"}}\n", position.to_string());
-                               },
-                           .after_expiry = "read the state again, with `call --show-position`"};
-  co_return co_await print_events(client, flags, output);
 }
 
 }  // namespace
@@ -96,6 +76,30 @@ Task<int> print_events(Client& client, const WatchFlags& flags, const WatchOutpu
   co_return 0;
 }
 
+namespace service_detail {
+namespace {
+
+Task<int> print_events_as_json(const Shape& shape, const WatchFlags& flags) {
+  ClientSetup setup = flags.setup();
+  setup.options.limits.message_bytes_max = kServersDecideBytes;
+  Client client(setup);
+  const WatchOutput output{.print_event =
+                               [&shape](const WatchEvent& event) {
+                                 fmt::print("{{\"id\":\"{}\",\"key\":{},\"value\":{}}}\n",
+                                            event.position.to_string(),
+                                            net::print_json(net::BinaryString(event.key)),
+                                            to_text(or_nil(event.data), shape));
+                               },
+                           .print_position =
+                               [](const WatchPosition& position) {
+                                 fmt::print("{{\"id\":\"{}\"}}\n", position.to_string());
+                               },
+                           .after_expiry = "read the state again, with `call --show-position`"};
+  co_return co_await print_events(client, flags, output);
+}
+
+}  // namespace
+
 void add_watch(Flags& program, const Definition& service) {
   Flags command = program.add_command("watch", "Prints the events of the service as JSON");
   const auto flags = std::make_shared<WatchFlags>();
@@ -110,4 +114,5 @@ void add_watch(Flags& program, const Definition& service) {
       "Exit codes: 0 done; 1 no leader answered in time; 3 the next events are gone.");
 }
 
-}  // namespace coracle::raft::service_detail
+}  // namespace service_detail
+}  // namespace coracle::raft

@@ -90,13 +90,14 @@ TEST(ClusterRelease, StaysWhileAMemberAcceptsOnlyAnEarlierOne) {
 
 TEST(ClusterRelease, NamesWhatEachMemberLacks) {
   Leader leader;
-  leader.meet(2, kUnnamedRelease);
+  leader.meet(2, Release{.number = kNext.number, .behaviour = 2});
   leader.meet(3, kNext, Release{.number = kNext.number, .behaviour = 1});
   leader.catch_up(2);
   leader.catch_up(3);
   EXPECT_EQ(leader.state.release_waits_for(leader.now).reasons,
-            "server 2 runs an earlier binary, which knows only release 1; server 3 runs with "
-            "--keep-behaviour 1");
+            "server 2 runs an earlier binary, which knows only release " +
+                std::to_string(kNext.number) +
+                ", behaviour 2; server 3 runs with --keep-behaviour 1");
 }
 
 TEST(ClusterRelease, NamesALeaderWithAnEarlierBinary) {

@@ -1,4 +1,4 @@
-// What the command `watch` of a service shares with that of the key-value store.
+// The flags and the loop of `watch`, for a command of your own that prints events in another form.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@
 
 #include <coracle/raft/servers_flags.h>
 
-namespace coracle::raft::service_detail {
+namespace coracle::raft {
 
 struct WatchFlags : ServersFlags {
   std::string prefix;
@@ -29,10 +29,11 @@ struct WatchOutput {
   std::string_view after_expiry;          // what the user can do
 };
 
-//   Returns    the exit code.
+// Prints events until --count is reached, or standard output fails.
+//   Returns    the exit code: 3 if the next events are gone.
 //   Throws     FlagError; TimedOut.
 //   Borrows    all three until it returns.
 [[nodiscard]] Task<int> print_events(Client& client, const WatchFlags& flags,
                                      const WatchOutput& output);
 
-}  // namespace coracle::raft::service_detail
+}  // namespace coracle::raft
