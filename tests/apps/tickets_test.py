@@ -63,8 +63,8 @@ class Tickets(WithTickets):
         schemas = self.cluster.route(1, "/openapi.json")[1]["components"]["schemas"]
         fields = schemas["Ticket"]["properties"]
         self.assertEqual(fields["opened"], {
-            "type": "string", "format": "date-time",
-            "description": "In whole milliseconds: a more precise date is refused"})
+            "type": "string", "format": "date-time", "x-unit": "milliseconds",
+            "description": "In whole milliseconds"})
         self.assertIn('"format": "date"', json.dumps(fields["due"]))
 
     def test_passes_the_simulator_and_the_baseline_of_version_1(self):

@@ -204,6 +204,9 @@ export class BaseClient {
     return terms.turns.take(operation, () => this.#cluster.persist(operation, async (exchange) => {
       const head = await exchange.head(operation.patience, terms.deadline);
       const body = await exchange.rest(operation.patience, terms.deadline);
+      // Chromium takes the end of a plain connection for the end of the headers.
+      const isCut = body === '' && (head.status === 200 || head.header('outcome') !== '');
+      if (isCut) throw new Broken('the answer has no body');
       const position = head.header('write-position') || head.header('watch-position');
       if (position) this.#advance(position);
       if (head.status !== 200 || !position) throw new Rejection(head, body);
