@@ -30,6 +30,7 @@ HEADINGS = {  # other pages link to some of them
     "strangers": "Abusive clients and connection storms",
     "overload": "An overloaded service",
     "failover": "Failover",
+    "alarms": "False alarms",
     "lock": "Takeover of a lock",
     "etcd": "The example server for etcd's API",
     "timeouts": "Timeouts",

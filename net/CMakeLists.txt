@@ -41,6 +41,7 @@ coracle_library(net
     rpc/message_reader.cc
     rpc/message_writer.cc
     rpc/read_buffer.cc
+    rpc/redialer.cc
     rpc/rpc_call.cc
     rpc/rpc_client.cc
     rpc/rpc_client_core.cc
@@ -55,6 +56,7 @@ coracle_library(net
     uv/inherited_sockets.cc
     uv/lookup_threads.cc
     uv/page_cache.cc
+    uv/tcp_info.cc
     uv/uv_connect.cc
     uv/uv_listener.cc
     uv/uv_net.cc
@@ -104,6 +106,7 @@ coracle_library(net
     rpc_fault.h
     rpc_peer.h
     rpc_server.h
+    segment_counts.h
     serve.h
     service_manager.h
     statistics.h
@@ -113,6 +116,8 @@ coracle_library(net
     unix.h
     unpacker.h
   USES runtime uv msgpack spdlog)
+set_source_files_properties(uv/tcp_info.cc PROPERTIES
+  SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
 
 # TLS with OpenSSL.
 if(DEFINED CORACLE_DEPENDENCY_openssl)

@@ -30,6 +30,8 @@ class Encryption {
 
   // The same for a server that may stop. Once `stopping` is set, it does not wait long for a client
   // that has sent nothing at all.
+  //   Returns    a stream that is not connected if the client has left without sending anything,
+  //              as one does that only checks the port.
   //   Borrows    also `stopping`.
   [[nodiscard]] virtual Task<Stream> accept_unless_silent(Stream plain, Event& /*stopping*/) const {
     return accept(std::move(plain));

@@ -150,6 +150,8 @@ class RpcClient {
   [[nodiscard]] bool is_open() const;
   // Returns    the server's address, for logs: `10.0.0.7:7000`.
   [[nodiscard]] const std::string& peer_name() const;
+  // As Stream::segment_counts().
+  [[nodiscard]] SegmentCounts segment_counts() const;
 
  private:
   template <class Result, class... Args>

@@ -10,6 +10,7 @@
 
 #include <coracle/net/core/held_bytes.h>
 #include <coracle/net/rpc/buffer_pool.h>
+#include <coracle/net/segment_counts.h>
 #include <coracle/runtime/condition.h>
 #include <coracle/runtime/task.h>
 
@@ -30,6 +31,9 @@ class RpcPeer {
 
   // Returns whom its certificate was issued for: see Stream::peer_subject().
   [[nodiscard]] virtual std::string subject() const { return {}; }
+
+  // As Stream::segment_counts().
+  [[nodiscard]] virtual SegmentCounts segment_counts() const { return {}; }
 
   // Runs `function` after the connection and all its calls have ended: use it to clean up what a
   // service keeps for each client. Several functions run in reverse order. What one of them throws

@@ -143,6 +143,8 @@ class Stream {
   //            slowly it reads. 0 once the connection is broken. For a Unix socket: how many bytes
   //            the kernel has not taken.
   [[nodiscard]] std::size_t unacknowledged_bytes() { return core().unacknowledged_bytes(); }
+  // Returns    what the kernel has sent and received; zeros unless this is a TCP connection.
+  [[nodiscard]] SegmentCounts segment_counts() const { return core().transport().segment_counts(); }
 
   // After a fork(), both processes have this connection. With this, it is broken (ECANCELED) in the
   // new process, where nothing then disturbs the old one. The connections of HTTP and RPC are such.

@@ -41,6 +41,11 @@ struct UdpOptions {
 // receives from its peer only. If no one is listening there, an ICMP message comes back and makes
 // the current receive, or the next one, throw an Error. A send never reports this, although the
 // kernel may: a send throws only errors of its own datagram.
+//
+// **Machines of the LAN that are switched off hold up sends to all others.** While Linux asks for
+// a machine's hardware address (ARP), which it does for 3 s at a time, the datagrams for it stay in
+// the socket's buffer. Once that is full, send() waits, and try_send() fails. To send much to
+// several machines that may be off, give each its own socket, with connect().
 class UdpSocket final {
  public:
   // No socket: every operation fails a check.
@@ -98,6 +103,20 @@ class UdpSocket final {
     return send(std::as_bytes(std::span(text)), to);
   }
 
+  // Sends a datagram if that needs no waiting. For data that is useless once it is late.
+  //   Returns    false if it was not sent, because the kernel's buffer is full, or other sends
+  //   wait. Throws, Requires   as send().
+  [[nodiscard]] bool try_send(std::span<const std::byte> bytes) {
+    return send_at_once(send(bytes));
+  }
+  [[nodiscard]] bool try_send(std::string_view text) { return send_at_once(send(text)); }
+  [[nodiscard]] bool try_send(std::span<const std::byte> bytes, const Address& to) {
+    return send_at_once(send(bytes, to));
+  }
+  [[nodiscard]] bool try_send(std::string_view text, const Address& to) {
+    return send_at_once(send(text, to));
+  }
+
   // Sends all datagrams of `batch` in order, each to its address (a connected socket: to its peer),
   // up to 64 per system call. If one cannot be sent, the others still are.
   //   Returns    how many were sent. If that is less than batch.size(), batch.error() says which
@@ -149,6 +168,7 @@ class UdpSocket final {
                   "a UDP socket must be open: this one was never opened, or was moved from");
     return *core_;
   }
+  [[nodiscard]] static bool send_at_once(SendOperation&& sending);
   void set(UdpSetting setting, int value, const char* operation);
 
   std::unique_ptr<UdpCore> core_;

@@ -57,6 +57,7 @@ coracle_library(raft
     node/forwarding.cc
     node/internals.cc
     node/keyed_proposals.cc
+    node/knocks.cc
     node/leader.cc
     node/leader_tasks.cc
     node/local_reads.cc
@@ -73,6 +74,7 @@ coracle_library(raft
     node/watchdog.cc
     node/watches.cc
     peers/leading.cc
+    peers/link_losses.cc
     peers/liveness.cc
     peers/peers.cc
     peers/progress.cc
@@ -107,6 +109,7 @@ coracle_library(raft
     transport/large_packets.cc
     transport/nesting.cc
     transport/rpc_answers.cc
+    transport/rpc_probes.cc
     transport/rpc_requests.cc
     transport/rpc_transport.cc
     transport/wire.cc
@@ -220,6 +223,7 @@ coracle_library(raft_sim
     sim/map_verdict.cc
     sim/message.cc
     sim/message_faults.cc
+    sim/network_faults.cc
     sim/random_script.cc
     sim/random_script_text.cc
     sim/random_service.cc
@@ -354,6 +358,7 @@ coracle_library(program
     service/server/certificate_expiry.cc
     service/server/migrator.cc
     service/server/open_api.cc
+    service/server/own_address.cc
     service/server/run_server.cc
     service/server/status_pages.cc
     service/server/web_pages.cc

@@ -65,8 +65,12 @@ enum class EventKind : std::uint8_t {
   results_differ,  // from a peer's -> peer; position: of the first entry that may; count: how many
                    // may (R16)
   states_differ,   // -> peer; position: of the entry `verify`
+  lost_machine,  // the leader's machine answers no knock, so an election begins early -> peer (H9)
+  reached_machine,  // the leader has been silent for the timeout, but its machine has answered ->
+                    // peer
+  false_alarm,      // a machine that seemed lost is back: no knocks for a while -> peer (H10)
 };
-inline constexpr std::size_t kEventKinds = static_cast<std::size_t>(EventKind::states_differ) + 1;
+inline constexpr std::size_t kEventKinds = static_cast<std::size_t>(EventKind::false_alarm) + 1;
 
 // Why a server is no longer candidate or leader.
 enum class StepDown : std::uint8_t {

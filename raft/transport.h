@@ -1,6 +1,7 @@
 // How messages travel between servers: the interface that a node uses.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
@@ -77,6 +78,9 @@ struct Unreachable {
   bool has_no_address = false;  // its name means nothing here, so waiting would not help
 };
 
+// What Transport::knock() has found out.
+enum class Knock : std::uint8_t { not_tried, answered, unanswered };
+
 // Carries requests to peers, and the peers' requests to the handler. Like a network it may lose
 // messages; it never changes one, and never makes up a reply.
 class Transport {
@@ -122,6 +126,21 @@ class Transport {
                                                                      std::string /*address*/,
                                                                      TimePoint /*deadline*/) {
     co_return std::nullopt;
+  }
+
+  // Finds out whether the machine of a peer still answers, even if the peer's process does not. It
+  // tries kKnocks times, at least `step` apart. (H9)
+  //   Returns    as soon as the machine has answered.
+  //   Canceled   throws.
+  static constexpr int kKnocks = 3;
+  [[nodiscard]] virtual Task<Knock> knock(ServerId /*peer*/, Duration /*step*/) {
+    co_return Knock::not_tried;
+  }
+
+  // Returns    the counts of each peer that is connected; none if this transport cannot count.
+  // (L12)
+  [[nodiscard]] virtual std::vector<LinkCount> count_segments(LinkQuestion /*question*/) {
+    return {};
   }
 
   // Returns    what ClientService uses to call another member's RPC methods for an operator;

@@ -40,13 +40,14 @@ class Cluster:
         self.hold_syncs = None  # the path of that program, if disks are to be stalled
         self.state_mib = STATE_MIB
         self.environment = {}
+        self.outside = list(network.outside)  # what a client's command begins with
 
     def __enter__(self):
         try:
             for i in range(len(self.ports)):
                 self.processes.append(self.start(i))
             filler = self.filler(self.await_whole())
-            subprocess.run([*self.network.outside, *filler], check=True, stdout=subprocess.DEVNULL)
+            subprocess.run([*self.outside, *filler], check=True, stdout=subprocess.DEVNULL)
         except BaseException:
             self.__exit__()
             raise
@@ -74,7 +75,7 @@ class Cluster:
     def client(self, first):
         """Starts a client that writes all the time. It connects to the server `first`."""
         servers = self.addresses[first:] + self.addresses[:first]
-        process = subprocess.Popen([*self.network.outside, *self.load(), *servers], text=True,
+        process = subprocess.Popen([*self.outside, *self.load(), *servers], text=True,
                                    stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         self.clients.append(process)
         if process.stdout.readline() != "ready\n":
@@ -82,7 +83,7 @@ class Cluster:
         return process
 
     def ask(self, *command):
-        return subprocess.run([*self.network.outside, *command], check=False, capture_output=True,
+        return subprocess.run([*self.outside, *command], check=False, capture_output=True,
                               text=True).stdout
 
     def await_whole(self):
@@ -131,6 +132,13 @@ class Coracle(Cluster):
         self.binaries = binaries
         self.program = os.path.join(binaries, "..", "apps", "coracle")
         self.options = []
+
+    def encrypt(self) -> None:
+        folder = os.path.join(self.directory, "tls")
+        subprocess.run([self.program, "certificates", folder, "--server", "all",
+                        "--client", "load"], check=True, capture_output=True)
+        self.options = [*self.options, "--tls", os.path.join(folder, "all")]
+        self.outside += ["env", f"CORACLE_TLS={folder}/load"]
 
     def server(self, i):
         members = ",".join(f"{k}={address}" for k, address in enumerate(self.addresses, 1))

@@ -2,7 +2,7 @@
 // once it is connected. At the end it prints a line for each write: when it was sent, when it ended
 // (both in nanoseconds of CLOCK_MONOTONIC), and `ok` or the error.
 //
-//   failover_load SERVER...     connects to the first one first
+//   failover_load SERVER...     connects to the first one first; with TLS if CORACLE_TLS is set
 #include <chrono>
 #include <cstdint>
 #include <cstdio>
@@ -13,6 +13,7 @@
 #include <vector>
 
 #include <coracle/net/host_port.h>
+#include <coracle/raft/tls_flag.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/pipe_reader.h>
 #include <coracle/runtime/run.h>
@@ -58,7 +59,8 @@ Task<> write(MapClient& client, std::string key, const bool& stops, std::vector<
 }
 
 Task<> load(const std::vector<net::HostPort>& servers) {
-  MapClient client(servers);
+  const raft::TlsFlag tls = raft::TlsFlag::from_environment();
+  MapClient client(servers, {.encryption = tls.encryption()});
   co_await client.put("ready", "");
   std::puts("ready");
   std::fflush(stdout);

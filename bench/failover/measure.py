@@ -28,8 +28,9 @@ from bench.failover import clusters, network
 KILL, ABORT, CUT, STALL = "kill -9", "abort", "cut network", "stalled disk"
 FAULTS = ["none", KILL, ABORT, "SIGTERM", "SIGSTOP", CUT, STALL]
 # Seconds for which clients begin new writes after the fault. A leader whose disk has stalled may go
-# on for a while, and the pause comes later.
-WATCHED, WATCHED_AFTER_STALL = 0.3, 1.5
+# on for a while, and the pause comes later. A cut must last longer than a false alarm.
+WATCHED = {STALL: 1.5, CUT: 1.2}
+WATCHED_OTHERWISE = 0.3
 ROUNDS = 2  # the systems take turns; each turn must start and fill a cluster
 HEADINGS = ["system", "servers", "fault", "trials", "median ms", "p99 ms", "longest ms",
             "via follower: median ms", "via follower: p99 ms", "failed writes"]
@@ -43,6 +44,7 @@ PARTS = {  # of the time after kill -9, with the event that ends each
 }
 SYSTEMS = {  # with the options for their servers
     "coracle": [],
+    "coracle tls": [],
     "coracle quick": ["--quick-failover"],
     "coracle huge pages": [],
     "etcd": [],
@@ -101,7 +103,7 @@ class Trial:
         self.wall_time = time.time()
         self.struck = time.monotonic_ns()
         cluster.strike(leader, fault)
-        time.sleep(WATCHED_AFTER_STALL if fault == STALL else WATCHED)
+        time.sleep(WATCHED.get(fault, WATCHED_OTHERWISE))
         self.failures = []
         self.pauses = [longest_pause(self.struck, self.finish(client)) for client in clients]
         cluster.cure(leader, fault)
@@ -161,6 +163,8 @@ def cluster_of(chosen, system, servers, faults, earlier_trials):
         if is_ours(system):
             cluster = clusters.Coracle(chosen.binaries, directory, connected, servers)
             cluster.options = SYSTEMS[system]
+            if system == "coracle tls":
+                cluster.encrypt()
         else:
             cluster = clusters.Etcd(chosen.etcd, SYSTEMS[system], directory, connected, servers)
         cluster.state_mib, cluster.environment = chosen.state, ENVIRONMENTS.get(system, {})
@@ -242,7 +246,8 @@ def measure_large(chosen: argparse.Namespace, states: list[int]) -> None:
     for state in states:
         measurement = measure(
             chosen, state=state, servers=[min(chosen.servers)],
-            systems=[each for each in chosen.systems if each not in ("coracle quick", "etcd")],
+            systems=[each for each in chosen.systems
+                     if each not in ("coracle tls", "coracle quick", "etcd")],
             faults=[each for each in chosen.faults if each in (KILL, ABORT)],
             trials=min(chosen.trials, LARGE_TRIALS_MAX),
             etcd_trials=min(chosen.etcd_trials, LARGE_TRIALS_MAX))

@@ -7,7 +7,7 @@ import subprocess
 class Loopback:
     """This machine's own loopback."""
 
-    outside = []
+    outside: list[str] = []
 
     def inside(self, _):
         return []

@@ -19,6 +19,7 @@
 
 #include <coracle/net/rpc.h>
 #include <coracle/raft/client_backup.h>
+#include <coracle/raft/tls_flag.h>
 #include <coracle/runtime/random.h>
 #include <coracle/runtime/run.h>
 #include <coracle/runtime/sleep.h>
@@ -88,7 +89,8 @@ Task<> write(const Shared& client, const Settings& settings, std::uint64_t write
 }
 
 Task<> load(const Settings& settings) {
-  raft::ClientOptions options;
+  const raft::TlsFlag tls = raft::TlsFlag::from_environment();
+  raft::ClientOptions options{.encryption = tls.encryption()};
   options.timeout = std::chrono::minutes(5);
   options.attempt_timeout = std::chrono::seconds(30);
   std::vector<Shared> clients;

@@ -160,7 +160,7 @@ class Server {
   Task<> encrypt_and_handle(Stream stream) {
     stream =
         co_await options_.encryption->accept_unless_silent(std::move(stream), accepting_ended_);
-    co_await handler_.handle(std::move(stream), accepting_ended_);
+    if (stream.connected()) co_await handler_.handle(std::move(stream), accepting_ended_);
   }
 
   // Called while the exception of a connection is being handled.

@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include <coracle/net/segment_counts.h>
 #include <coracle/runtime/core/forks.h>
 #include <coracle/runtime/core/leaf.h>
 #include <coracle/runtime/core/timer_heap.h>
@@ -121,6 +122,7 @@ class StreamCore {
   void set_linger(Duration linger) { linger_max_ = linger; }
   // For TCP only (RFC 5482).
   virtual void set_user_timeout(Duration /*span*/) {}
+  [[nodiscard]] virtual SegmentCounts segment_counts() const { return {}; }
   // The core that has the socket: another one if this one encrypts.
   [[nodiscard]] virtual StreamCore& transport() { return *this; }
   // As Stream::proves_name().

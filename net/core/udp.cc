@@ -22,6 +22,12 @@ UdpSocket UdpSocket::connect(const Address& peer, const UdpOptions& options) {
   return UdpSocket(BackEnd::current().connect_udp(peer, options));
 }
 
+bool UdpSocket::send_at_once(SendOperation&& sending) {
+  if (!sending.try_complete()) return false;
+  sending.take();
+  return true;
+}
+
 void UdpSocket::join(const Address& group, const Address& interface) {
   expect(core().set_member(group, interface, true), "join", group.to_string());
 }

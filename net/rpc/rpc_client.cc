@@ -1,9 +1,7 @@
 #include <coracle/net/rpc_client.h>
 
-#include <coracle/net/resolve.h>
+#include <coracle/net/rpc/redialer.h>
 #include <coracle/net/rpc/rpc_client_core.h>
-#include <coracle/net/tcp.h>
-#include <coracle/runtime/timeout.h>
 
 namespace coracle::net {
 
@@ -42,21 +40,8 @@ RpcClient& RpcClient::operator=(RpcClient&&) noexcept = default;
 RpcClient::~RpcClient() = default;
 
 Task<RpcClient> RpcClient::connect(HostPort server, RpcClientOptions options) {
-  const TimePoint deadline = deadline_after(now(), options.connect_timeout);
-  auto addresses = co_await try_for(options.connect_timeout, resolve(server.host(), server.port()));
-  if (!addresses) throw TimedOut("resolve", server.host() + " (no name server answers)");
-  auto stream = co_await try_for(deadline - now(), TcpStream::connect(*std::move(addresses)));
-  if (!stream) throw TimedOut("connect", server.to_string());
-  if (options.encryption == nullptr) co_return RpcClient(*std::move(stream), options);
-  auto encrypted = co_await try_for(deadline - now(),
-                                    options.encryption->connect(*std::move(stream), server.host()));
-  if (!encrypted) {
-    throw TimedOut(
-        "encrypt the connection to",
-        server.to_string() +
-            " (it hangs or is overloaded, or the network drops large packets: check the MTU)");
-  }
-  co_return RpcClient(*std::move(encrypted), options);
+  Redialer once;
+  co_return co_await once.connect(std::move(server), options);
 }
 
 Task<std::string> RpcClient::closed() { return core_->closed(); }
@@ -68,5 +53,7 @@ void RpcClient::on_progress(std::function<void()> observer) {
 bool RpcClient::is_open() const { return core_->is_open() && !core_->has_ended_unseen(); }
 
 const std::string& RpcClient::peer_name() const { return core_->peer_name(); }
+
+SegmentCounts RpcClient::segment_counts() const { return core_->segment_counts(); }
 
 }  // namespace coracle::net

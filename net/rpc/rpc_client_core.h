@@ -40,6 +40,7 @@ class RpcClientCore {
            link_->has_ended(unanswered_ > 0);
   }
   [[nodiscard]] const std::string& peer_name() const { return link_->peer_name(); }
+  [[nodiscard]] SegmentCounts segment_counts() const { return link_->segment_counts(); }
 
  private:
   // Why the connection has ended.

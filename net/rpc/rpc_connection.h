@@ -29,6 +29,7 @@ class RpcConnection final : public RpcPeer {
 
   [[nodiscard]] const std::string& name() const override { return stream_.peer_name(); }
   [[nodiscard]] std::string subject() const override { return stream_.peer_subject(); }
+  [[nodiscard]] SegmentCounts segment_counts() const override { return stream_.segment_counts(); }
   [[nodiscard]] bool proves_name(std::string_view dns_name) const override {
     return stream_.proves_name(dns_name);
   }

@@ -43,6 +43,7 @@ class StreamLink final : public RpcLink {
     reader_.on_progress(observer);
   }
 
+  [[nodiscard]] SegmentCounts segment_counts() const override { return stream_.segment_counts(); }
   [[nodiscard]] const std::string& malformed() const override { return reader_.malformed(); }
   [[nodiscard]] std::error_code refusal() const override { return {}; }
   [[nodiscard]] const std::string& peer_name() const override { return stream_.peer_name(); }

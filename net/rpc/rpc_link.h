@@ -54,6 +54,7 @@ class RpcLink {
   // From now on calls `observer` whenever a part of a message arrives.
   virtual void on_progress(const std::function<void()>& /*observer*/) {}
 
+  [[nodiscard]] virtual SegmentCounts segment_counts() const { return {}; }
   [[nodiscard]] virtual const std::string& malformed() const = 0;
   [[nodiscard]] virtual std::error_code refusal() const = 0;
   [[nodiscard]] virtual const std::string& peer_name() const = 0;

@@ -208,6 +208,14 @@ void Endpoint::trace_with_peer(std::string_view event) const {
                 {"to_port", server.port()}});
 }
 
+bool Connection::is_open_between(const Kernel& one, const Kernel& other) const {
+  const Kernel* const client = client_.kernel();
+  const Kernel* const server = server_.kernel();
+  const bool is_between =
+      (client == &one && server == &other) || (client == &other && server == &one);
+  return is_between && client_.phase() != Endpoint::Phase::connecting;
+}
+
 void Connection::settle() {
   client_.settle_orphan();
   server_.settle_orphan();

@@ -66,6 +66,7 @@ class Endpoint final : public StreamEnd {
   int shut_down() override;
   // As reported by SO_ERROR and SIOCOUTQ.
   [[nodiscard]] std::ptrdiff_t unacknowledged() override;
+  [[nodiscard]] SegmentCounts segment_counts() const override { return counts_; }
   void close(bool with_reset) override;
 
   // ---- Its listener ----
@@ -75,6 +76,7 @@ class Endpoint final : public StreamEnd {
   void abandon_in_queue();
 
   // ---- Its kernel, for the flows ----
+  [[nodiscard]] SegmentCounts& counts() { return counts_; }
   [[nodiscard]] bool machine_runs() const;
   [[nodiscard]] bool awaits_syn() const { return phase_ == Phase::absent; }
   [[nodiscard]] Welcome syn_arrived();
@@ -110,6 +112,7 @@ class Endpoint final : public StreamEnd {
   bool orphaned_ = false;
   int error_ = 0;  // reported once
   TimePoint orphaned_at_{};
+  SegmentCounts counts_;
   SocketEvents* socket_ = nullptr;
   PortListener* listener_ = nullptr;  // set while it waits in the listener's queue
 };
@@ -131,6 +134,10 @@ class Connection {
   [[nodiscard]] Endpoint& server() { return server_; }
   [[nodiscard]] Flow& request() { return request_; }
   [[nodiscard]] Flow& answer() { return answer_; }
+  // Returns    whether it joins these two, and its client no longer waits to be connected.
+  [[nodiscard]] bool is_open_between(const Kernel& one, const Kernel& other) const;
+  // By a firewall, which drops its segments.
+  [[nodiscard]] bool is_forgotten() const { return is_forgotten_; }
 
   // Must be called last after every event of the connection: destroys it if no kernel and no
   // process knows it any more.
@@ -144,6 +151,7 @@ class Connection {
   Endpoint server_;
   Flow request_;
   Flow answer_;
+  bool is_forgotten_ = false;
   std::list<std::unique_ptr<Connection>>::iterator place_;
 };
 

@@ -4,6 +4,7 @@
 #include <cerrno>
 
 #include <coracle/net/sim/sim_lookup.h>
+#include <coracle/runtime/check.h>
 
 namespace coracle::net::sim {
 namespace {
@@ -38,7 +39,14 @@ Kernel* Fabric::kernel_at(const Address& address) {
   const auto high = std::to_integer<std::size_t>(address.bytes()[2]);
   const std::size_t number = high * 256 + std::to_integer<std::size_t>(address.bytes()[3]);
   const auto& hosts = world_.hosts();
-  return number == 0 || number > hosts.size() ? nullptr : &kernel_of(*hosts[number - 1]);
+  const auto has_it = [&](const Kernel* kernel) {
+    return kernel->address() == address.with_port(0);
+  };
+  const auto moved = std::ranges::find_if(renumbered_, has_it);
+  if (moved != renumbered_.end()) return *moved;
+  if (number == 0 || number > hosts.size()) return nullptr;
+  Kernel& first_owner = kernel_of(*hosts[number - 1]);
+  return std::ranges::count(renumbered_, &first_owner) == 0 ? &first_owner : nullptr;
 }
 
 std::vector<Kernel*> Fabric::all_kernels() {
@@ -133,16 +141,28 @@ void Fabric::heal() {
 
 void Fabric::reset(const Kernel& one, const Kernel& other) {
   for_each_connection([&](Connection& connection) {
-    const Kernel* client = connection.client().kernel();
-    const Kernel* server = connection.server().kernel();
-    const bool is_between =
-        (client == &one && server == &other) || (client == &other && server == &one);
     // An attempt to connect goes on. To refuse it would mean that nobody listens.
-    if (!is_between || connection.client().phase() == Endpoint::Phase::connecting) return;
+    if (!connection.is_open_between(one, other)) return;
     connection.client().reset_arrived();
     connection.server().reset_arrived();
     connection.settle();
   });
+}
+
+void Fabric::forget(const Kernel& one, const Kernel& other) {
+  for_each_connection([&](Connection& connection) {
+    if (connection.is_open_between(one, other)) connection.is_forgotten_ = true;
+  });
+}
+
+Address Fabric::renumber(Kernel& kernel) {
+  CORACLE_CHECK(renumbered_.size() < 254, "a network must not have more than 254 new addresses");
+  for (const Kernel* const other : all_kernels()) {
+    if (other != &kernel) forget(kernel, *other);
+  }
+  renumbered_.push_back(&kernel);
+  kernel.set_address(Address::from("10.0.254." + std::to_string(renumbered_.size()) + ":0"));
+  return kernel.address();
 }
 
 void Fabric::machine_stopped(const Kernel& kernel) {

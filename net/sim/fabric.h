@@ -75,6 +75,8 @@ class Fabric {
   void cut(Kernel& from, Kernel& to);
   void heal();
   void reset(const Kernel& one, const Kernel& other);
+  void forget(const Kernel& one, const Kernel& other);
+  Address renumber(Kernel& kernel);
   void machine_stopped(const Kernel& kernel);
 
   // ---- Lookups ----
@@ -100,6 +102,7 @@ class Fabric {
   Link loopback_link_;
   std::vector<std::unique_ptr<Kernel>> kernels_;  // by the number of their host, from 1
   std::map<std::pair<std::uint32_t, std::uint32_t>, Path> paths_;
+  std::vector<Kernel*> renumbered_;                    // to 10.0.254.1, 10.0.254.2, ...
   std::map<std::string, std::vector<Address>> names_;  // in addition to the names of the hosts
   std::map<std::uint32_t, Lookups> lookups_;
   std::function<Certificate(const Address&)> certificates_;

@@ -81,7 +81,7 @@ Position Flow::limit() const {
 
 void Flow::transmit() {
   while (sender_.alive() && recovery_ == Recovery::none && transmitted_ < limit()) {
-    const Position end = std::min(transmitted_ + kSegmentBytes, limit());
+    const Position end = std::min(transmitted_ + there_.segment_bytes(), limit());
     if (send(transmitted_, end, /*is_reset=*/false)) transmitted_ = end;
   }
   plan_look();
@@ -97,11 +97,12 @@ std::size_t Flow::bytes_between(Position begin, Position end) const {
 bool Flow::send(Position begin, Position end, bool is_reset) {
   Fabric& fabric = connection_.fabric();
   ++fabric.counters().segments_sent;
+  if (bytes_between(begin, end) > 0) ++sender_.counts().sent;
   if (!is_reset) sent_ = std::max(sent_, end);
-  const bool cut = there_.cut();
+  const bool cut = there_.cut() || connection_.is_forgotten();
   if (cut || there_.loses(fabric.random(), bytes_between(begin, end))) {
     ++(cut ? fabric.counters().segments_cut : fabric.counters().segments_lost);
-    trace_drop(cut ? "cut" : "loss", begin, end);
+    note_drop(cut ? "cut" : "loss", begin, end);
     is_reset ? other().suspect() : lose(begin);
     return false;
   }
@@ -146,7 +147,7 @@ void Flow::receive(const Segment& segment) {
   Fabric& fabric = connection_.fabric();
   if (!receiver_.machine_runs()) {
     ++fabric.counters().segments_unheard;
-    trace_drop("no_machine", segment.begin, segment.end);
+    note_drop("no_machine", segment.begin, segment.end);
     if (!segment.is_reset) lose(segment.begin);
     return;
   }
@@ -155,6 +156,7 @@ void Flow::receive(const Segment& segment) {
     return;
   }
   if (there_.rejecting()) {
+    there_.note_trouble(now());
     other().reset();
     return;
   }
@@ -163,7 +165,7 @@ void Flow::receive(const Segment& segment) {
       case Endpoint::Welcome::expected: break;
       case Endpoint::Welcome::refused: other().reset(); return;
       case Endpoint::Welcome::no_room:
-        trace_drop("backlog", segment.begin, segment.end);
+        note_drop("backlog", segment.begin, segment.end);
         lose(segment.begin);
         return;
     }
@@ -172,6 +174,7 @@ void Flow::receive(const Segment& segment) {
     other().reset();
     return;
   }
+  ++receiver_.counts().received;
   other().acknowledge(segment.ack, segment.edge);
   deliver(segment);
 }
@@ -204,7 +207,7 @@ void Flow::lose_segments() {
   while (!segments_.empty()) {
     const Segment& segment = segments_.front();
     ++connection_.fabric().counters().segments_cut;
-    trace_drop("cut", segment.begin, segment.end);
+    note_drop("cut", segment.begin, segment.end);
     (segment.is_reset ? reset_lost : lost) = true;
     if (!segment.is_reset) first = std::min(first, segment.begin);
     segments_.pop_front();
@@ -234,7 +237,7 @@ void Flow::send_ack() {
     ack_lost();
     return;
   }
-  if (back_.cut() || back_.loses(fabric.random())) {
+  if (back_.cut() || connection_.is_forgotten() || back_.loses(fabric.random())) {
     ack_lost();
     return;
   }
@@ -349,8 +352,9 @@ void Flow::retransmit() {
   retransmit_at_ = deadline_after(now(), timeout());
   recovery_ = Recovery::probing;
   transmitted_ = acknowledged_;
-  const Position end = std::min(transmitted_ + kSegmentBytes, sent_);
+  const Position end = std::min(transmitted_ + there_.segment_bytes(), sent_);
   ++connection_.fabric().counters().segments_retransmitted;
+  ++sender_.counts().resent;
   trace("retransmitted", bytes_between(transmitted_, end));
   if (send(transmitted_, end, /*is_reset=*/false)) transmitted_ = std::max(transmitted_, end);
 }
@@ -366,7 +370,8 @@ void Flow::trace(std::string_view event, std::size_t bytes) const {
                    {"bytes", static_cast<std::int64_t>(bytes)}});
 }
 
-void Flow::trace_drop(std::string_view why, Position begin, Position end) const {
+void Flow::note_drop(std::string_view why, Position begin, Position end) const {
+  there_.note_trouble(now());
   sender_.trace("dropped", {{"from", sender_.host_name()},
                             {"from_port", sender_.port()},
                             {"to", receiver_.host_name()},

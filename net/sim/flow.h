@@ -29,7 +29,6 @@ using Position = std::uint64_t;
 // retransmission timer runs only after something was lost in one of the two directions.
 class Flow {
  public:
-  static constexpr std::size_t kSegmentBytes = 16 * 1024;
   static constexpr std::size_t kSendBufferBytes = 256 * 1024;  // unacknowledged bytes included
   static constexpr std::size_t kReceiveBufferBytes = 256 * 1024;
 
@@ -137,7 +136,7 @@ class Flow {
   [[nodiscard]] Duration timeout() const;
   [[nodiscard]] int retries_max() const;
   void trace(std::string_view event, std::size_t bytes) const;
-  void trace_drop(std::string_view why, Position begin, Position end) const;
+  void note_drop(std::string_view why, Position begin, Position end) const;
 
   Connection& connection_;
   Endpoint& sender_;

@@ -77,6 +77,7 @@ class Kernel {
   [[nodiscard]] std::uint32_t number() const { return number_; }
   [[nodiscard]] bool powered() const { return host_.powered(); }
   [[nodiscard]] Address address() const { return address_; }
+  void set_address(const Address& address) { address_ = address; }
   // True for the addresses of this machine: its own, loopback, and "any".
   [[nodiscard]] bool owns(const Address& address) const;
 
@@ -102,7 +103,7 @@ class Kernel {
   coracle::sim::Host& host_;
   const std::string name_;  // a copy, because this may outlive the host
   const std::uint32_t number_;
-  const Address address_;
+  Address address_;
   std::map<std::uint16_t, std::vector<PortListener*>> listeners_;
   std::bitset<65536> used_;  // by connections from here
   std::uint16_t last_port_;

@@ -80,6 +80,10 @@ Duration Network::longest_latency(const Host& from, const Host& to) const {
   return fabric_->path(fabric_->kernel_of(from), &fabric_->kernel_of(to)).longest_latency();
 }
 
+TimePoint Network::last_trouble(const Host& from, const Host& to) const {
+  return fabric_->path(fabric_->kernel_of(from), &fabric_->kernel_of(to)).last_trouble();
+}
+
 bool Network::rejects(const Host& from, const Host& to) const {
   return fabric_->path(fabric_->kernel_of(from), &fabric_->kernel_of(to)).rejecting();
 }
@@ -93,6 +97,17 @@ void Network::reject(Host& from, Host& to, bool on) {
 void Network::reset(Host& a, Host& b) {
   fabric_->trace("", "reset_all", {{"from", a.name()}, {"to", b.name()}});
   fabric_->reset(fabric_->kernel_of(a), fabric_->kernel_of(b));
+}
+
+void Network::forget(Host& a, Host& b) {
+  fabric_->trace("", "forgot_all", {{"from", a.name()}, {"to", b.name()}});
+  fabric_->forget(fabric_->kernel_of(a), fabric_->kernel_of(b));
+}
+
+Address Network::renumber(Host& host) {
+  const Address address = fabric_->renumber(fabric_->kernel_of(host));
+  fabric_->trace(host.name(), "renumbered", {});
+  return address;
 }
 
 void Network::set_lookups(Host& host, Lookups lookups) {

@@ -122,6 +122,11 @@ class Network {
   // Returns    the longest time that something is in transit from `from` to `to`.
   [[nodiscard]] Duration longest_latency(const coracle::sim::Host& from,
                                          const coracle::sim::Host& to) const;
+  // Returns    when a segment from `from` to `to` was last dropped, or when the last one arrives
+  // that
+  //            is in transit for more than 2 ms; TimePoint::min() if there was none.
+  [[nodiscard]] TimePoint last_trouble(const coracle::sim::Host& from,
+                                       const coracle::sim::Host& to) const;
   // Puts a firewall in front of `to` that rejects everything from `from`: attempts to connect are
   // refused, existing connections are reset at their next segment, and datagrams are answered by
   // ICMP.
@@ -129,6 +134,13 @@ class Network {
   [[nodiscard]] bool rejects(const coracle::sim::Host& from, const coracle::sim::Host& to) const;
   // Resets every connection between two hosts, but no attempt to connect: both ends see ECONNRESET.
   void reset(coracle::sim::Host& a, coracle::sim::Host& b);
+  // Makes a firewall between two hosts forget their connections: their segments are dropped from
+  // now on, and nobody is told. New connections work.
+  void forget(coracle::sim::Host& a, coracle::sim::Host& b);
+  // Gives a host another address in place of its own, as DHCP may. Its connections to other hosts
+  // go silent, and so do listeners on the old address.
+  //   Returns    the new address, with port 0.
+  Address renumber(coracle::sim::Host& host);
   void set_lookups(coracle::sim::Host& host, Lookups lookups);
 
   // ---- Names ----
@@ -140,7 +152,7 @@ class Network {
   void set_certificates(std::function<Certificate(const Address&)> of);
 
   // ---- Observing ----
-  // Returns    the address of a host: 10.0.0.1 for the first one.
+  // Returns    the first address of a host: 10.0.0.1 for the first host.
   [[nodiscard]] static Address address_of(const coracle::sim::Host& host, std::uint16_t port);
   [[nodiscard]] const Counters& counters() const;
   // Returns    how many connections are known to any kernel, including those that no process owns

@@ -1,6 +1,7 @@
 // One direction between two kernels of a simulated world. Mechanism.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 
 #include <coracle/net/sim/network.h>
@@ -29,6 +30,14 @@ class Path {
     return link_->latency.max + link_->latency.exponential_mean;
   }
 
+  // Returns    the size of a full segment. Large ones save events, but on a slow link the receiver
+  //            must see something every few milliseconds, as it does in reality.
+  [[nodiscard]] std::size_t segment_bytes() const;
+
+  // As Network::last_trouble().
+  void note_trouble(TimePoint when) { last_trouble_ = std::max(last_trouble_, when); }
+  [[nodiscard]] TimePoint last_trouble() const { return last_trouble_; }
+
   // Decide at random what happens to one segment.
   [[nodiscard]] bool loses(Random& random, std::size_t bytes = 0) const {
     if (link_->packet_bytes_max > 0 && bytes > link_->packet_bytes_max) return true;
@@ -48,6 +57,7 @@ class Path {
   bool cut_ = false;
   bool rejecting_ = false;
   TimePoint free_at_{};  // when the last byte sent so far has left
+  TimePoint last_trouble_ = TimePoint::min();
 };
 
 }  // namespace coracle::net::sim

@@ -86,6 +86,10 @@ void SimStream::shut_down() {
 
 std::ptrdiff_t SimStream::unacknowledged() { return end_->unacknowledged(); }
 
+SegmentCounts SimStream::segment_counts() const {
+  return end_ != nullptr ? end_->segment_counts() : SegmentCounts();
+}
+
 // A process that dies cannot ask for a reset: its kernel closes its sockets normally.
 void SimStream::close(bool with_reset) {
   std::exchange(end_, nullptr)->close(with_reset && !net_.loop().tearing_down());

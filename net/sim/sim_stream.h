@@ -25,6 +25,7 @@ class SimStream : public StreamCore, private SocketEvents, private Notice {
   void flush(std::span<const std::byte> bytes) final;
   void shut_down() final;
   std::ptrdiff_t unacknowledged() final;
+  [[nodiscard]] SegmentCounts segment_counts() const final;
   void close(bool with_reset) final;
   void linger_begins() final { net_.linger(*this); }
 

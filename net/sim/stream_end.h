@@ -5,6 +5,8 @@
 #include <cstddef>
 #include <span>
 
+#include <coracle/net/segment_counts.h>
+
 namespace coracle::net::sim {
 
 // Notifies a process about a socket.
@@ -39,6 +41,7 @@ class StreamEnd {
   // Returns    how many octets the peer's machine has not acknowledged; but first the error of the
   //            connection, if there is one, as SO_ERROR does.
   [[nodiscard]] virtual std::ptrdiff_t unacknowledged() = 0;
+  [[nodiscard]] virtual SegmentCounts segment_counts() const { return {}; }
   // Closes the descriptor. May destroy the connection, and this object with it.
   virtual void close(bool with_reset) = 0;
 

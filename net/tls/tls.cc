@@ -161,6 +161,7 @@ Task<Stream> Tls::shake_hands(Stream plain, std::optional<std::string> server, P
       co_await try_for(options_.handshake_timeout,
                        core.shake_hands(server.has_value(), is_urgent, admissions, stopping));
   if (!is_done) throw TimedOut("encrypt", peer);
+  if (!core.is_up()) co_return Stream();
   co_return std::move(stream);
 }
 

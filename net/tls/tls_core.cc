@@ -203,6 +203,7 @@ Task<> TlsCore::shake_hands(bool is_client, bool is_urgent, HandshakeTurns* admi
   HandshakeTurns& turns = BackEnd::current().handshake_turns();
   while (const std::size_t bytes = read_ahead(buffer_for_below())) arrived(bytes);
   if (!is_client && input_.empty()) co_await await_hello(stopping);
+  if (stopping != nullptr && input_.empty() && has_ended_below_) co_return;
   if (!is_client) is_urgent = asks_to_be_first();
   std::optional<HandshakeTurns::Turn> admission;
   if (admissions != nullptr && !is_urgent) {

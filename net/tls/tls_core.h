@@ -40,6 +40,7 @@ class TlsCore final : public StreamCore, private StreamLayer {
                                    Event* stopping);
 
   [[nodiscard]] SSL* ssl() const { return ssl_.get(); }
+  [[nodiscard]] bool is_up() const { return is_up_; }
   [[nodiscard]] bool proves_name(std::string_view name) const override;
   [[nodiscard]] std::string peer_subject() const override;
   [[nodiscard]] std::string protocol() const override;

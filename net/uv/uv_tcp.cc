@@ -11,6 +11,7 @@
 #include <climits>
 #include <cstdint>
 
+#include <coracle/net/uv/tcp_info.h>
 #include <coracle/runtime/error.h>
 
 namespace coracle::net::uv {
@@ -89,6 +90,8 @@ void UvTcp::set_user_timeout(Duration span) {
   const auto value = static_cast<unsigned int>(std::clamp<std::int64_t>(milliseconds, 1, INT_MAX));
   setsockopt(descriptor(), IPPROTO_TCP, TCP_USER_TIMEOUT, &value, sizeof(value));
 }
+
+SegmentCounts UvTcp::segment_counts() const { return segment_counts_of(descriptor()); }
 
 // A socket for both families gives the addresses of an IPv4 connection in the form of IPv6.
 Address UvTcp::in_own_family(const Address& address) const {

@@ -121,6 +121,9 @@ TimePoint AttemptWatch::judge(const Attempt& attempt, bool has_led, GivingUp& ve
   const bool is_busy_leader = server.is_crowded() && is_informed && is_named(server);
   consider(after(attempt, server.heard_at, (is_busy_leader ? kTimeoutsOfALeader : 1) * timeout),
            GivingUp::Why::silent);
+  // Signs of life on a newer connection say nothing about this one, and may be another server's.
+  if (attempt.is_sent && attempt.connection != server.client.get())
+    consider(after(attempt, attempt.began, timeout), GivingUp::Why::silent);
   if (!attempt.is_sent) due = deadline_after(due, 1ms);  // see dial_until()
   // Nobody would answer a write sooner than a leader that lives, and a copy would wait behind it.
   const bool is_best =

@@ -30,6 +30,7 @@ struct Attempt {
   TimePoint deadline;  // of the operation
   int doublings = 0;   // of all timeouts, because earlier attempts may have been too impatient
   bool is_sent = false;
+  const net::RpcClient* connection = nullptr;  // on which it is sent
   coracle::Event answered{};
 };
 

@@ -67,8 +67,13 @@ Task<bool> Dispatcher::attempt(Operation& operation, KnownServer& server, Call& 
   } catch (const net::RpcError& refusal) {
     server.note_answer();
     operation.silent_in_a_row = 0;
-    // Behind a load balancer, the next connection may lead to a member.
-    if (is_no_member(server) && server.client == client) server.client.reset();
+    // Behind a load balancer, the next connection may lead to a member. The next address of a name
+    // may lead to a server that is not cut off.
+    const std::string& code = refusal.fault().code;
+    const bool may_be_cut_off = code == kNotLeader || code == kOutcomeUnknown;
+    const bool tries_another =
+        is_no_member(server) || (may_be_cut_off && server.redialer.has_alternative());
+    if (tries_another && server.client == client) server.client.reset();
     refused(operation, server, call, refusal.fault());
   } catch (const Error& error) {
     if (error.code() == std::errc::message_size) {  // nothing was sent, and never will be
@@ -99,6 +104,7 @@ Task<bool> Dispatcher::send(Operation& operation, Attempt& attempt,
   co_await server.connect(options_, watch_.dial_until(attempt), client);
   if (!admits(operation, server)) co_return false;
   attempt.is_sent = true;
+  attempt.connection = client.get();
   call.asked = &server;
   const ScopeGuard at_end([&server] { --server.in_flight; });
   ++server.in_flight;
@@ -123,8 +129,9 @@ void Dispatcher::give_up(Operation& operation, const Attempt& attempt,
   const bool is_silent = verdict.why == GivingUp::Why::silent;
   const bool is_alive = verdict.why == GivingUp::Why::no_result;
   if (attempt.is_sent && operation.writes()) operation.may_have_effect = true;
-  // It may be dead without an error.
-  if (!is_alive && server.client == client) server.client.reset();
+  // It may be dead without an error. Or another address of the name may lead to a better server.
+  if ((!is_alive || server.redialer.has_alternative()) && server.client == client)
+    server.client.reset();
   const char* const step = client == nullptr ? "connect" : "wait for";
   operation.failed(TimedOut(step, server.address.to_string()).what());
   operation.goes_on_at_once = !is_silent;

@@ -49,7 +49,7 @@ Task<> KnownServer::dial(const ClientOptions& options, TimePoint until) {
   calls.connect_timeout = until - now();
   calls.limits = options.limits;
   calls.encryption = options.encryption;
-  net::RpcClient dialed = co_await net::RpcClient::connect(address, calls);
+  net::RpcClient dialed = co_await redialer.connect(address, calls);
   dialed.on_progress([this] { heard_at = progressed_at = now(); });
   client = std::make_shared<net::RpcClient>(std::move(dialed));
   cluster = {};

@@ -11,6 +11,7 @@
 
 #include <coracle/net/core/connector.h>
 #include <coracle/net/host_port.h>
+#include <coracle/net/rpc/redialer.h>
 #include <coracle/net/rpc_client.h>
 #include <coracle/net/rpc_server.h>
 #include <coracle/raft/client.h>
@@ -24,6 +25,7 @@ struct KnownServer {
 
   const net::HostPort address;
   net::Connector& connector;
+  net::Redialer redialer{net::Redialer::Order::in_turn};  // a name may stand for all servers
   Mutex dialing;
   std::shared_ptr<net::RpcClient> client;  // closed after the last call that uses it
   ClusterInfo cluster;                     // what it has said on that connection

@@ -253,13 +253,27 @@ Meeting Handshake::handle(const HelloReply& reply, const Server& server) {
   return is_outdated ? Meeting::refused : Meeting::accepted;
 }
 
+namespace {
+
+// A server computes with these times, whatever a peer has sent.
+Timing within_limits(Timing timing) {
+  timing.timeout_max = std::clamp<Duration>(timing.timeout_max, {}, std::chrono::hours(24));
+  timing.timeout_min = std::clamp(timing.timeout_min, {}, timing.timeout_max);
+  timing.heartbeat = std::clamp(timing.heartbeat, {}, timing.timeout_min);
+  return timing;
+}
+
+}  // namespace
+
 template <class Introduction>
 void Handshake::accept(const Introduction& message, const Server& server) const {
   Peer* const peer = server.peers.find(message.header.from);
   if (peer == nullptr) return;
   server.meet(message.header.from, message.header.incarnation);
   peer->binary = Binary::of(message);
-  if (message.timing != server.options.timing && !std::exchange(peer->timing_reported, true)) {
+  const Timing timing = within_limits(message.timing);
+  const bool is_news = std::exchange(peer->timing, timing) != timing;
+  if (is_news && message.timing != server.options.timing) {
     server.emit({.kind = EventKind::found_other_timing, .peer = message.header.from});  // (C6)
   }
   const KnownStart latest = Incarnations::of(message).last_known();

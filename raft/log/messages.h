@@ -172,6 +172,23 @@ struct ConfirmedReading {
 
 }  // namespace message_detail
 
+// What a leader wants to know about a follower's links. The numbers are part of the wire format.
+enum class LinkQuestion : std::uint8_t {
+  count = 0,
+  probe_and_count = 1,  // links between followers are idle, so they need something to count
+};
+
+// How many TCP segments a server has sent to a peer on their current connections, and how many of
+// them were retransmissions. (L12)
+struct LinkCount {
+  ServerId peer = kNobody;
+  std::uint32_t sent = 0;
+  std::uint32_t resent = 0;
+
+  static auto fields(auto& self) { return std::tie(self.peer, self.sent, self.resent); }
+  friend bool operator==(const LinkCount&, const LinkCount&) = default;
+};
+
 // Replicates entries. Also serves as heartbeat and as proof of leadership. (§5.3)
 struct AppendEntries {
   static constexpr MessageKind kKind = MessageKind::append_entries;
@@ -189,10 +206,13 @@ struct AppendEntries {
   std::optional<Release> release{};
   std::optional<SharedBytes> comparison{};                      // a question (node/comparisons.h)
   std::optional<message_detail::ConfirmedReading> confirmed{};  // (state/age.h)
+  std::optional<Duration> next_within{};  // the next heartbeat leaves after this time (H9)
+  std::optional<LinkQuestion> links{};    // asks for AppendEntriesReply::links (L12)
 
   static auto fields(auto& self) {
     return std::tie(self.header, self.term, self.previous, self.commit, self.read_round, self.rank,
-                    self.entries, self.release, self.comparison, self.confirmed);
+                    self.entries, self.release, self.comparison, self.confirmed, self.next_within,
+                    self.links);
   }
   friend bool operator==(const AppendEntries&, const AppendEntries&) = default;
 };
@@ -229,11 +249,12 @@ struct AppendEntriesReply {
   std::optional<std::int64_t> wall_time{};              // as in RequestVoteReply
   std::optional<SharedBytes> comparison{};              // the answer
   std::optional<message_detail::ClockReading> clock{};  // to a heartbeat (state/age.h)
+  std::optional<std::vector<LinkCount>> links{};        // if it was asked
 
   static auto fields(auto& self) {
     return std::tie(self.header, self.term, self.success, self.refusal, self.matched, self.durable,
                     self.conflict, self.read_round, self.is_full, self.fitness, self.wall_time,
-                    self.comparison, self.clock);
+                    self.comparison, self.clock, self.links);
   }
   friend bool operator==(const AppendEntriesReply&, const AppendEntriesReply&) = default;
 };
@@ -301,13 +322,14 @@ struct ReadIndexReply {
 
 // Why a leader hands over. The numbers are part of the wire format.
 enum class TransferCause : std::uint8_t {
-  requested,   // by an operator
-  removal,     // it is to be removed from the cluster
-  stopping,    // it was told to stop
-  slow_disk,   // its disk is behind those of a majority (L6)
-  slow_apply,  // its state machine is behind that of the successor (L9)
-  priority,    // the successor has a higher one (L10)
-  full_disk,   // its disk is full, and those of a majority are not (L6)
+  requested,    // by an operator
+  removal,      // it is to be removed from the cluster
+  stopping,     // it was told to stop
+  slow_disk,    // its disk is behind those of a majority (L6)
+  slow_apply,   // its state machine is behind that of the successor (L9)
+  priority,     // the successor has a higher one (L10)
+  full_disk,    // its disk is full, and those of a majority are not (L6)
+  packet_loss,  // its links lose packets, and those of the successor do not (L12)
 };
 
 // Before an automatic transfer, the successor finds out whether it could win an election. (L11)

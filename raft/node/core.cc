@@ -49,9 +49,9 @@ void NodeCore::record(const Event& event) {
   const bool needs_help = breaks_raft(event.fault) || event.reason == StepDown::unreadable ||
                           event.kind == EventKind::results_differ ||
                           event.kind == EventKind::states_differ;
-  const bool is_unfit = event.cause == TransferCause::full_disk ||
-                        event.cause == TransferCause::slow_disk ||
-                        event.cause == TransferCause::slow_apply;
+  const bool is_unfit =
+      event.cause == TransferCause::full_disk || event.cause == TransferCause::slow_disk ||
+      event.cause == TransferCause::slow_apply || event.cause == TransferCause::packet_loss;
   const bool refuses_peer = event.fault == MessageFault::too_old;
   if (event.kind == EventKind::objection_raised || is_unfit || refuses_peer) level = LogLevel::warn;
   if (needs_help) level = LogLevel::error;

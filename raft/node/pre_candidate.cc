@@ -36,7 +36,12 @@ Task<> Node::Server::ask_for_pre_votes() {
 // Asks the voter again while it refuses because the leader is alive: the voter may have heard the
 // leader a moment later than this server did. (P11)
 Task<> Node::Server::request_pre_vote(ServerId voter) {
-  const Backoff backoff{std::chrono::milliseconds(1), state_.options().timing.heartbeat};
+  // After an early start the pauses stay short. Otherwise a voter that waits its whole timeout
+  // would be asked later than without that start.
+  const bool is_early = state_.liveness().leader_has_ended() && state_.timer().rank_in_round();
+  const Duration first = std::chrono::milliseconds(1);
+  const Duration heartbeat = state_.options().timing.heartbeat;
+  const Backoff backoff{first, is_early ? std::max(first, heartbeat / 10) : heartbeat};
   for (Duration pause{}; state_.still(role_epoch_);) {
     const Outgoing<PreVote> request = state_.compose_pre_vote(voter);
     const Refusal refusal = co_await ask_until_answered(request);

@@ -87,6 +87,7 @@ Task<> Node::Server::run_tasks() {
       node.spawn("checkpoints", &Server::keep_identity_checkpoints, this);
     }
     node.spawn("roles", &Server::run_roles, this);
+    node.spawn("knocks", &Server::knock_when_overdue, this);
     node.spawn("apply", &ApplyLoop::run, &apply_loop_);
     node.spawn("write_snapshots", &Snapshots::write_all, &snapshots_);
     node.spawn("free_space", &Snapshots::free_space, &snapshots_);
@@ -226,6 +227,7 @@ void Node::Server::wake_tasks() {
   core_.changed.notify_all();
   const bool counts_votes = state_.role() == Role::candidate || state_.asks_for_pre_votes();
   if (counts_votes || deadline_of_role() < role_wakes_at_) role_concerned_.notify_all();
+  if (state_.timer().knock_time() < knocks_at_) knock_is_sooner_.notify_all();
   core_.statistics.follow(state_);
 }
 
@@ -338,7 +340,10 @@ Task<std::optional<AnyReply>> Node::Server::handle(const Request& request) {
   if constexpr (kIsAppend || std::is_same_v<Request, RequestVote>) {
     reply->message.wall_time = WallClocks::own_date();
   }
-  if constexpr (kIsAppend) comparisons_.answer(request, reply->message);
+  if constexpr (kIsAppend) {
+    comparisons_.answer(request, reply->message);
+    if (request.links) reply->message.links = core_.transport.count_segments(*request.links);
+  }
   co_return std::move(reply->message);
 }
 

@@ -8,9 +8,9 @@
 // Ids such as (C3) name the rules in docs/internals/raft-rules.md.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -73,6 +73,7 @@ class Node::Server final : private MessageHandler {
   Task<> serve_follower(ServerId follower);
   Task<> send_heartbeats(ServerId follower);
   Task<> send_heartbeat(Outgoing<AppendEntries> request);
+  void promise_heartbeat(AppendEntries& request);
   Task<> send_commits(ServerId follower);
   Task<> send_entries(ServerId follower);
   Task<Outgoing<AppendEntries>> next_entries(ServerId follower);
@@ -109,7 +110,9 @@ class Node::Server final : private MessageHandler {
   Task<> await_cancellation();
   Task<> await_fatal_refusal();  // ends the node when it learns that it must not run
   Task<> keep_identity_checkpoints();
-  Task<> write_changes();  // stores term, vote and entries
+  Task<> write_changes();       // stores term, vote and entries
+  Task<> knock_when_overdue();  // knocks.cc
+  Task<> rest_after_false_alarm(ServerId leader);
   Task<> keep_space();
   void update_space();
   void end();
@@ -158,16 +161,19 @@ class Node::Server final : private MessageHandler {
   NodeInternals internals_{core_, snapshots_};
   const bool has_database_;
 
-  std::set<ServerId> served_;   // as leader: the followers that get heartbeats and entries
+  // As leader: the followers that get heartbeats and entries, and the next heartbeat of each.
+  std::map<ServerId, TimePoint> served_;
   TaskGroup* tasks_ = nullptr;  // of the node, while it runs
   TaskGroup* role_ = nullptr;   // the scope of the running role
   Epoch role_epoch_{};          // the epoch for which it runs
   coracle::Event canceled_;     // the node was told to stop
   TimePoint role_wakes_at_{};   // by itself
   Condition role_concerned_;    // wakes await_change_or_timeout()
-  Condition peer_removed_;      // as leader: a follower is no longer a member
-  Condition commit_unsent_;     // as leader: a follower does not know the commit index yet
-  Condition fatally_refused_;   // this server has learned that it must not run
+  TimePoint knocks_at_{};       // when knock_when_overdue() wakes by itself
+  Condition knock_is_sooner_;
+  Condition peer_removed_;     // as leader: a follower is no longer a member
+  Condition commit_unsent_;    // as leader: a follower does not know the commit index yet
+  Condition fatally_refused_;  // this server has learned that it must not run
   Condition checkpoint_needed_;
   coracle::Event has_written_;  // enough to reserve space again
 };

@@ -116,6 +116,7 @@ Task<> Watchdog::run() {
     check_disk();
     check_memory();
     check_leader();
+    check_loss();
     check_followers();
     check_waits();
   }
@@ -188,6 +189,16 @@ void Watchdog::check_leader() {
         "is behind\"",
         state_.identity().self, uncommitted / 1s, named("`coracle status`"));
   }
+}
+
+void Watchdog::check_loss() {
+  const std::optional<double> loss = state_.succession().harmful_loss();
+  if (!loss || !loses_packets_.rings()) return;
+  log_warn(
+      "node={} event=loses_packets share={:.0f}% advice=\"writes wait for retransmissions: check "
+      "the network of this leader. It hands over if a follower is clearly better connected, unless "
+      "it has a higher priority, or an operator has chosen it\"",
+      state_.identity().self, 100 * *loss);
 }
 
 void Watchdog::check_followers() {

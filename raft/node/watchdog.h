@@ -101,6 +101,7 @@ class Watchdog {
   void check_disk();
   void check_memory();
   void check_leader();
+  void check_loss();
   void check_followers();
   void check_progress(ServerId follower, Watched& watched);
   void check_waits();
@@ -120,6 +121,7 @@ class Watchdog {
   Alarm has_no_leader_;
   Alarm commits_nothing_;
   Alarm cannot_hand_over_;
+  Alarm loses_packets_;
   std::map<ServerId, Watched> peers_;
   std::list<const Wait*> waits_;
   std::map<std::string_view, Alarm> waits_long_;

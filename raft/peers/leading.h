@@ -13,6 +13,7 @@
 #include <coracle/raft/delays/lag.h>
 #include <coracle/raft/log/log_clock.h>
 #include <coracle/raft/log/messages.h>
+#include <coracle/raft/peers/link_losses.h>
 #include <coracle/raft/peers/progress.h>
 #include <coracle/raft/peers/read_rounds.h>
 #include <coracle/raft/types.h>
@@ -49,10 +50,11 @@ struct Follower {
   ReadRound read_answered = 0;  // the last round that it has answered
 
   // How well it would do as leader, by Pauses::running_time(). (L8)
-  Fitness fitness{};             // as last reported
-  Lag storing = Lag::unknown();  // its log behind the leader's
-  bool keeps_up = false;         // it answers, and stores entries in time
-  TimePoint fit_since = kNever;  // since when it has kept up and could serve
+  Fitness fitness{};                         // as last reported
+  Lag storing = Lag::unknown();              // its log behind the leader's
+  bool keeps_up = false;                     // it answers, and stores entries in time
+  TimePoint fit_since = kNever;              // since when it has kept up and could serve
+  TimePoint links_asked = TimePoint::min();  // (L12)
 
   [[nodiscard]] bool is_fit() const { return fit_since != kNever; }
 };
@@ -73,6 +75,8 @@ struct Leading {
     TimePoint stuck_since = kNever;  // a follower has stored more, but nothing more is committed
     TimePoint next_search{};         // for a better leader
     int failed_trials = 0;
+    LinkLosses losses{};
+    LinkLosses::Loss own_loss{};  // on its way to a majority
   };
 
   // Adds the members that are not followers yet. Replication to each begins at `next`, and each

@@ -32,6 +32,15 @@ void Liveness::answered_request_of(TimePoint sent, ServerId follower) {
       std::max(known->proven_until, deadline_after(sent, options_.timing.timeout_max));
 }
 
+void Liveness::follow(ServerId leader) {
+  const Peer* const peer = peers_.find(leader);
+  const Timing& own = options_.timing;
+  const Timing its = peer != nullptr ? peer->timing.value_or(own) : own;
+  leader_timing_ = {.heartbeat = its.heartbeat,
+                    .timeout_min = std::max(own.timeout_min, its.timeout_min),
+                    .timeout_max = std::max(own.timeout_max, its.timeout_max)};
+}
+
 void Liveness::heard_leader(Contact contact, TimePoint now) {
   leader_heard_ = now;
   leader_has_ended_ = false;
@@ -54,7 +63,9 @@ Duration Liveness::quorum_timeout() const {
 }
 
 Duration Liveness::quorum_timeout(ServerId member) const {
-  return patience_with(peers_.member(member), quorum_timeout());
+  const Peer& peer = peers_.member(member);
+  const Duration its = peer.timing.value_or(options_.timing).timeout_max;
+  return patience_with(peer, std::max(quorum_timeout(), its));
 }
 
 Duration Liveness::patience_with(const Peer& peer, Duration timeout) const {
@@ -88,7 +99,7 @@ std::optional<Duration> Liveness::silence_of_leader(TimePoint now) const {
 
 bool Liveness::leader_seems_alive(TimePoint now) const {
   return silence_of_leader(now) &&
-         pauses_.running_since(*leader_heard_, now) < options_.timing.timeout_min;
+         pauses_.running_since(*leader_heard_, now) < leader_timing_.timeout_min;
 }
 
 // ---- Strict ----

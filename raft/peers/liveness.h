@@ -58,8 +58,11 @@ class Liveness {
   [[nodiscard]] bool majority_is_proven_alive(const Configuration& voters, TimePoint now) const;
 
   // ---- The last leader, as its follower sees it ----
+  void follow(ServerId leader);
+  // Returns    its heartbeat interval, and the longer of its timeouts and this server's. (C6)
+  [[nodiscard]] const Timing& leader_timing() const { return leader_timing_; }
   void heard_leader(Contact contact, TimePoint now);
-  // The leader's process has ended; or it has not, after all. (H1 to H7)
+  // The leader's process has ended, or its machine is gone; or not, after all. (H1 to H10)
   void set_leader_has_ended(bool has_ended) { leader_has_ended_ = has_ended; }
   [[nodiscard]] bool leader_has_ended() const { return leader_has_ended_; }
 
@@ -83,6 +86,7 @@ class Liveness {
   Peers& peers_;
   std::optional<Leading>& leading_;
   Pauses pauses_{options_.timing.heartbeat};
+  Timing leader_timing_ = options_.timing;
   std::optional<TimePoint> leader_heard_;
   TimePoint leader_proven_until_ = TimePoint::min();
   bool leader_has_ended_ = false;

@@ -11,7 +11,7 @@ void Peer::begin_incarnation(std::uint64_t start) {
   proposals = {};
   binary.reset();
   reads_entries = true;
-  timing_reported = false;
+  timing.reset();
   faults_reported.clear();
 }
 

@@ -33,7 +33,8 @@ struct Peer {
   ReplayWindow proposals{};        // its requests that forwarded commands
   std::optional<Binary> binary{};  // as it has introduced itself (U1)
   bool reads_entries = true;       // false after it has refused some as unreadable (U4)
-  bool timing_reported = false;
+  std::optional<Timing> timing{};  // likewise (C6)
+  bool seems_unreachable = false;  // nothing has been heard since it answered no knock (H10)
   std::set<MessageFault> faults_reported{};
 
   // Returns    the newest release that its binary knows.

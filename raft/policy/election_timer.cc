@@ -15,6 +15,9 @@ constexpr Duration::rep kTurns = 8;
 // others have noticed the leader's end, because it asks them again. (P11)
 constexpr Duration kHurriedTurn = 2ms;
 constexpr Duration kFirstHurriedTurn = 500us;
+// Whoever chooses longer timeouts expects longer interruptions of the network.
+constexpr Duration kShortestKnockStep = 5ms;
+constexpr int kKnockStepsPerTimeout = 30;
 // Enough for the timeout of any other server to run out, and for its election.
 constexpr int kTimeoutsToYield = 2;
 
@@ -35,15 +38,16 @@ TimePoint ElectionTimer::normal_deadline() const {
 }
 
 void ElectionTimer::restart(Wait wait, TimePoint now) {
-  Timing timing = options_.timing;
+  Timing timing = wait == Wait::for_leader ? liveness_.leader_timing() : options_.timing;
+  if (wait == Wait::for_leader) patience_.follow(timing);
   if (wait == Wait::for_leader && options_.adaptive_timeouts) {
     timing.timeout_min = timing.timeout_max = patience_.silence_max() + turn();
   }
   drawn_ = timeouts_ ? timeouts_(random_, timing)
                      : random_.between(timing.timeout_min, timing.timeout_max);
   began_ = now;
-  early_ = kNever;
-  has_hint_ = defers_ = false;
+  early_ = knock_time_ = kNever;
+  has_hint_ = defers_ = machine_has_answered_ = false;
   is_first_round_ = wait == Wait::for_pre_votes && wait_ == Wait::for_leader;
   wait_ = wait;
   if (wait == Wait::for_leader) yielded_ = 0;
@@ -52,17 +56,22 @@ void ElectionTimer::restart(Wait wait, TimePoint now) {
 }
 
 void ElectionTimer::stop() {
-  began_ = early_ = kNever;
+  began_ = early_ = knock_time_ = kNever;
   wait_ = Wait::for_anybody;
   extension_ = {};
 }
 
 bool ElectionTimer::hurry(Term term, TimePoint now) {
   if (!options_.connection_hint || std::exchange(hurried_in_, term) == term) return false;
+  take_hurried_turn(now);
+  return true;
+}
+
+void ElectionTimer::take_hurried_turn(TimePoint now) {
   const bool asks_again = options_.pre_vote && options_.adaptive_timeouts;
   const Duration turn = rank_ == 0 && asks_again ? kFirstHurriedTurn : (rank_ + 1) * kHurriedTurn;
   early_ = deadline_after(now, turn);
-  return true;
+  knock_time_ = kNever;
 }
 
 // The candidate must store its vote before it can ask for votes, which often takes longer than a
@@ -74,13 +83,31 @@ void ElectionTimer::postpone_hurried_turn(TimePoint now) {
   early_ = std::max(early_, deadline_after(now, election + rank_ * kHurriedTurn));
 }
 
+// ---- Knocks ----
+
+// Without pre-votes, one follower with a bad link would depose the leader.
+void ElectionTimer::expect_heartbeat(TimePoint due) {
+  if (options_.connection_hint && options_.pre_vote && options_.adaptive_timeouts)
+    knock_time_ = deadline_after(due, knock_step());
+}
+
+Duration ElectionTimer::knock_step() const {
+  return std::max(kShortestKnockStep, patience_.silence_max() / kKnockStepsPerTimeout);
+}
+
+void ElectionTimer::knocked(bool is_answered) {
+  knock_time_ = kNever;
+  machine_has_answered_ = is_answered;
+}
+
 // ---- In turns ----
 
 // Returns how much longer than the minimum timeout this follower waits for its leader. Followers
 // stand in the order of their ranks, so the first need not wait for a random time. (C9)
 Duration ElectionTimer::turn() const {
   const auto turns = std::max(kTurns, std::ssize(configuration_.voters()));
-  const Duration range = options_.timing.timeout_max - options_.timing.timeout_min;
+  const Timing& timing = liveness_.leader_timing();
+  const Duration range = timing.timeout_max - timing.timeout_min;
   return range / turns * std::min<Duration::rep>(rank_, turns);
 }
 

@@ -62,9 +62,21 @@ class ElectionTimer {
   // order of the ranks. That is the server's *hurried turn*.
   //   Returns    false if the timer is unchanged, because it has hurried before in this term.
   bool hurry(Term term, TimePoint now);
+  // The same, however often: knocks have a limit of their own. (H10)
+  void take_hurried_turn(TimePoint now);
   void stop_hurrying() { early_ = kNever; }
   // This server has granted a pre-vote: a hurried turn waits for that candidate. (P12)
   void postpone_hurried_turn(TimePoint now);
+
+  // ---- Knocks (H9) ----
+  // The leader has promised its next heartbeat for then. That holds until the timer restarts.
+  void expect_heartbeat(TimePoint due);
+  // Return     when that heartbeat is overdue, or kNever; and the least time between two knocks.
+  [[nodiscard]] TimePoint knock_time() const { return knock_time_; }
+  [[nodiscard]] Duration knock_step() const;
+  // This server has knocked. Whether the machine has answered holds until the timer restarts.
+  void knocked(bool is_answered);
+  [[nodiscard]] bool machine_has_answered() const { return machine_has_answered_; }
 
   // ---- In turns (C9, P12) ----
   // The leader has named this server's place in the line of successors.
@@ -118,6 +130,8 @@ class ElectionTimer {
   Duration drawn_{};
   Duration extension_{};
   TimePoint early_ = kNever;
+  TimePoint knock_time_ = kNever;
+  bool machine_has_answered_ = false;
   bool has_hint_ = false;
   bool is_first_round_ = false;
   bool defers_ = false;

@@ -19,19 +19,19 @@ constexpr Duration kRemembered = 5s;
 
 // Only heartbeats that were still in time count: an interruption says nothing about the next one.
 void Patience::heard_after(Duration silence, TimePoint now) {
-  for (; grown_ > timing_.timeout_min && now - grown_at_ >= kHalvesAfter; grown_ /= 2) {
+  for (; grown_ > leaders_.timeout_min && now - grown_at_ >= kHalvesAfter; grown_ /= 2) {
     grown_at_ += kHalvesAfter;
   }
   if (silence > silence_max()) return;
-  const Duration late = std::min(silence, kLongestSilence) - timing_.heartbeat;
+  const Duration late = std::min(silence, kLongestSilence) - leaders_.heartbeat;
   const Duration wanted =
-      std::min({timing_.heartbeat + kMargin * late, 2 * silence_max(), kLongestSilence});
+      std::min({leaders_.heartbeat + kMargin * late, 2 * silence_max(), kLongestSilence});
   if (wanted < silence_max()) return;
   grown_ = wanted;
   grown_at_ = now;
 }
 
-Duration Patience::silence_max() const { return std::max(timing_.timeout_min, grown_); }
+Duration Patience::silence_max() const { return std::max(leaders_.timeout_min, grown_); }
 
 void Patience::wrote_in(Duration took) { writes_ = {writes_[1], std::min(took, kSlowestWrite)}; }
 

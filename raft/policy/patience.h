@@ -19,9 +19,11 @@ inline constexpr Duration kSlowestAnswer = std::chrono::seconds(10);
 
 class Patience {
  public:
-  explicit Patience(const Timing& timing) : timing_(timing) {}
+  explicit Patience(const Timing& timing) : timing_(timing), leaders_(timing) {}
 
   // ---- With the leader ----
+  // As Liveness::leader_timing().
+  void follow(const Timing& leaders) { leaders_ = leaders; }
   // The leader was heard again, after this time.
   void heard_after(Duration silence, TimePoint now);
   // Returns    the silence after which the leader is suspected: `timeout_min`, or more if its
@@ -57,6 +59,7 @@ class Patience {
   [[nodiscard]] static Duration time_of(const Answers& answers, std::size_t voters);
 
   Timing timing_;
+  Timing leaders_;
   Duration grown_{};  // silence_max(), if it is longer than `timeout_min`
   TimePoint grown_at_{};
   std::array<Duration, 2> writes_{};

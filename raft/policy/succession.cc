@@ -19,6 +19,10 @@ constexpr Duration kLongestPause = 1min;
 constexpr int kTrialDoublingsMax = 3;
 constexpr int kDiskDoublingsMax = 3;
 constexpr Duration kDiskStallCounts = 5min;
+constexpr Duration kCountLinksEvery = 1s;
+// Far enough apart that no chance makes one of equally bad links look better.
+constexpr double kHarmfulLoss = 0.05;
+constexpr double kClearlyLess = 0.25;
 
 int recent_failures(const Peer& peer, TimePoint now) {
   return now - peer.failed_at < kFailureCounts ? peer.failures : 0;
@@ -48,6 +52,10 @@ void Succession::elected(ServerId failed, TimePoint now) {
 
 void Succession::suspend_priority(TimePoint now) {
   priority_suspended_until_ = deadline_after(now, kLongestPause);
+}
+
+void Succession::takes_over_for_loss(TimePoint now) {
+  bears_loss_until_ = deadline_after(now, kFailureCounts);
 }
 
 void Succession::stepped_down_for_disk(TimePoint now) {
@@ -157,6 +165,69 @@ Duration Succession::transfer_timeout(ServerId to) const {
   return quorum_timeout() + 4 * (peers_.member(to).round_trip + write_time);
 }
 
+// ---- Packet loss ----
+
+// Only a leader that loses packets needs to know the links between its followers.
+std::optional<LinkQuestion> Succession::ask_for_links(ServerId follower, TimePoint now) {
+  if (!server_.options.adaptive_timeouts || !server_.configuration.is_voter(follower))
+    return std::nullopt;
+  const bool compares = leading_->assessment.own_loss.latest >= kHarmfulLoss;
+  const Duration pause = compares ? server_.options.timing.heartbeat / 2 : kCountLinksEvery;
+  TimePoint& asked = leading_->follower(follower).links_asked;
+  if (asked > now - pause) return std::nullopt;
+  asked = now;
+  return compares ? LinkQuestion::probe_and_count : LinkQuestion::count;
+}
+
+void Succession::counted(ServerId server, const std::vector<LinkCount>& counts, TimePoint now) {
+  Leading::Assessment& own = leading_->assessment;
+  const Configuration& voters = server_.configuration;
+  for (const LinkCount& count : counts) {
+    if (voters.is_voter(count.peer)) own.losses.add(server, count, now);
+  }
+  const auto to_majority = [&](double LinkLosses::Loss::* which) {
+    return -voters.reached_by_majority([&](ServerId voter) {
+      return voter == server_.self ? 0 : -(loss_with(voter, now).*which);
+    });
+  };
+  const bool was_fine = own.own_loss.latest < kHarmfulLoss;
+  own.own_loss = {.latest = to_majority(&LinkLosses::Loss::latest),
+                  .lasting = to_majority(&LinkLosses::Loss::lasting)};
+  // The other links may have begun to lose packets, too.
+  if (was_fine && own.own_loss.latest >= kHarmfulLoss) own.losses.keep_only(server_.self);
+}
+
+// The worse direction counts. A follower that is gone is no way to a majority.
+LinkLosses::Loss Succession::loss_with(ServerId follower, TimePoint now) const {
+  if (!server_.liveness.seems_alive(follower, std::max(kSlowestAnswer, quorum_timeout()), now))
+    return {.latest = 1, .lasting = 1};
+  const LinkLosses& losses = leading_->assessment.losses;
+  const LinkLosses::Loss there = losses.of(server_.self, follower).value_or(LinkLosses::Loss());
+  const LinkLosses::Loss back = losses.of(follower, server_.self).value_or(LinkLosses::Loss());
+  return {.latest = std::max(there.latest, back.latest),
+          .lasting = std::max(there.lasting, back.lasting)};
+}
+
+std::optional<double> Succession::harmful_loss() const {
+  if (!leading_ || leading_->assessment.own_loss.lasting < kHarmfulLoss) return std::nullopt;
+  return leading_->assessment.own_loss.lasting;
+}
+
+// Returns whether the follower reaches a majority over links that are known to be clearly better.
+bool Succession::loses_more_than(ServerId follower, TimePoint now) const {
+  const Follower& peer = leading_->follower(follower);
+  const std::optional<double> own = harmful_loss();
+  const bool is_wanted = is_chosen_ || server_.options.priority > peer.fitness.priority;
+  if (!own || is_wanted || now < bears_loss_until_ || !peer.is_fit()) return false;
+  const auto is_better = [&](ServerId from, ServerId to) {
+    const std::optional<LinkLosses::Loss> loss = leading_->assessment.losses.of(from, to);
+    return loss && loss->latest <= kClearlyLess * *own;
+  };
+  return server_.configuration.holds_for_majority([&](ServerId voter) {
+    return voter == follower || (is_better(follower, voter) && is_better(voter, follower));
+  });
+}
+
 // ---- Whether another server would do better ----
 
 std::optional<TransferCause> Succession::advantage_of(ServerId follower, TimePoint now) const {
@@ -171,6 +242,7 @@ std::optional<TransferCause> Succession::advantage_of(ServerId follower, TimePoi
   }
   if (const std::optional<TransferCause> cause = stores_worse_than(peer, now)) return cause;
   if (applies_worse_than(peer, now)) return TransferCause::slow_apply;
+  if (loses_more_than(follower, now)) return TransferCause::packet_loss;
   if (!is_preferred(peer)) return std::nullopt;
   const Duration fit_for = pauses().running_time(now) - peer.fit_since;
   const bool is_due = server_.options.priority == 0 || fit_for >= probation_of(follower, now);

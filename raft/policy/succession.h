@@ -1,6 +1,6 @@
 // Who should lead: the line of successors, and when a leader gives way to a better one. It only
 // advises, and cannot change term, vote or log: whoever it chooses must win an ordinary election.
-// (L6, L8 to L11)
+// (L6, L8 to L12)
 #pragma once
 
 #include <cstdint>
@@ -52,6 +52,9 @@ class Succession {
   void stepped_down_for_disk(TimePoint now);
   // A write has ended. If it needed a doubled disk_deadline(), that deadline stays doubled.
   void wrote_in(Duration took, TimePoint now);
+  // The leader hands over to this server because of packet loss. If this server soon loses packets,
+  // too, that comes with a leader's traffic, and it stays. (L12)
+  void takes_over_for_loss(TimePoint now);
   // Whether an operator wants this server to lead, whatever its priority.
   void set_chosen(bool is_chosen) { is_chosen_ = is_chosen; }
 
@@ -71,7 +74,16 @@ class Succession {
   // Returns    how long it may take to hand over to this member.
   [[nodiscard]] Duration transfer_timeout(ServerId to) const;
 
-  // ---- Giving way (L6, L9 to L11) ----
+  // ---- Packet loss (L12) ----
+  // Returns    what a heartbeat that is sent to this follower now should ask.
+  [[nodiscard]] std::optional<LinkQuestion> ask_for_links(ServerId follower, TimePoint now);
+  // A server, which may be this one, has counted its segments.
+  void counted(ServerId server, const std::vector<LinkCount>& counts, TimePoint now);
+  // Returns    the share of packets that this server loses on its way to a majority, if it leads,
+  //            and that is too much.
+  [[nodiscard]] std::optional<double> harmful_loss() const;
+
+  // ---- Giving way (L6, L9 to L12) ----
   // Returns    why this server should hand over to that one now; nothing if it should not, or does
   // not lead.
   [[nodiscard]] std::optional<TransferCause> advantage_of(ServerId follower, TimePoint now) const;
@@ -99,6 +111,8 @@ class Succession {
   [[nodiscard]] std::optional<TransferCause> stores_worse_than(const Follower& peer,
                                                                TimePoint now) const;
   [[nodiscard]] bool applies_worse_than(const Follower& peer, TimePoint now) const;
+  [[nodiscard]] LinkLosses::Loss loss_with(ServerId follower, TimePoint now) const;
+  [[nodiscard]] bool loses_more_than(ServerId follower, TimePoint now) const;
   [[nodiscard]] bool is_preferred(const Follower& peer) const;
   [[nodiscard]] Duration trial_timeout() const;
   [[nodiscard]] int recent_disk_step_downs(TimePoint stalled) const;
@@ -109,6 +123,7 @@ class Succession {
   std::optional<Leading>& leading_;
   Lag applying_ = Lag::unknown();  // as follower
   TimePoint priority_suspended_until_{};
+  TimePoint bears_loss_until_ = TimePoint::min();
   int disk_step_downs_ = 0;  // in a row, without another leader in between
   TimePoint disk_stalled_at_{};
   bool is_chosen_ = false;

@@ -131,6 +131,9 @@ std::string_view to_string(EventKind kind) {
     case EventKind::objection_withdrawn: return "objection_withdrawn";
     case EventKind::results_differ: return "results_differ";
     case EventKind::states_differ: return "states_differ";
+    case EventKind::lost_machine: return "lost_machine";
+    case EventKind::reached_machine: return "reached_machine";
+    case EventKind::false_alarm: return "false_alarm";
   }
   return "unknown";
 }
@@ -183,6 +186,7 @@ std::string_view to_string(TransferCause cause) {
     case TransferCause::full_disk: return "full_disk";
     case TransferCause::slow_apply: return "slow_apply";
     case TransferCause::priority: return "priority";
+    case TransferCause::packet_loss: return "packet_loss";
   }
   return "unknown";
 }
@@ -261,6 +265,9 @@ std::string format(const Event& event) {
       return pairs.add("last_index", event.position.index).add("votes", event.count).take();
     case EventKind::heard_leader:
     case EventKind::lost_leader:
+    case EventKind::lost_machine:
+    case EventKind::reached_machine:
+    case EventKind::false_alarm:
     case EventKind::found_leader: return pairs.add("leader", event.peer).take();
     case EventKind::stepped_down:
       pairs.add("reason", to_string(event.reason));
@@ -310,6 +317,9 @@ bool is_turning_point(EventKind kind) {
     case EventKind::became_leader:
     case EventKind::heard_leader:
     case EventKind::lost_leader:
+    case EventKind::lost_machine:
+    case EventKind::reached_machine:
+    case EventKind::false_alarm:
     case EventKind::found_leader:
     case EventKind::stepped_down:
     case EventKind::deleted_entries:

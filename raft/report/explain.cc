@@ -61,6 +61,7 @@ std::string_view why_it_gives_way(TransferCause cause) {
     case TransferCause::slow_disk: return "'s disk is behind those of the others: it";
     case TransferCause::full_disk: return "'s disk is full: it";
     case TransferCause::slow_apply: return "'s state machine is behind: it";
+    case TransferCause::packet_loss: return "'s links lose packets: it";
     case TransferCause::priority: return " does not have the highest priority: it";
     default: return {};
   }
@@ -83,6 +84,9 @@ Subject subject_of(EventKind kind) {
     case EventKind::became_leader:
     case EventKind::heard_leader:
     case EventKind::lost_leader:
+    case EventKind::lost_machine:
+    case EventKind::reached_machine:
+    case EventKind::false_alarm:
     case EventKind::found_leader:
     case EventKind::stepped_down:
     case EventKind::adopted_term:
@@ -155,7 +159,8 @@ std::string Explainer::explain(const Event& event, const EventSetting& setting) 
   if (event.kind == EventKind::accepted_transfer) cause_ = Cause::leader_asked;
   std::string text = sentence(event, setting);
   switch (event.kind) {
-    case EventKind::lost_leader: cause_ = Cause::leader_ended; break;
+    case EventKind::lost_leader:
+    case EventKind::lost_machine: cause_ = Cause::leader_ended; break;
     case EventKind::began_pre_vote: cause_ = Cause::majority_willing; break;
     case EventKind::started:
     case EventKind::found_leader:
@@ -242,6 +247,14 @@ std::string Explainer::of_election(const Event& event, const EventSetting& setti
              in_term(event.own_term) + ".";
     case EventKind::lost_leader:
       return self + " notices that the process of " + peer + ", the leader, has ended.";
+    case EventKind::lost_machine:
+      return self + " misses a heartbeat, and knocks: the machine of " + peer +
+             ", the leader, does not answer.";
+    case EventKind::reached_machine:
+      return self + " has missed the heartbeats of " + peer +
+             ", although its machine has answered a knock.";
+    case EventKind::false_alarm:
+      return self + " has heard " + peer + " again so soon that it stops knocking for ten minutes.";
     case EventKind::found_leader: return self + " notices that " + peer + " still runs.";
     case EventKind::stepped_down: return of_step_down(event);
     case EventKind::adopted_term:

@@ -25,6 +25,8 @@ bool is_refusal(ClientAnswer::Kind kind) {
          kind == ClientAnswer::Kind::refused;
 }
 
+std::string host_name_of(ServerId server) { return "server" + std::to_string(server) + ".example"; }
+
 }  // namespace
 
 RaftCluster::RaftCluster(const ClusterSetup& setup)
@@ -33,6 +35,7 @@ RaftCluster::RaftCluster(const ClusterSetup& setup)
       service_(setup.service),
       kind_{.name = std::string(kMapName)},
       is_upgrade_(setup.release.number < kNewestRelease),
+      uses_dns_(setup.uses_dns),
       port_(kPort) {
   CORACLE_CHECK(setup.servers > 0, "a cluster must have at least one server");
   CORACLE_CHECK(validate(setup.options).empty(), "options must be valid");
@@ -41,6 +44,7 @@ RaftCluster::RaftCluster(const ClusterSetup& setup)
         id <= setup.names.size() ? setup.names[id - 1] : "s" + std::to_string(id);
     servers_.push_back(std::make_unique<SimulatedServer>(*this, id, world_.add_host(name)));
     ids_.push_back(id);
+    if (uses_dns_) network_.set_addresses(host_name_of(id), {servers_.back()->address()});
   }
   if (service_ != nullptr) kind_ = service_->begin(*this);
   const std::vector<ServerId>& bootstrap_members = setup.members.empty() ? ids_ : setup.members;
@@ -130,6 +134,10 @@ void RaftCluster::set_priority(ServerId server, std::uint32_t priority) {
   simulated(server).options.priority = priority;
 }
 
+void RaftCluster::set_timing(ServerId server, const Timing& timing) {
+  simulated(server).options.timing = timing;
+}
+
 void RaftCluster::set_members(ServerId server, const std::vector<ServerId>& members) {
   simulated(server).members = addresses(members);
 }
@@ -138,7 +146,7 @@ std::map<ServerId, net::HostPort> RaftCluster::addresses(
     const std::vector<ServerId>& servers) const {
   std::map<ServerId, net::HostPort> found;
   for (const ServerId id : servers) {
-    found.emplace(id, net::sim::Network::address_of(host(id), port_));
+    found.emplace(id, uses_dns_ ? net::HostPort(host_name_of(id), port_) : simulated(id).address());
   }
   return found;
 }
@@ -326,11 +334,19 @@ void RaftCluster::heal() {
   message_faults_.deliver_all();
 }
 
+void RaftCluster::renumber(ServerId server) {
+  CORACLE_CHECK(uses_dns_, "a server must have a name to get a new address");
+  const net::Address address = network_.renumber(host(server));
+  simulated(server).new_address = address;
+  network_.set_addresses(host_name_of(server), {address});
+}
+
 void RaftCluster::repair() {
   heal();
   outside_.restart();
   for (const ServerId id : ids_) {
     outside_.mend(host(id));
+    network_.set_lookups(host(id), net::sim::Lookups::answered);
     host(id).set_clock_rate(coracle::sim::HostClock::kTrueRate);
     disk(id).heal();
     slow_down_apply(id, {});

@@ -52,6 +52,7 @@ struct ClusterSetup {
   std::vector<ServerId> members = {};   // at the beginning; the others wait to be added. Empty: all
   std::vector<ServerId> learners = {};  // of the members; the others are voters
   bool is_new = false;                  // the members have not met yet, and their disks are empty
+  bool uses_dns = false;                // servers and clients know the servers by host names
   // Of the cluster. At first its servers pin that version, and run the oldest binary that knows it
   // and is not too old. With release 0, they have directories of 0.0, and pin nothing.
   Release release = {};
@@ -121,6 +122,8 @@ class RaftCluster final : private WireObserver {
   void set_state_machine(ServerId server, std::string name);
   // The same for Options::priority.
   void set_priority(ServerId server, std::uint32_t priority);
+  // And for Options::timing.
+  void set_timing(ServerId server, const Timing& timing);
   // From its next start on, it has a DurableStateMachine, and DiskLogOptions::quick_start.
   void use_database(ServerId server);
   // At its next start on a new directory, it waits until it is added.
@@ -206,7 +209,11 @@ class RaftCluster final : private WireObserver {
   void cut(ServerId from, ServerId to);  // one way
   void mend(ServerId from, ServerId to);
   void reject(ServerId from, ServerId to);  // a firewall refuses its connections
-  void heal();                              // mends all links, and ends message faults
+  // Its machine gets a new address, and its name follows.
+  //   Requires   uses_dns().
+  void renumber(ServerId server);
+  [[nodiscard]] bool uses_dns() const { return uses_dns_; }
+  void heal();    // mends all links, and ends message faults
   void repair();  // also repairs links, clocks, disks, apply() and member lists; resumes servers
   [[nodiscard]] MessageFaults& message_faults() { return message_faults_; }
   [[nodiscard]] Outside& outside() { return outside_; }
@@ -287,6 +294,7 @@ class RaftCluster final : private WireObserver {
   void check_local_read(ServerId server, const ReadBounds& bounds, const ClientAnswer& answer);
   void check_addresses(const SimulatedServer& server) const;
   void check_is_gone(const SimulatedServer& server, const Event& lost) const;
+  void check_is_unreachable(const SimulatedServer& server, ServerId leader) const;
   void tell_commit(SimulatedServer& server) const;
   void trace_message(ServerId self, std::string_view what, const Message& message);
 
@@ -297,6 +305,7 @@ class RaftCluster final : private WireObserver {
   void loses(ServerId self, const Message& message) override;
   void handled(ServerId self, const Handled& handled) override;
   void connection_ended(ServerId self, ServerId peer) override;
+  void knocks(ServerId self) override;
   void transfer_progresses(ServerId self, ServerId peer) override;
 
   coracle::sim::Simulation world_;
@@ -307,6 +316,7 @@ class RaftCluster final : private WireObserver {
   HostedService* const service_;
   HostedService::Kind kind_;  // of the state machine
   const bool is_upgrade_;
+  const bool uses_dns_;
   Outside outside_{network_};
   std::vector<ServerId> ids_;
   std::vector<std::unique_ptr<SimulatedServer>> servers_;  // of server 1, 2, ...

@@ -1,5 +1,6 @@
 // What RaftCluster does when a server has run, or reports something: it tells the trace, the
 // observer and the invariants.
+#include <algorithm>
 #include <utility>
 
 #include <coracle/raft/sim/cluster.h>
@@ -75,6 +76,8 @@ void RaftCluster::node_tells(SimulatedServer& server, const Event& event) {
   if (observer_ != nullptr) observer_->event(events_.back());
   if (server.node != nullptr && invariants_ != nullptr) invariants_->event(server.view(), event);
   if (event.kind == EventKind::lost_leader && invariants_ != nullptr) check_is_gone(server, event);
+  if (event.kind == EventKind::lost_machine && invariants_ != nullptr)
+    check_is_unreachable(server, event.peer);
   const bool is_alarm =
       event.kind == EventKind::results_differ || event.kind == EventKind::states_differ;
   CORACLE_CHECK(!is_alarm || invariants_ == nullptr || service_ != nullptr,
@@ -108,6 +111,16 @@ void RaftCluster::check_is_gone(const SimulatedServer& server, const Event& lost
   CORACLE_CHECK(!leads || server.lost_connection_to == lost.peer,
                 "a refused connection must not count while the leader is heard (H3)");
 }
+
+// Whatever has happened to a process, be it the leader's or this server's, is no reason.
+void RaftCluster::check_is_unreachable(const SimulatedServer& server, ServerId leader) const {
+  const TimePoint trouble = std::max(network_.last_trouble(server.host, host(leader)),
+                                     network_.last_trouble(host(leader), server.host));
+  CORACLE_CHECK(trouble >= server.knocked_at || simulated(leader).new_address,
+                "a server must not give up a machine that answers its knocks at once (H9)");
+}
+
+void RaftCluster::knocks(ServerId self) { simulated(self).knocked_at = now(); }
 
 void RaftCluster::connection_ended(ServerId self, ServerId peer) {
   SimulatedServer& server = simulated(self);

@@ -26,6 +26,7 @@ struct Facts {
   ServerId heard_leader =
       kNobody;  // the last leader that it has heard in this incarnation, and when
   TimePoint heard_at{};
+  Duration leader_timeout{};      // the minimum election timeout for that leader (C6)
   TimePoint running_time{};       // the clock of `heard_at`, which stands still during pauses
   std::uint64_t resumptions = 0;  // of its loop: if unchanged, no other fiber has run
 };
@@ -43,6 +44,7 @@ struct Facts {
           .last_change = state.changes().last(),
           .last_log = state.log().last(),
           .now = now,
+          .leader_timeout = state.liveness().leader_timing().timeout_min,
           .running_time = state.liveness().pauses().running_time(now),
           .resumptions = resumptions};
 }

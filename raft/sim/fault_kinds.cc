@@ -10,12 +10,12 @@ namespace coracle::raft::sim {
 namespace {
 
 constexpr std::array<std::string_view, kFaultKinds> kFaultNames = {
-    "crash",       "machine",  "pause",    "clock",     "partition", "cut",
-    "connections", "links",    "messages", "disk",      "flip",      "damage",
-    "lost",        "copy",     "members",  "strangers", "clients",   "stop",
-    "replace",     "transfer", "load",     "distance",  "moment",    "behind",
-    "upgrade",     "restore",  "clone",    "image",     "apply",     "priority",
-    "slowness",    "service",  "database", "overload",  "readers",   "space"};
+    "crash",    "machine",   "pause",    "clock",   "partition", "cut",      "connections",
+    "links",    "messages",  "disk",     "flip",    "damage",    "lost",     "copy",
+    "members",  "strangers", "clients",  "stop",    "replace",   "transfer", "load",
+    "distance", "moment",    "behind",   "upgrade", "restore",   "clone",    "image",
+    "apply",    "priority",  "slowness", "service", "database",  "overload", "readers",
+    "space",    "network"};
 
 }  // namespace
 

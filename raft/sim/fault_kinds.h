@@ -47,8 +47,9 @@ enum class FaultKind : std::uint8_t {
   overload,     // more commands arrive than the state machines can apply
   readers,      // a client asks for much more than it reads
   space,        // at the end, disks are as small as the manual allows, and a slow follower returns
+  network,      // at the end, DNS fails, addresses and timeouts change, and links half work
 };
-inline constexpr std::size_t kFaultKinds = 36;
+inline constexpr std::size_t kFaultKinds = 37;
 
 // Returns    "crash,machine,...": the names of all kinds.
 [[nodiscard]] std::string all_fault_names();

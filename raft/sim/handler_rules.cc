@@ -91,7 +91,7 @@ bool must_hold_off(const Handled& handled, const Options& options) {
   if (!options.sticky_leader || before.heard_leader == kNobody || request.transfer) return false;
   if (before.role == Role::leader || request.term < before.term) return false;
   return request.from != before.heard_leader &&
-         before.running_time < deadline_after(before.heard_at, options.timing.timeout_min);
+         before.running_time < deadline_after(before.heard_at, before.leader_timeout);
 }
 
 // The reason of a refusal must be true: else a candidate that deserves the vote would wait in vain.
@@ -139,7 +139,8 @@ void HandlerRules::progresses(ServerId server, ServerId sender, const Facts& fac
 }
 
 void HandlerRules::event(ServerId server, const Event& event) {
-  if (event.kind == EventKind::lost_leader) contact_[server].given_up = true;
+  if (event.kind == EventKind::lost_leader || event.kind == EventKind::lost_machine)
+    contact_[server].given_up = true;
   if (event.kind == EventKind::found_leader) contact_[server].given_up = false;
 }
 

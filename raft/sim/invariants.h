@@ -286,6 +286,17 @@ class OneEarlyElection {
   std::map<ServerId, Term> last_;
 };
 
+// An incarnation gives up a leader's machine at most once a second, and not at all for ten minutes
+// after a false alarm. (H10)
+class FewFalseAlarms {
+ public:
+  void started(ServerId server) { next_.erase(server); }
+  void event(const View& server, const Event& event);
+
+ private:
+  std::map<ServerId, TimePoint> next_;
+};
+
 // A command without a session is appended at most once, whichever server it was proposed on, and
 // however many messages are repeated; and never if its client was told that nothing was done. (R4)
 class AppliedOnce {
@@ -371,6 +382,7 @@ class Invariants {
   KnowsItsMembers knows_its_members_;
   RemovedForGood removed_for_good_;
   OneEarlyElection one_early_election_;
+  FewFalseAlarms few_false_alarms_;
   AppliedOnce applied_once_;
   LogMatching log_matching_;
   Commitment commitment_;

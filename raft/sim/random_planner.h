@@ -84,6 +84,7 @@ class RandomScript::Planner {
     std::erase(kinds, FaultKind::overload);
     std::erase(kinds, FaultKind::readers);
     std::erase(kinds, FaultKind::space);
+    std::erase(kinds, FaultKind::network);
     std::vector<Fault> faults;
     if (kinds.empty()) return faults;
     const Duration pause_max = one_in(2) ? 2s : 8s;  // between faults: a busy run or a quieter one

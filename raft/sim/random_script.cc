@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include <coracle/raft/sim/network_faults.h>
 #include <coracle/raft/sim/random_planner.h>
 #include <coracle/raft/sim/tight_disks.h>
 #include <coracle/runtime/random.h>
@@ -106,6 +107,14 @@ RandomScript::RandomScript(const RandomSetup& setup)
   }
   if (setup.kinds.contains(FaultKind::service) && !one_in(4))
     add_before_restore(draw_local_reads(random));
+  // Other finales leave the cluster slow.
+  const bool is_whole_at_end =
+      std::ranges::all_of(faults_, [](const Fault& fault) { return fault.finale.empty(); });
+  uses_dns_ = setup.kinds.contains(FaultKind::network) && servers_ > 2 && options_.pre_vote &&
+              is_whole_at_end && (setup.kinds.size() == 1 || one_in(4));
+  if (uses_dns_)
+    add_before_restore(
+        {.kind = FaultKind::network, .finale = draw_network_faults(servers_, random)});
 }
 
 std::size_t servers_of_seed(std::uint64_t seed) { return 3 + 2 * (seed % 3); }

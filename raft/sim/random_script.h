@@ -123,6 +123,7 @@ class RandomScript {
   Duration time_;
   bool is_service_;
   Options options_;
+  bool uses_dns_ = false;
   bool is_new_ = false;                     // the servers have not met before
   std::uint64_t release_ = kNewestRelease;  // that the data is from
   std::size_t clients_ = 0;

@@ -87,6 +87,7 @@ std::string RandomScript::text(const std::set<std::size_t>& without) const {
       fmt::format("# Drawn from seed {}.\ncluster {} seed={}", seed_, servers_, seed_);
   if (is_service_) text += " service";
   if (is_new_) text += " new";
+  if (uses_dns_) text += " dns";
   if (release_ != kNewestRelease) text += fmt::format(" release={}", release_);
   if (!options_.pre_vote) text += " plain";
   if (options_.snapshot_log_bytes < Options().snapshot_log_bytes) {

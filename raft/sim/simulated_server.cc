@@ -96,7 +96,8 @@ Task<> SimulatedServer::serve_store(Addresses started_with) {
   small.segment_bytes = kSegmentBytes;
   small.quick_start = has_database;
   DiskStorage storage = co_await DiskStorage::open(directory, id, small);
-  RpcTransport transport(net::TcpListener::listen(address()));
+  const net::Address any = net::Address::from("0.0.0.0:0").with_port(cluster.port_);
+  RpcTransport transport(net::TcpListener::listen(cluster.uses_dns() ? any : address()));
   const std::unique_ptr<WireTap> wire = wire_tap_on(transport);
   ReplicatedMap values;
   SimulatedDatabase* const database = has_database ? &databases[directory] : nullptr;
@@ -115,7 +116,7 @@ Task<> SimulatedServer::serve_store(Addresses started_with) {
 }
 
 net::Address SimulatedServer::address() const {
-  return net::sim::Network::address_of(host, cluster.port_);
+  return new_address.value_or(net::sim::Network::address_of(host, 0)).with_port(cluster.port_);
 }
 
 std::unique_ptr<WireTap> SimulatedServer::wire_tap_on(Transport& transport) const {

@@ -75,19 +75,21 @@ class SimulatedServer {
   bool has_database = false;  // from its next start on
   bool started = false;
   bool applies_wrongly = false;
-  bool was_told_to_stop = false;          // in this incarnation
-  Duration apply_delay{};                 // of each call
-  LogIndex machine_index = 0;             // its state machine may include entries up to here
-  const Node* node = nullptr;             // while there is one
-  WireTap* tap = nullptr;                 // the same
-  LocalClientPort* port = nullptr;        // the same
-  const ReplicatedMap* map = nullptr;     // the same, if it runs the store
-  Identity identity;                      // of its last incarnation
-  LogIndex committed = 0;                 // in this incarnation, when last checked
-  LogIndex applied = 0;                   // the same
-  DrawnTimeouts drawn;                    // the last ones
-  ServerId lost_connection_to = kNobody;  // the leader that it has not heard since, if any
-  bool lost_by_firewall = false;          // whether a firewall ended that connection
+  bool was_told_to_stop = false;            // in this incarnation
+  Duration apply_delay{};                   // of each call
+  LogIndex machine_index = 0;               // its state machine may include entries up to here
+  const Node* node = nullptr;               // while there is one
+  WireTap* tap = nullptr;                   // the same
+  LocalClientPort* port = nullptr;          // the same
+  const ReplicatedMap* map = nullptr;       // the same, if it runs the store
+  Identity identity;                        // of its last incarnation
+  LogIndex committed = 0;                   // in this incarnation, when last checked
+  LogIndex applied = 0;                     // the same
+  DrawnTimeouts drawn;                      // the last ones
+  ServerId lost_connection_to = kNobody;    // the leader that it has not heard since, if any
+  bool lost_by_firewall = false;            // whether a firewall ended that connection
+  std::optional<net::Address> new_address;  // of its machine
+  TimePoint knocked_at{};                   // when it last began to, by the clock of the world
   std::optional<EventKind> crashes_at;
   std::uint64_t crashes_after = 0;  // or so many disk operations later
   bool crashes_machine = false;

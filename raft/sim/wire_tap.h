@@ -40,6 +40,8 @@ class WireObserver {
   virtual void handled(ServerId self, const Handled& handled) = 0;   // before the reply is sent
   // The connection on which this peer sends its requests has ended.
   virtual void connection_ended(ServerId self, ServerId peer) = 0;
+  // The server begins to knock.
+  virtual void knocks(ServerId /*self*/) {}
   // A large message to or from this peer makes progress.
   virtual void transfer_progresses(ServerId /*self*/, ServerId /*peer*/) {}
 
@@ -63,6 +65,10 @@ class WireTap final : public TransportWrapper {
 
   // As in transport.h.
   [[nodiscard]] Task<> run(MessageHandler& handler) override;
+  [[nodiscard]] Task<Knock> knock(ServerId peer, Duration step) override {
+    observer_.knocks(self_);
+    return TransportWrapper::knock(peer, step);
+  }
   [[nodiscard]] Task<std::optional<AnyReply>> call_any(RequestRef request,
                                                        TimePoint deadline) override;
 

@@ -68,6 +68,7 @@ bool State::accept(const RequestHeader& request, const ReplyHeader& reply) {
 void State::note_incarnation(ServerId server, const Incarnation& incarnation) {
   Peer* const peer = peers_.find(server);
   if (peer == nullptr || incarnation.directory != peer->directory) return;
+  peer->seems_unreachable = false;
   if (peer->incarnation == incarnation.start) return;
   // A restarted follower may have lost entries: damage at the end of its log can look like a torn
   // write. (D4)

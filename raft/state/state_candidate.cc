@@ -12,6 +12,8 @@ namespace coracle::raft {
 void State::timeout(TimePoint now) {
   CORACLE_CHECK(role() != Role::leader, "a leader must not have an election timeout");
   CORACLE_CHECK(now >= timer_.deadline(), "the election deadline must have passed");
+  if (leader_ != kNobody && timer_.machine_has_answered())
+    emit({.kind = EventKind::reached_machine, .peer = leader_});
   leader_ = kNobody;
   if (postpone_election(now)) return;
   if (options_.pre_vote) {

@@ -2,7 +2,8 @@
 //
 // When a process ends, its kernel closes its connections. But connections also end while the leader
 // lives, so that is only a hint. It is confirmed if nobody listens at the leader's address any
-// more, or if a later start of that server answers. Otherwise the timeouts apply. (H1 to H7)
+// more, or if a later start of that server answers. An overdue heartbeat is a hint, too, which is
+// confirmed if the leader's machine answers no knock. Otherwise the timeouts apply. (H1 to H10)
 #include <coracle/raft/state/state.h>
 
 namespace coracle::raft {
@@ -14,15 +15,28 @@ void State::connection_ended(ServerId peer) {
 
 void State::connection_refused(ServerId peer, TimePoint now) {
   handshake_.lose(peer);
-  if (timer_.has_hint() && peer == leader_) forget_leader(now);
+  if (timer_.has_hint() && peer == leader_) leader_has_ended(now);
 }
 
-// The leader's process has ended. From now on this follower grants votes, as if the leader had been
-// silent for long, and its own election timer expires within milliseconds.
-void State::forget_leader(TimePoint now) {
-  const bool follows = role() == Role::follower && leader_ != kNobody;
-  if (!follows || !is_voter() || !timer_.hurry(term(), now)) return;
-  emit({.kind = EventKind::lost_leader, .peer = leader_});
+bool State::may_forget_leader() const {
+  return role() == Role::follower && leader_ != kNobody && is_voter();
+}
+
+void State::leader_has_ended(TimePoint now) {
+  if (may_forget_leader() && timer_.hurry(term(), now)) forget_leader(EventKind::lost_leader);
+}
+
+void State::leader_is_unreachable(TimePoint now) {
+  if (!may_forget_leader()) return;
+  if (Peer* const leader = peers_.find(leader_)) leader->seems_unreachable = true;
+  timer_.take_hurried_turn(now);
+  forget_leader(EventKind::lost_machine);
+}
+
+// From now on this follower grants votes, as if the leader had been silent for long. Its own
+// election timer expires within milliseconds.
+void State::forget_leader(EventKind why) {
+  emit({.kind = why, .peer = leader_});
   leader_ = kNobody;
   liveness_.set_leader_has_ended(true);
 }

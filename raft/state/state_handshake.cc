@@ -84,8 +84,8 @@ bool State::begin_checkpoint(TimePoint now) {
 void State::meet(ServerId member, const Incarnation& incarnation, TimePoint now) {
   const std::uint64_t known = peers_.member(member).incarnation;
   const bool is_leader = member == last_leader_ && known != 0;
-  if (is_leader && known < incarnation.start) forget_leader(now);  // it leads nothing now (H1)
-  if (is_leader && known == incarnation.start) recall_leader();    // it still runs (H3)
+  if (is_leader && known < incarnation.start) leader_has_ended(now);  // it leads nothing now (H1)
+  if (is_leader && known == incarnation.start) recall_leader();       // it still runs (H3)
   note_incarnation(member, incarnation);
 }
 

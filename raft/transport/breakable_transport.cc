@@ -87,6 +87,15 @@ Task<bool> BreakableTransport::mended(ServerId peer, TimePoint deadline) {
   co_return true;
 }
 
+Task<Knock> BreakableTransport::knock(ServerId peer, Duration step) {
+  const TimePoint deadline = deadline_after(now(), kKnocks * step);
+  while (links_[peer].is_cut) {
+    const bool in_time = co_await mended_.wait_until(deadline);
+    if (!in_time) co_return Knock::unanswered;
+  }
+  co_return co_await inner().knock(peer, step);
+}
+
 Task<std::optional<AnyReply>> BreakableTransport::call_any(RequestRef request, TimePoint deadline) {
   const ServerId peer = addressee_of(request);
   Link& link = links_[peer];

@@ -57,7 +57,8 @@ class BreakableTransport final : public TransportWrapper {
   void slow_down(ServerId peer, Duration delay);
   void mend(ServerId peer);
 
-  // Cuts the links to all servers, and mends those that are not cut by themselves.
+  // Holds back all messages, as a process does that hangs, and lets them pass again. Unlike a cut,
+  // this does not affect knocks.
   void silence() { is_silent_ = true; }
   void speak();
 
@@ -70,6 +71,7 @@ class BreakableTransport final : public TransportWrapper {
   [[nodiscard]] Condition::Wait heartbeat_sent() { return heartbeat_sent_.wait(); }
 
   // As in transport.h.
+  [[nodiscard]] Task<Knock> knock(ServerId peer, Duration step) override;
   [[nodiscard]] Task<std::optional<AnyReply>> call_any(RequestRef request,
                                                        TimePoint deadline) override;
 

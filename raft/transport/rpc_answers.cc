@@ -90,7 +90,15 @@ Task<HelloReply> RpcTransport::answer_hello(net::RpcPeer& connection, const Hell
     throw net::RpcError("ignored", "this connection belongs to server " + std::to_string(speaker));
   }
   if (is_superseded()) throw not_introduced();
-  heard_[id] = {.number = connection.number(), .name = connection.name()};
+  if (speaker == kNobody) {
+    connection.at_end([this, &connection] {
+      for (auto& [peer, heard] : heard_) {
+        if (heard.connection == &connection) heard.connection = nullptr;
+      }
+    });
+  }
+  heard_[id] = {
+      .number = connection.number(), .name = connection.name(), .connection = &connection};
   is_no_client(connection.name());
   connection.trust();
   connection.raise_limits(kPeerMessageBytesMax, kPeerCallsMax);

@@ -1,8 +1,10 @@
-// What the three parts of RpcTransport share: rpc_transport.cc (its life), rpc_requests.cc (dialing
-// and calling peers) and rpc_answers.cc (their calls).
+// What the parts of RpcTransport share: rpc_transport.cc (its life), rpc_requests.cc (dialing and
+// calling peers), rpc_answers.cc (their calls) and rpc_probes.cc (the state of links and machines).
 #pragma once
 
 #include <algorithm>
+#include <array>
+#include <chrono>
 #include <cstddef>
 #include <memory>
 #include <optional>
@@ -10,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include <coracle/net/rpc/redialer.h>
 #include <coracle/raft/rpc_transport.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/event.h>
@@ -25,6 +28,12 @@ inline constexpr std::string_view kNotIntroduced = "not_introduced";
 // limits still work together. Heartbeats go on while replies wait for a slow disk, hence the calls.
 inline constexpr std::size_t kPeerMessageBytesMax = kForwardedResultBytesMax / 4 * 5;
 inline constexpr std::size_t kPeerCallsMax = 1024;
+
+// Without a reply for so long: is the peer slow, or the connection dead?
+inline constexpr Duration kProbeAfter = std::chrono::milliseconds(500);
+
+// Returns when the peer has answered a small message, or the connection has ended.
+Task<> probe_until_closed(net::RpcClient& peer);
 
 inline constexpr std::string_view kNoMembersCertificate = "its certificate is not for a member";
 
@@ -70,6 +79,13 @@ struct RpcTransport::Link {
     }
   }
 
+  // A call begins. When it ends, `calls` must be decremented.
+  void ask() {
+    ++calls;
+    if (unanswered_since) return;
+    unanswered_since = now();
+    asks.notify_one();
+  }
   // The peer has answered something on the current connection.
   void hear() { unanswered_since = calls > 0 ? std::optional(now()) : std::nullopt; }
 
@@ -79,10 +95,11 @@ struct RpcTransport::Link {
   }
 
   const ServerId id;
-  std::vector<net::HostPort> given;        // by set_peers()
-  std::vector<net::HostPort> addresses;    // these, and perhaps one that worked; at least one
-  std::size_t turn = 0;                    // goes on to the next address when one fails
-  std::optional<net::HostPort> answered;   // the one where it answered last
+  std::vector<net::HostPort> given;       // by set_peers()
+  std::vector<net::HostPort> addresses;   // these, and perhaps one that worked; at least one
+  std::size_t turn = 0;                   // goes on to the next address when one fails
+  std::optional<net::HostPort> answered;  // the one where it answered last
+  net::Redialer redialer;
   coracle::Event removed;                  // it is no longer a peer
   std::shared_ptr<net::RpcClient> client;  // set while connected and introduced
   TimePoint connected_at{};
@@ -95,6 +112,8 @@ struct RpcTransport::Link {
   std::optional<TimePoint> unanswered_since;
   Condition asks;            // there is a call without an answer now
   bool fell_silent = false;  // the last connection did, and no attempt to connect has failed since
+  Condition probe_wanted;
+  std::array<Duration, 2> round_trips{};  // the latest; one stall of the peer does not count
   std::string reported;
 };
 

@@ -8,7 +8,6 @@
 
 #include <coracle/net/resolve.h>
 #include <coracle/raft/log/version_rules.h>
-#include <coracle/raft/transport/large_packets.h>
 #include <coracle/raft/transport/rpc_link.h>
 #include <coracle/raft/transport/wire.h>
 #include <coracle/runtime/backoff.h>
@@ -30,11 +29,8 @@ using namespace std::chrono_literals;
 constexpr Backoff kDialPauses{.first = 1ms, .longest = 1s};
 // For a connection, and again for its hello. With TLS a connection takes two round trips.
 constexpr Duration kDialTimeout = 3s;
-constexpr Duration kSeekTimeout = 1s;  // the same for the original, which delays each start
-constexpr Duration kProbeAfter =
-    500ms;  // without a reply: is the peer slow, or the connection dead?
+constexpr Duration kSeekTimeout = 1s;     // the same for the original, which delays each start
 constexpr Duration kCallTimeout = 24h;    // callers have their own deadlines
-constexpr Duration kSilenceMax = 2s;      // a connection without a reply for this long is closed
 constexpr Duration kRedialAfter = 100ms;  // an attempt that hangs, although the peer is up
 constexpr Duration kMeetAgain = 20ms;     // while a new cluster waits for all its members
 
@@ -49,14 +45,6 @@ Task<> await_hanging(Condition& redial) {
   const TimePoint began = now();
   co_await redial.wait();
   co_await sleep_until(deadline_after(began, kRedialAfter));
-}
-
-Task<> probe_until_closed(net::RpcClient& peer) {
-  try {
-    co_await probe(peer, 0);
-  } catch (const Error&) {
-    co_return;  // RpcClient::closed() says why
-  }
 }
 
 // If the peer's machine has been restarted, only another message shows that the connection is gone.
@@ -161,8 +149,8 @@ net::RpcClientOptions RpcTransport::dial_options() const {
   return options;
 }
 
-Task<net::RpcClient> RpcTransport::dial(const Link& link) const {
-  return net::RpcClient::connect(link.address(), dial_options());
+Task<net::RpcClient> RpcTransport::dial(Link& link) const {
+  return link.redialer.connect(link.address(), dial_options());
 }
 
 // If the peer's machine was off when the attempt began, TCP would try again only after a second.
@@ -171,39 +159,6 @@ Task<net::RpcClient> RpcTransport::dial_again_if_it_hangs(Link& link) const {
   std::optional<net::RpcClient>& client = std::get<0>(first.results);
   if (!client) client.emplace(co_await dial(link));
   co_return *std::move(client);
-}
-
-// Replies may wait for the peer's disk or its state machine. A probe waits for neither.
-Task<> RpcTransport::await_silence(Link& link, net::RpcClient& client) {
-  const auto silence_of = [&link](Duration span) -> Task<> {
-    for (;;) {
-      while (!link.unanswered_since) co_await link.asks.wait();
-      const TimePoint end = deadline_after(*link.unanswered_since, span);
-      if (now() >= end) co_return;
-      co_await sleep_until(end);
-    }
-  };
-  for (;;) {
-    co_await silence_of(kProbeAfter);
-    // If this process was paused, the probe still gets its time.
-    link.unanswered_since = now() - kProbeAfter;
-    const auto first = co_await when_any(probe_until_closed(client), silence_of(kSilenceMax));
-    if (!std::get<0>(first.results)) break;
-    link.hear();
-  }
-  link.fell_silent = true;
-}
-
-// One connection got no more answers, but the next one works at once. (N5)
-Task<> RpcTransport::explain_silence(ServerId peer, net::HostPort address) {
-  const bool is_the_cause = co_await loses_large_packets(address, dial_options());
-  const std::uint64_t count = is_the_cause ? lost_packets_.count() : 0;
-  if (count == 0) co_return;
-  log_warn(
-      "peer={} address={} event=loses_large_packets count={} advice=\"small messages reach this "
-      "peer, but large ones do not: lower the MTU of both machines to that of the network or "
-      "tunnel between them, or let ICMP pass the firewall\"",
-      peer, address.to_string(), count);
 }
 
 // Connects and introduces this server. Never returns: when the connection ends, it throws an Error.
@@ -231,8 +186,9 @@ Task<> RpcTransport::connect_once(Link& link) {
   if (std::exchange(link.fell_silent, false)) {
     running_->spawn("large_packets", &RpcTransport::explain_silence, this, link.id, link.address());
   }
-  const auto ended = co_await when_any(client->closed(), keep_introduced(link, *client),
-                                       link.dead.wait(), await_silence(link, *client));
+  const auto ended =
+      co_await when_any(client->closed(), keep_introduced(link, *client), link.dead.wait(),
+                        await_silence(link, *client), keep_probing(link, *client));
   const std::string why =
       std::get<0>(ended.results)
           .value_or(std::get<1>(ended.results).value_or("it no longer answers"));
@@ -329,11 +285,7 @@ Task<std::optional<AnyReply>> RpcTransport::exchange(const Request& request, Tim
     --link.calls;
     if (is_answered && client == link.client) link.hear();
   });
-  ++link.calls;
-  if (!link.unanswered_since) {
-    link.unanswered_since = now();
-    link.asks.notify_one();
-  }
+  link.ask();
   const OnWire<const Request&> sent{request};
   std::optional<OnWire<typename Request::Reply>> reply;
   try {

@@ -57,6 +57,7 @@ void RpcTransport::set_peers(const PeerAddresses& peers) {
     if (known != links_.end()) {
       known->second->removed.set();
       link->keep(known->second->answered);
+      link->redialer = known->second->redialer;
     }
     links_[id] = link;
     if (running_ != nullptr) {
@@ -79,16 +80,29 @@ bool RpcTransport::introduce_again() {
 Task<> RpcTransport::run(MessageHandler& handler) {
   handler_ = &handler;
   const ScopeGuard at_end([this] {
-    running_ = nullptr;
+    serving_ = running_ = nullptr;
     if (!listener_.is_accepting()) listener_.stop_listening();
   });
   co_await task_group([this](TaskGroup& group) -> Task<> {
+    serving_ = &group;
     group.spawn("dial_peers", &RpcTransport::dial_peers, this, std::ref(group));
-    const net::ServeOptions encrypted{.encryption = options_.encryption,
-                                      .connections_max = options_.connections_max};
-    const auto serve = [this](net::TcpStream client) { return serve_one(std::move(client)); };
-    co_await net::serve(listener_, serve, encrypted);
+    co_await serve_on(listener_);
   });
+}
+
+bool RpcTransport::listen_also(net::TcpListener listener) {
+  if (serving_ == nullptr) return false;
+  serving_->spawn("listener", &RpcTransport::serve_on_own, this, std::move(listener));
+  return true;
+}
+
+Task<> RpcTransport::serve_on_own(net::TcpListener listener) { co_await serve_on(listener); }
+
+Task<> RpcTransport::serve_on(net::TcpListener& listener) {
+  const net::ServeOptions encrypted{.encryption = options_.encryption,
+                                    .connections_max = options_.connections_max};
+  const auto serve = [this](net::TcpStream client) { return serve_one(std::move(client)); };
+  co_await net::serve(listener, serve, encrypted);
 }
 
 Task<> RpcTransport::serve_one(net::TcpStream client) {

@@ -42,13 +42,23 @@ TEST_F(Elections, AHungLeaderIsSilentUntilItTells) {
   old->pause();
   wait(5s);
   EXPECT_EQ(cause(), "silent");
-  EXPECT_TRUE(says("a hung leader and a cut link look the same"));
+  EXPECT_TRUE(says("Its address answered a knock")) << text;
+  EXPECT_FALSE(says("look the same"));
   EXPECT_NEAR(accounts.back().gap.value().noticed, 150, 1);
   old->resume();
   wait(1s);
   EXPECT_EQ(cause(), "paused");
   EXPECT_TRUE(says("did not run for at least 6"));
-  EXPECT_FALSE(says(" refused ")) << "that was after the election";
+  EXPECT_FALSE(says("Server " + std::to_string(old_id) + " refused "))
+      << "that was after the election";
+}
+
+TEST_F(Elections, ADeadMachineIsUnreachable) {
+  old->crash_machine();
+  wait(5s);
+  EXPECT_EQ(cause(), "unreachable") << text;
+  EXPECT_TRUE(says("a dead machine and a cut link look the same"));
+  EXPECT_LT(accounts.back().gap.value().noticed, 72);
 }
 
 TEST_F(Elections, ALeaderThatWasCutOffTellsThatItRan) {
@@ -171,7 +181,7 @@ TEST_F(ElectionsOfFive, OnlyTheWinnerAndItsVotersAreWitnesses) {
   ASSERT_NE(&world.leader(), old);
   old->crash();
   wait(1s);
-  EXPECT_EQ(cause(), "silent") << text;
+  EXPECT_EQ(cause(), "unreachable") << text;
 }
 
 TEST_F(ElectionsOfFive, ASlowFollowerThatSeesTheEndAfterAShutdownIsNoWitness) {
@@ -199,10 +209,10 @@ TEST_F(ElectionsOfFive, AnOldFirewallIsNoCauseOfAnOutageOrItsEnd) {
   std::erase_if(others, [&](sim::Host* host) { return host == old || host == &blocked; });
   for (const std::size_t at : {0U, 1U}) others.at(at)->crash_machine();
   wait(2s);
-  EXPECT_EQ(cause(), "silent") << text;
+  EXPECT_EQ(cause(), "unreachable") << text;
   others.front()->restart();
   wait(10s);
-  EXPECT_EQ(cause(), "silent") << text;
+  EXPECT_EQ(cause(), "unreachable") << text;
   EXPECT_NE(accounts.back().after.server, raft::kNobody);
 }
 

@@ -123,7 +123,7 @@ TEST_F(LiveViewTest, ACutLinkHidesTheLeader) {
     co_await isolate(view, leader, true);
     const LeaderGap gap = co_await next_gap(view);
     EXPECT_EQ(gap.cause, "cut");
-    EXPECT_GT(gap.elapsed, 100);
+    EXPECT_NEAR(gap.elapsed, 50, 30) << "knocks are not answered";
     co_await isolate(view, leader, false);
     EXPECT_EQ(co_await view.settled(), gap.leader);
   });
@@ -139,7 +139,7 @@ TEST_F(LiveViewTest, ACutLinkHidesADeadProcess) {
     for (raft::ServerId other = 1; other <= world.servers.size(); ++other) {
       if (other != leader) co_await call(other, "break_link", leader, true, Duration());  // again
     }
-    EXPECT_GT((co_await next_gap(view)).elapsed, 100);
+    EXPECT_GT((co_await next_gap(view)).elapsed, 20) << "only knocks tell";
   });
 }
 

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <map>
 #include <optional>
@@ -11,6 +12,7 @@
 #include <coracle/net/sim/network.h>
 #include <coracle/runtime/log.h>
 #include <coracle/runtime/sim/simulation.h>
+#include <coracle/runtime/sleep.h>
 #include "apps/cli/map/map_client.h"
 #include "tests/apps/map_server.h"
 
@@ -115,6 +117,86 @@ TEST(MapNames, AClientGoesOnWithItsOwnList) {
     cluster.put("x", std::to_string(first));
     std::rotate(cluster.servers.begin(), cluster.servers.begin() + 1, cluster.servers.end());
   }
+}
+
+constexpr std::array kOutages = {net::sim::Lookups::failing, net::sim::Lookups::hanging};
+
+TEST(MapNames, ServersMeetAgainWhileNoNameServerAnswers) {
+  for (const net::sim::Lookups outage : kOutages) {
+    NamedCluster cluster;
+    cluster.put("x", "1");
+    for (sim::Host* const host : cluster.hosts) cluster.network.set_lookups(*host, outage);
+    cluster.network.partition({cluster.hosts[0]}, {cluster.hosts[1], cluster.hosts[2]});
+    cluster.network.partition({cluster.hosts[1]}, {cluster.hosts[2]});
+    cluster.world.run_for(10s);
+    cluster.network.heal();
+    cluster.put("y", "2");
+  }
+}
+
+TEST(MapNames, AClientConnectsAgainWhileNoNameServerAnswers) {
+  for (const net::sim::Lookups outage : kOutages) {
+    NamedCluster cluster;
+    bool has_written = false;
+    cluster.client.start([&]() -> Task<> {
+      MapClient map(cluster.servers);
+      co_await map.put("x", "1");
+      has_written = true;
+      co_await sleep_for(1s);
+      co_await map.put("x", "2");
+    });
+    ASSERT_TRUE(cluster.world.run_until([&] { return has_written; }, 10s));
+    cluster.network.set_lookups(cluster.client, outage);
+    for (sim::Host* const host : cluster.hosts) cluster.network.reset(cluster.client, *host);
+    ASSERT_TRUE(cluster.world.run_until([&] { return !cluster.client.running(); }, 1min));
+    EXPECT_EQ(cluster.client.failure(), nullptr) << describe_exception(cluster.client.failure());
+  }
+}
+
+// As with a headless service of Kubernetes.
+TEST(MapNames, AClientWithOneNameForAllServersFailsOver) {
+  for (std::size_t first = 0; first < 3; ++first) {
+    for (const bool hangs : {true, false}) {
+      NamedCluster cluster;
+      cluster.put("x", "1");
+      std::vector<sim::Host*> hosts = cluster.hosts;
+      std::swap(hosts[0], hosts[first]);
+      std::vector<net::Address> all;
+      for (const sim::Host* host : hosts) all.push_back(net::sim::Network::address_of(*host, 0));
+      cluster.network.set_addresses("db", all);
+      cluster.servers = {net::HostPort("db", 7000)};
+      hangs ? hosts[0]->pause() : cluster.network.partition({hosts[0]}, {hosts[1], hosts[2]});
+      const TimePoint began = cluster.world.now();
+      cluster.put("y", "2");
+      EXPECT_LT(cluster.world.now() - began, 2500ms) << first << " hangs=" << hangs;
+    }
+  }
+}
+
+TEST(MapNames, AServerListensWhereItsOwnNameLeadsNow) {
+  NamedCluster cluster;
+  cluster.hosts[0]->crash();
+  cluster.network.set_addresses("db1", {net::Address::loopback(0)});
+  cluster.start(1);
+  cluster.world.run_for(1s);
+  cluster.network.set_addresses("db1", {net::Address::from("10.0.9.9:0")});  // not its machine
+  cluster.world.run_for(10s);
+  cluster.network.set_addresses("db1", {net::sim::Network::address_of(*cluster.hosts[0], 0)});
+  cluster.put("x", "1");
+  EXPECT_TRUE(cluster.holds(cluster.servers.front(), "x"));
+}
+
+TEST(MapNames, ANewAddressExposesNoServerWithoutEncryption) {
+  NamedCluster cluster;
+  sim::Host& alone = cluster.world.add_host("alone");
+  cluster.network.set_addresses("alone", {net::Address::loopback(0)});
+  const raft::ServerSetup setup{.id = 1, .members = {{1, {"alone", 7000}}}, .data = "/data"};
+  alone.start(run_map_server, setup);
+  cluster.world.run_for(1s);
+  cluster.network.set_addresses("alone", {net::sim::Network::address_of(alone, 0)});
+  cluster.world.run_for(1min);
+  EXPECT_TRUE(alone.running());
+  EXPECT_EQ(cluster.network.sockets_of(alone), 1U);
 }
 
 }  // namespace

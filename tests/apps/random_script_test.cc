@@ -105,6 +105,7 @@ TEST(RandomScripts, CanDoWithoutSomeFaults) {
 TEST(RandomScripts, SayWhatTheirFaultsAre) {
   const std::map<std::string, std::string> statements = {{"crash", "crash "},
                                                          {"machine", "crash machine "},
+                                                         {"network", " network=1 "},
                                                          {"pause", "pause "},
                                                          {"clock", "clock "},
                                                          {"partition", "partition "},

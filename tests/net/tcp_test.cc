@@ -358,5 +358,21 @@ TEST(TcpDeathTest, AListenerThatDoesNotListen) {
   EXPECT_DEATH(use(), "a listener must be listening");
 }
 
+TEST(Tcp, CountsItsSegments) {
+  in_loop([]() -> Task<> {
+    TcpListener listener = TcpListener::listen(Address::loopback(0));
+    TcpStream client = co_await TcpStream::connect(listener.local_address());
+    TcpStream server = co_await listener.accept();
+    const std::uint32_t before = server.segment_counts().received;
+    std::array<std::byte, 8> buffer;
+    for (int i = 0; i < 3; ++i) {
+      co_await client.write("x");
+      static_cast<void>(co_await server.read(buffer));
+    }
+    EXPECT_EQ(client.segment_counts().sent - client.segment_counts().resent, 3U);
+    EXPECT_GE(server.segment_counts().received - before, 3U);
+  });
+}
+
 }  // namespace
 }  // namespace coracle::net

@@ -347,5 +347,21 @@ TEST(Udp, AnswersFromTheAddressThatWasAsked) {
   });
 }
 
+TEST(Udp, TriesToSendWithoutWaiting) {
+  in_loop([]() -> Task<> {
+    UdpSocket receiver = UdpSocket::bind(Address::loopback(0));
+    UdpSocket bound = UdpSocket::bind(Address::loopback(0));
+    UdpSocket connected = UdpSocket::connect(receiver.local_address());
+    EXPECT_TRUE(bound.try_send("one", receiver.local_address()));
+    EXPECT_TRUE(connected.try_send("four"));
+    EXPECT_THROW(static_cast<void>(connected.try_send(std::string(70'000, 'x'))), Error);
+    std::array<std::byte, 8> buffer;
+    for (const std::size_t bytes : {3U, 4U}) {
+      const ReceivedDatagram got = co_await receiver.receive(buffer);
+      EXPECT_EQ(got.bytes, bytes);
+    }
+  });
+}
+
 }  // namespace
 }  // namespace coracle::net

@@ -37,6 +37,7 @@ coracle_test(raft_tests
     node/node_replication_test.cc
     node/node_test.cc
     node/paused_node_test.cc
+    peers/link_losses_test.cc
     peers/liveness_test.cc
     peers/progress_model_test.cc
     peers/progress_test.cc

@@ -18,7 +18,8 @@ enum class Cause : std::uint8_t {
   unknown,
   first,  // there was none
   ended,
-  silent,  // paused or cut off, but it has not told which
+  unreachable,  // its machine is dead or cut off, but it has not told which
+  silent,       // paused or cut off, but it has not told which
   paused,
   lost_majority,
   later_term,
@@ -26,6 +27,7 @@ enum class Cause : std::uint8_t {
   slow_disk,
   full_disk,
   slow_apply,
+  packet_loss,
   priority,
   requested,
   removal,

@@ -52,6 +52,17 @@ const Stretch* leaders_own(const Account& account) {
   return stretch != nullptr && stretch->departure != nullptr ? stretch : nullptr;
 }
 
+// Returns    whether the witness of a silence has reached the leader's machine during that silence.
+bool has_reached_machine(const Account& account) {
+  const Stretch* const witness = account.stretch_of(account.finding.witness);
+  if (account.finding.cause != Cause::silent || witness == nullptr) return false;
+  const ObservedEvent& departure = *account.finding.proof;
+  return std::ranges::any_of(witness->events, [&](const ObservedEvent& event) {
+    return event.is(EventKind::reached_machine) && event.number < departure.number &&
+           event.at > departure.since.value_or(departure.at);
+  });
+}
+
 // ---- The lines of an account ----
 
 Sentences candidates_of(const Account& account) {
@@ -174,8 +185,8 @@ Sentences unknown_in(const Account& account, const ServerReports& reports) {
   const Cause cause = account.finding.cause;
   Sentences lines;
   const Stretch* const leader = leaders_own(account);
-  const bool is_open = cause == Cause::silent || cause == Cause::ended ||
-                       cause == Cause::transfer || cause == Cause::unknown;
+  const bool is_open = cause == Cause::silent || cause == Cause::unreachable ||
+                       cause == Cause::ended || cause == Cause::transfer || cause == Cause::unknown;
   if (is_open && leader != nullptr) {
     lines.push_back(fmt::format(
         "Server {} noticed no fault that explains this: it had reached a majority {} before it "
@@ -183,8 +194,10 @@ Sentences unknown_in(const Account& account, const ServerReports& reports) {
         leader->server(), span_of(leader->departure->since.value_or(0), leader->departure->at)));
   } else if (is_open && account.before.term != 0) {
     std::string line = why_it_cannot_tell(account.before.server, account.before.term, reports);
-    if (cause == Cause::silent)
+    if (cause == Cause::silent && !has_reached_machine(account))
       line += " From outside, a hung leader and a cut link look the same.";
+    if (cause == Cause::unreachable && !line.ends_with("forgotten."))
+      line += " From outside, a dead machine and a cut link look the same.";
     if (cause == Cause::ended && !line.ends_with("forgotten."))
       line += " From outside, a firewall that refuses connections looks the same.";
     lines.push_back(std::move(line));
@@ -233,8 +246,17 @@ std::string why_without_transfer(const Account& account) {
     case Cause::ended:
       return fmt::format("The process of {} ended: server {} found it gone.", leader, witness);
     case Cause::silent:
-      return fmt::format("{} fell silent: server {} heard nothing from it {}.", leader, witness,
-                         for_how_long(*proof));
+      return fmt::format("{} fell silent: server {} heard nothing from it {}.{}", leader, witness,
+                         for_how_long(*proof),
+                         has_reached_machine(account)
+                             ? " Its address answered a knock: the process hung, its packets were "
+                               "lost, or a proxy answered."
+                             : "");
+    case Cause::unreachable:
+      return fmt::format(
+          "The machine of {} was unreachable: server {} heard nothing from it {}, and knocked in "
+          "vain.",
+          leader, witness, for_how_long(*proof));
     case Cause::paused:
       return fmt::format(
           "The process of {} did not run for at least {}: it was stopped, it got no CPU time or "
@@ -261,6 +283,7 @@ std::string_view reason_for_transfer(Cause cause) {
     case Cause::slow_disk: return "its disk was behind those of the others";
     case Cause::full_disk: return "its disk was full";
     case Cause::slow_apply: return "its apply() was behind that of its successor";
+    case Cause::packet_loss: return "its links lost packets, and those of its successor did not";
     case Cause::priority: return "its successor has a higher priority";
     case Cause::requested: return "an operator, or the service itself, asked for it";
     case Cause::removal: return "it was to be removed from the cluster";

@@ -23,9 +23,15 @@ Duration without_contact(const Stretch& stretch) {
 
 bool has_missed_leader(const Stretch& stretch) {
   return departs_by(stretch, EventKind::began_pre_vote) ||
+         departs_by(stretch, EventKind::lost_machine) ||
          departs_by(stretch, EventKind::became_candidate) ||
          (departs_by(stretch, EventKind::adopted_term) &&
           without_contact(stretch) >= stretch.incarnation->told.timing.timeout_min);
+}
+
+Finding missed_by(const Stretch& follower) {
+  const bool is_gone = departs_by(follower, EventKind::lost_machine);
+  return {is_gone ? Cause::unreachable : Cause::silent, follower.server(), follower.departure};
 }
 
 // Returns    the event by which it has learned of a term after that of the old leader.
@@ -175,14 +181,13 @@ class Inquiry {
     const Stretch* const winner = account_.stretch_of(account_.after.server);
     if (winner != nullptr && winner != leader_ && winner->departure != nullptr) {
       if (!has_missed_leader(*winner)) return {};
-      return {Cause::silent, winner->server(), winner->departure};
+      return missed_by(*winner);
     }
     for (const Stretch& voter : account_.stretches) {
       const bool is_witness =
           account_.after.term == 0 ||
           (has_elected(voter) && voter.last(EventKind::granted_pre_vote) != nullptr);
-      if (is_witness && has_missed_leader(voter))
-        return {Cause::silent, voter.server(), voter.departure};
+      if (is_witness && has_missed_leader(voter)) return missed_by(voter);
     }
     return {};
   }
@@ -211,6 +216,7 @@ Cause cause_of(TransferCause cause) {
     case TransferCause::stopping: return Cause::shutdown;
     case TransferCause::slow_disk: return Cause::slow_disk;
     case TransferCause::slow_apply: return Cause::slow_apply;
+    case TransferCause::packet_loss: return Cause::packet_loss;
     case TransferCause::priority: return Cause::priority;
     case TransferCause::full_disk: return Cause::full_disk;
   }
@@ -224,11 +230,13 @@ std::string_view cause_in_page(const Finding& finding) {
     case ended: return "kill";
     case silent: return "silence";
     case paused: return "pause";
+    case unreachable:
     case lost_majority: return "cut";
     case shutdown: return "stop";
     case slow_disk:
     case full_disk:
     case slow_apply:
+    case packet_loss:
     case priority:
     case requested:
     case removal:
@@ -246,6 +254,7 @@ std::string_view to_string(Cause cause) {
     case Cause::unknown: break;
     case Cause::first: return "first";
     case Cause::ended: return "ended";
+    case Cause::unreachable: return "unreachable";
     case Cause::silent: return "silent";
     case Cause::paused: return "paused";
     case Cause::lost_majority: return "lost_majority";
@@ -254,6 +263,7 @@ std::string_view to_string(Cause cause) {
     case Cause::slow_disk: return "slow_disk";
     case Cause::full_disk: return "full_disk";
     case Cause::slow_apply: return "slow_apply";
+    case Cause::packet_loss: return "packet_loss";
     case Cause::priority: return "priority";
     case Cause::requested: return "operator";
     case Cause::removal: return "removal";

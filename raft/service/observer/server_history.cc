@@ -13,8 +13,8 @@ bool ObservedEvent::finds_leader() const {
 
 bool ObservedEvent::gives_up_leader() const {
   using enum EventKind;
-  return is(lost_leader) || is(began_pre_vote) || is(became_candidate) || is(accepted_transfer) ||
-         is(adopted_term) || is(stepped_down);
+  return is(lost_leader) || is(lost_machine) || is(began_pre_vote) || is(became_candidate) ||
+         is(accepted_transfer) || is(adopted_term) || is(stepped_down);
 }
 
 void ServerHistory::add(ObservedEvent event) {

@@ -65,8 +65,9 @@ void LeaderGaps::happened(ServerId server, std::string_view event, Term term, Pa
   if (event == "became_leader") return leads(server, term, at);
   if (event == "heard_leader") return follows(server, term, at);
   if (event == "accepted_transfer") return misses_leader(server, "transfer", at);
-  const bool looks_for_another = event == "lost_leader" || event == "began_pre_vote" ||
-                                 event == "became_candidate" || event == "stepped_down";
+  const bool looks_for_another = event == "lost_leader" || event == "lost_machine" ||
+                                 event == "began_pre_vote" || event == "became_candidate" ||
+                                 event == "stepped_down";
   if (looks_for_another) misses_leader(server, "other", at);
 }
 

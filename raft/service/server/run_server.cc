@@ -7,7 +7,6 @@
 #include <optional>
 #include <vector>
 
-#include <coracle/net/resolve.h>
 #include <coracle/net/service_manager.h>
 #include <coracle/net/tcp.h>
 #include <coracle/raft/advice/program_name.h>
@@ -23,6 +22,7 @@
 #include <coracle/raft/service/server/access_control.h>
 #include <coracle/raft/service/server/call_guard.h>
 #include <coracle/raft/service/server/interfaces.h>
+#include <coracle/raft/service/server/own_address.h>
 #include <coracle/raft/service/server/status_pages.h>
 #include <coracle/raft/transport/breakable_transport.h>
 #include <coracle/runtime/combinators.h>
@@ -41,18 +41,6 @@ namespace coracle::raft::service_detail {
 using runtime_detail::ScopeGuard;
 
 namespace {
-
-// Resolves this server's own entry in --members.
-Task<net::Address> address_of(net::HostPort own) {
-  try {
-    const std::vector<net::Address> found = co_await net::resolve(own.host(), own.port());
-    co_return found.front();
-  } catch (const Error& error) {
-    throw Error(error.code(), "resolve",
-                own.host() + " (the name of this server: with --listen 0.0.0.0:" +
-                    std::to_string(own.port()) + " it needs none)");
-  }
-}
 
 Addresses member_addresses(const ServerSetup& setup) {
   Addresses members;
@@ -195,7 +183,7 @@ Task<> set_when_canceled(coracle::Event& stopping) {
 // Runs the node, the two ports for HTTP, and the tasks of the service.
 Task<> serve_all(const Definition& service, const ServerSetup& setup, ServiceServer& server,
                  ServerObserver& observer, const ServerHooks& hooks, std::size_t connections_max,
-                 coracle::Event& stopping) {
+                 RpcTransport* follows_name, coracle::Event& stopping) {
   std::optional<net::TcpListener> http;
   std::optional<StatusPages> pages;
   net::ServeOptions options{.drain = std::chrono::seconds(1),
@@ -237,6 +225,8 @@ Task<> serve_all(const Definition& service, const ServerSetup& setup, ServiceSer
       group.spawn("api", serve_api, std::ref(server.api()), *std::move(api), options,
                   std::ref(stopping), std::ref(group));
     }
+    if (follows_name != nullptr)
+      group.spawn("own_name", follow_own_name, std::cref(setup), std::ref(*follows_name));
     if (setup.auto_join) {
       group.spawn("auto_join", raft::auto_join, std::ref(server.node()), member_addresses(setup),
                   *setup.auto_join, setup.encryption);
@@ -301,8 +291,9 @@ Task<> run_server(const Definition& service, ServerSetup setup, ServerHooks hook
   if (setup.auto_join) setup.options.joins = true;
 
   warn_of_wildcards(setup);
-  if (!setup.listen) {
-    setup.listen = co_await address_of(setup.members.at(setup.id));
+  const bool listens_by_name = !setup.listen;
+  if (listens_by_name) {
+    setup.listen = co_await own_address(setup);
     if (setup.extra_listen.empty()) warn_of_loopback(setup);
   }
   for (const net::Address& address : addresses_of_all_ports(setup)) check_is_safe(setup, address);
@@ -338,8 +329,8 @@ Task<> run_server(const Definition& service, ServerSetup setup, ServerHooks hook
   rpc.server().handle_reserved({.name = "tasks", .has_short_label = true}, tasks_as_text);
   if (hooks.assembled) hooks.assembled(*server, observer);
   coracle::Event stopping;
-  Task<> serving =
-      serve_all(service, setup, *server, observer, hooks, wire.connections_max, stopping);
+  Task<> serving = serve_all(service, setup, *server, observer, hooks, wire.connections_max,
+                             listens_by_name ? &rpc : nullptr, stopping);
   if (!setup.api) co_return co_await std::move(serving);
   co_await task_group([&](TaskGroup& group) -> Task<> {
     group.spawn("await_stop", set_when_canceled, std::ref(stopping));

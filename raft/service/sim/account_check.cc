@@ -125,6 +125,7 @@ void AccountCheck::note_deed(const Watched& watched, const Event& event) {
     truth.causes.insert(Cause::transfer);  // a script has made up the leader's request
   if (event.kind == EventKind::lost_leader && server.lost_by_firewall)
     truth.causes.insert({Cause::ended, Cause::lost_majority});  // until the leader tells
+  if (event.kind == EventKind::lost_machine) truth.causes.insert(Cause::unreachable);
   if (event.reason == StepDown::stalled_disk) truth.causes.insert(Cause::slow_disk);
   if (event.reason == StepDown::unreadable || event.reason == StepDown::refused)
     truth.causes.insert(Cause::stepped_down);

@@ -102,15 +102,16 @@ Options SimulatedService::options_for(const Options& given) const {
 
 // Faults end a server, too: before it is assembled, or through its node.
 Task<> SimulatedService::run_server(sim::SimulatedServer& server, Options options) {
-  const ServerSetup setup{.id = server.id,
-                          .members = server.members,
-                          .listen = server.address(),
-                          .api = server.address().with_port(kApiPort),
-                          .data = server.directory,
-                          .options = options,
-                          .encryption = plan_.subjects.empty() ? nullptr : &kNoEncryption,
-                          .insecure = true,
-                          .auto_join = options.joins ? server.auto_join : std::nullopt};
+  const ServerSetup setup{
+      .id = server.id,
+      .members = server.members,
+      .listen = cluster_->uses_dns() ? std::nullopt : std::optional(server.address()),
+      .api = server.address().with_port(kApiPort),
+      .data = server.directory,
+      .options = options,
+      .encryption = plan_.subjects.empty() ? nullptr : &kNoEncryption,
+      .insecure = true,
+      .auto_join = options.joins ? server.auto_join : std::nullopt};
   sim::WireTap* wire = nullptr;
   bool is_to_blame = false;
   const ScopeGuard at_end([&] { accounts_.watch(server, nullptr); });

@@ -81,6 +81,37 @@ Action parse_reset(Words& words) {
   });
 }
 
+Action parse_forget(Words& words) {
+  return on_links(words, [](RaftCluster& cluster, ServerId from, ServerId to) {
+    cluster.network().forget(cluster.host(from), cluster.host(to));
+  });
+}
+
+Action parse_lookups(Words& words) {
+  const std::vector<ServerId> servers = words.servers();
+  net::sim::Lookups lookups = net::sim::Lookups::answered;
+  if (words.take("fail")) {
+    lookups = net::sim::Lookups::failing;
+  } else if (words.take("hang")) {
+    lookups = net::sim::Lookups::hanging;
+  } else if (!words.take("heal")) {
+    words.fail("missing: fail, hang or heal");
+  }
+  return [servers, lookups](ScenarioRun& run) {
+    for (const ServerId id : servers)
+      run.cluster().network().set_lookups(run.cluster().host(id), lookups);
+  };
+}
+
+Action parse_renumber(Words& words) {
+  const ServerId id = words.server();
+  return [id](ScenarioRun& run) {
+    demand(run.cluster().uses_dns(),
+           "only a server with a name can get a new address: add `dns` to `cluster`");
+    run.cluster().renumber(id);
+  };
+}
+
 Action parse_heal(Words& /*words*/) {
   return [](ScenarioRun& run) { run.cluster().heal(); };
 }
@@ -405,13 +436,19 @@ Action parse_restore(Words& words) {
   };
 }
 
-constexpr std::array<Statement, 23> kFaultStatements = {{
+constexpr std::array<Statement, 26> kFaultStatements = {{
     {"partition", "partition A | B,C", parse_partition},
     {"isolate", "isolate A,B", parse_isolate},
     {"cut", "cut A -> B,C   (one way) | cut A <-> B,C", parse_cut},
     {"mend", "mend A -> B   (undoes cut and reject)", parse_mend},
     {"reject", "reject A -> B   (B's firewall answers A with resets, until heal)", parse_reject},
     {"reset", "reset A -> B   (all connections between them, both ways)", parse_reset},
+    {"forget",
+     "forget A -> B   (a firewall drops the packets of their current connections, both ways)",
+     parse_forget},
+    {"lookups", "lookups A,B fail | hang | heal   (their name server)", parse_lookups},
+    {"renumber", "renumber A   (its machine gets a new address, and its name follows)",
+     parse_renumber},
     {"heal", "heal   (reconnects all links, and stops losing messages)", parse_heal},
     {"repair",
      "repair   (heals, repairs links, clocks, disks and apply, and resumes paused servers)",

@@ -73,8 +73,10 @@ EventPattern read_event(Words& words, bool none) {
   return pattern;
 }
 
-// Returns the reason of an event: a refusal, the reason of a step-down, or a message's fault.
+// Returns the reason of an event: a refusal, that of a step-down or a transfer, or a message's
+// fault.
 std::string reason_of(const Event& event) {
+  if (event.kind == EventKind::began_transfer) return std::string(to_string(event.cause));
   if (event.refusal != Refusal::none) return std::string(to_string(event.refusal));
   if (event.reason != StepDown::none) return std::string(to_string(event.reason));
   return std::string(to_string(event.fault));

@@ -133,6 +133,21 @@ Action parse_priority(Words& words) {
   };
 }
 
+Action parse_timing(Words& words) {
+  const std::vector<ServerId> servers = words.servers();
+  Options options;
+  while (!words.done()) {
+    const std::string_view word = words.peek();
+    const bool is_timing =
+        word == "quick" || word.starts_with("timeout=") || word.starts_with("heartbeat=");
+    if (!is_timing || !read_option(words, options)) words.fail("unknown option");
+  }
+  check_options(words, options);
+  return [servers, timing = options.timing](ScenarioRun& run) {
+    for (const ServerId id : servers) run.cluster().set_timing(id, timing);
+  };
+}
+
 Action parse_timeouts(Words& words) {
   const ServerId server = words.server();
   std::vector<Duration> timeouts;
@@ -227,7 +242,7 @@ Action parse_expect(Words& words) {
   };
 }
 
-constexpr std::array<Statement, 12> kBasicStatements = {{
+constexpr std::array<Statement, 13> kBasicStatements = {{
     {"options",
      "options A,B [plain] [pre_vote=off] [check_quorum=off] [sticky_leader=off] "
      "[connection_hint=off] [proposal_bytes=1000] "
@@ -244,6 +259,9 @@ constexpr std::array<Statement, 12> kBasicStatements = {{
      "has this name)",
      parse_program},
     {"priority", "priority A,B 2   (from their next start on)", parse_priority},
+    {"timing",
+     "timing A,B [timeout=2-4s] [heartbeat=200ms] [quick]   (likewise; their other options stay)",
+     parse_timing},
     {"timeouts", "timeouts A 202ms,250ms   (the next election timeouts of A)", parse_timeouts},
     {"hard_state", "hard_state A term=3 vote=B   (on A's disk before the first start)",
      parse_hard_state},
@@ -264,7 +282,7 @@ constexpr std::string_view kClusterUsage =
     "[quick] [adaptive=off] (all timeouts are random) [apply_timeout=1s] [command_wait=500ms] "
     "[sticky_leader=off] [release=1] (of the data; the servers pin it at first) "
     "[service] (the program's own server runs instead of the store; `clients` implies it) "
-    "[unchecked] (no invariants) "
+    "[unchecked] (no invariants) [dns] (the servers have host names) "
     "[snapshot_bytes=4096] [batch_bytes=500]   (of log entries between two snapshots, and of a "
     "message with entries or a piece of a snapshot)";
 
@@ -298,6 +316,10 @@ Action parse_cluster(Words& words, Cast& cast) {
     }
     if (words.take("new")) {
       setup.is_new = true;
+      continue;
+    }
+    if (words.take("dns")) {
+      setup.uses_dns = true;
       continue;
     }
     const std::string_view word = words.peek();

@@ -40,6 +40,29 @@ Stopped stop_with_a_client_that_speaks_after(Duration silence) {
   return stopped;
 }
 
+// As a follower does that knocks, or a load balancer that checks the port.
+TEST(TlsServer, SaysNothingOfAClientThatLeavesWithoutAWord) {
+  TlsWorld net;
+  std::string logged;
+  net.b.options().log_level = LogLevel::info;
+  net.b.options().log_sink = [&](std::string_view line) { logged.append(line); };
+  net.b.start([&]() -> Task<> {
+    const Tls tls(net.certificates.options("server"));
+    TcpListener listener = TcpListener::listen(net.at_b);
+    const ServeOptions options{.encryption = &tls};
+    static_cast<void>(co_await try_for(10s, serve(listener, echo_back, options)));
+  });
+  net.a.start([&]() -> Task<> {
+    static_cast<void>(co_await TcpStream::connect(net.at_b));
+    co_await sleep_for(1s);
+    EXPECT_EQ(logged, "");
+    TcpStream plain = co_await TcpStream::connect(net.at_b);
+    co_await plain.write("no handshake");
+  });
+  net.world.run_for(1min);
+  EXPECT_NE(logged.find("connection_failed"), logged.npos) << logged;
+}
+
 TEST(TlsStop, WaitsASecondForASilentClient) {
   EXPECT_EQ(stop_with_a_client_that_speaks_after(1h).after / 100ms, 10);
 }

@@ -24,7 +24,7 @@ std::set<std::string_view> names_of() {
 }
 
 TEST(Events, EachHasANameOfItsOwn) {
-  EXPECT_EQ(names_of<EventKind>().size(), 42U);
+  EXPECT_EQ(names_of<EventKind>().size(), 45U);
   EXPECT_EQ(names_of<Refusal>().size(), 11U);
   EXPECT_EQ(names_of<StepDown>().size(), 9U);
   EXPECT_EQ(names_of<MessageFault>().size(), 16U);

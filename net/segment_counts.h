@@ -1,0 +1,22 @@
+// What the kernel has counted on one TCP connection.
+#pragma once
+
+#include <cstdint>
+
+namespace coracle::net {
+
+// Each number begins again at 0 after 2^32, so use differences.
+struct SegmentCounts {
+  std::uint32_t sent = 0;      // with data, also if they were sent before
+  std::uint32_t resent = 0;    // because they seemed lost
+  std::uint32_t received = 0;  // also those that the process has not read yet
+
+  SegmentCounts& operator+=(const SegmentCounts& more) {
+    sent += more.sent;
+    resent += more.resent;
+    received += more.received;
+    return *this;
+  }
+};
+
+}  // namespace coracle::net
