@@ -4,11 +4,14 @@
 
 #include <array>
 #include <string_view>
+#include <vector>
+
+#include <coracle/raft/sim/random_script_text.h>
 
 namespace coracle::raft::sim {
 namespace {
 
-// In each, {0} is a server, {1} another one, and {2} a random choice.
+// In each, {0} is a server, {1} another one, {2} a random choice, and {3} all but {0}.
 constexpr std::string_view kOutageOfDns = R"(lookups all {2}
 isolate all
 run 5s
@@ -25,6 +28,7 @@ run until agreed within 5s
 constexpr std::string_view kMixedTimeouts = R"(crash {0}
 timing {0} timeout=2-4s heartbeat={2}
 start {0}
+run until up {0} within 30s
 run until agreed within 10s
 operator transfer {0}
 run until operator done within 60s
@@ -37,11 +41,12 @@ expect no event became_candidate
 // Without probes, this election would wait 2 s for a connection to be given up.
 constexpr std::string_view kForgottenConnections = R"(operator transfer {0}
 run until operator done within 60s
-forget all -> all
+forget {3} -> {3}
 run 8s
 crash {0}
 run until agreed within 1s
 start {0}
+run until up {0} within 30s
 run until agreed within 5s
 )";
 
@@ -64,7 +69,11 @@ std::string draw_network_faults(ServerId servers, Random& random) {
     return random.below(3) > 0;
   };
   const auto add = [&](std::string_view lines, std::array<std::string_view, 2> choices = {}) {
-    text += fmt::format(fmt::runtime(lines), one, one % servers + 1, choices[random.below(2)]);
+    std::vector<ServerId> others;
+    for (ServerId step = 1; step < servers; ++step)
+      others.push_back((one + step - 1) % servers + 1);
+    text += fmt::format(fmt::runtime(lines), one, others.front(), choices[random.below(2)],
+                        list_of(others));
   };
   text += "run until agreed within 10s\nrun 3s\n";  // until all links are connected
   if (draws_next()) add(kOutageOfDns, {"fail", "hang"});
