@@ -132,20 +132,20 @@ class Coracle(Cluster):
         self.binaries = binaries
         self.program = os.path.join(binaries, "..", "apps", "coracle")
         self.options = []
+        self.security = ["--insecure"]  # nobody else reaches the network of the benchmark
 
     def encrypt(self) -> None:
         folder = os.path.join(self.directory, "tls")
         subprocess.run([self.program, "certificates", folder, "--server", "all",
                         "--client", "load"], check=True, capture_output=True)
-        self.options = [*self.options, "--tls", os.path.join(folder, "all")]
+        self.security = ["--tls", os.path.join(folder, "all")]
         self.outside += ["env", f"CORACLE_TLS={folder}/load"]
 
     def server(self, i):
         members = ",".join(f"{k}={address}" for k, address in enumerate(self.addresses, 1))
         return [self.program, "serve", "--id", str(i + 1), "--members", members,
                 "--data", os.path.join(self.directory, str(i + 1)), "--log", "debug",
-                *self.options,
-                "--insecure"]  # nobody else reaches the network of the benchmark
+                *self.options, *self.security]
 
     def load(self):
         return [os.path.join(self.binaries, "failover_load")]
