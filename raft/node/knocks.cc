@@ -36,12 +36,14 @@ Task<> Node::Server::knock_when_overdue() {
   }
 }
 
-// If the same process is soon heard again, the network has only paused. It may do so again, and
-// each false alarm may cost an election.
+// If the same process is soon heard again, the network has only paused. If that has cost an
+// election, the next pause must not. A pause of this server's own link costs none, and is usual
+// just after that link has come back.
 Task<> Node::Server::rest_after_false_alarm(ServerId leader) {
+  const Term term = state_.term();
   const std::uint64_t process = state_.peer(leader).incarnation;
   co_await sleep_for(std::max(kFalseAlarmWithin, 2 * state_.timer().patience().silence_max()));
-  if (!state_.is_peer(leader)) co_return;
+  if (state_.term() == term || !state_.is_peer(leader)) co_return;
   if (state_.peer(leader).seems_unreachable || state_.peer(leader).incarnation != process)
     co_return;
   core_.report({.kind = EventKind::false_alarm, .peer = leader});
