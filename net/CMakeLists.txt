@@ -57,6 +57,7 @@ coracle_library(net
     uv/lookup_threads.cc
     uv/page_cache.cc
     uv/tcp_info.cc
+    uv/udp_source.cc
     uv/uv_connect.cc
     uv/uv_listener.cc
     uv/uv_net.cc

@@ -22,7 +22,8 @@ struct Http2Options {
   // disconnect clients that ping more often than the default, unless they are told otherwise; a
   // GrpcChannel then doubles this time.
   TimeSpan ping_after = std::chrono::minutes(5);
-  // The connection is broken if the peer then stays silent for this long.
+  // The connection is broken if the peer then stays silent for this long. A client also gives up
+  // if the peer's machine has accepted no data for two minutes, or for this time if it is longer.
   TimeSpan ping_timeout = std::chrono::seconds(20);
   // An older connection gets no further request, so that clients reach new servers; a server says
   // so with GOAWAY. Requests in progress continue. Each connection draws its own limit, up to a

@@ -15,6 +15,9 @@ struct KeepAlive {
   Duration interval = std::chrono::seconds(10);
   // How many unanswered probes break the connection; 0 turns keepalive off.
   int probes = 6;
+
+  // Returns    the silence after which the connection is broken.
+  [[nodiscard]] Duration total() const { return idle + probes * interval; }
 };
 
 }  // namespace coracle::net

@@ -22,7 +22,7 @@ namespace coracle::net {
 
 // One connected TCP byte stream; see Stream.
 //
-// Keepalive detects a peer that has vanished because its machine lost power or its network failed:
+// Keepalive detects that the peer's machine lost power, the network failed, or an address changed:
 // after a minute of silence the kernel sends a probe every 10 s, and after six unanswered probes
 // operations throw ETIMEDOUT: two minutes in all (set_keep_alive()). A peer that is only idle
 // answers the probes. If there is unacknowledged data, the kernel retransmits that instead, for
@@ -103,7 +103,8 @@ struct ListenOptions {
   bool reuse_port = false;
 };
 
-// A listening TCP socket; see Listener.
+// A listening TCP socket; see Listener. If the machine loses the listener's address, no client
+// arrives until the address is back. `0.0.0.0` and `::` follow every change.
 class TcpListener final : public Listener {
  public:
   using Connection = TcpStream;

@@ -42,6 +42,11 @@ struct UdpOptions {
 // the current receive, or the next one, throw an Error. A send never reports this, although the
 // kernel may: a send throws only errors of its own datagram.
 //
+// If the machine loses the socket's address, a connected socket moves to the new address and a new
+// port, within a second and as it sends. A socket that is bound to the lost address receives
+// nothing, and its sends throw (EADDRNOTAVAIL), until the address is back. `0.0.0.0` and `::`
+// follow every change.
+//
 // **Machines of the LAN that are switched off hold up sends to all others.** While Linux asks for
 // a machine's hardware address (ARP), which it does for 3 s at a time, the datagrams for it stay in
 // the socket's buffer. Once that is full, send() waits, and try_send() fails. To send much to
@@ -104,8 +109,8 @@ class UdpSocket final {
   }
 
   // Sends a datagram if that needs no waiting. For data that is useless once it is late.
-  //   Returns    false if it was not sent, because the kernel's buffer is full, or other sends
-  //   wait. Throws, Requires   as send().
+  //   Returns    false if it was not sent: the kernel's buffer is full, or other sends wait.
+  //   Throws, Requires   as send().
   [[nodiscard]] bool try_send(std::span<const std::byte> bytes) {
     return send_at_once(send(bytes));
   }

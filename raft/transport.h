@@ -128,17 +128,17 @@ class Transport {
     co_return std::nullopt;
   }
 
+  static constexpr int kKnocks = 3;
   // Finds out whether the machine of a peer still answers, even if the peer's process does not. It
   // tries kKnocks times, at least `step` apart. (H9)
   //   Returns    as soon as the machine has answered.
   //   Canceled   throws.
-  static constexpr int kKnocks = 3;
   [[nodiscard]] virtual Task<Knock> knock(ServerId /*peer*/, Duration /*step*/) {
     co_return Knock::not_tried;
   }
 
-  // Returns    the counts of each peer that is connected; none if this transport cannot count.
-  // (L12)
+  // Counts the packets on each link. (L12)
+  //   Returns    the counts of each connected peer; none if this transport cannot count.
   [[nodiscard]] virtual std::vector<LinkCount> count_segments(LinkQuestion /*question*/) {
     return {};
   }

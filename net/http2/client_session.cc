@@ -1,9 +1,11 @@
 #include <coracle/net/http2/client_session.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 
 #include <coracle/net/http/http_upload.h>
+#include <coracle/net/keep_alive.h>
 #include <coracle/runtime/core/waiting_for.h>
 
 namespace coracle::net {
@@ -131,6 +133,8 @@ Task<std::shared_ptr<Http2ClientSession>> Http2ClientSession::open(Stream stream
                                                                    Http2Options options,
                                                                    std::size_t head_bytes_max) {
   stream.set_linger(Duration::zero());  // no request is left by then
+  // Keepalive is silent while a request is on its way, and new requests would keep this connection.
+  stream.set_user_timeout(std::max<Duration>(KeepAlive().total(), options.ping_timeout));
   const auto session =
       std::make_shared<Http2ClientSession>(stream.give_core(), options, head_bytes_max);
   const WaitingFor step("the server to begin HTTP/2");

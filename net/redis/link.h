@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <deque>
 #include <memory>
@@ -19,6 +20,7 @@
 #include <coracle/net/connection_lifetime.h>
 #include <coracle/net/core/connector.h>
 #include <coracle/net/host_port.h>
+#include <coracle/net/keep_alive.h>
 #include <coracle/net/redis/session.h>
 #include <coracle/net/redis_reply.h>
 #include <coracle/runtime/combinators.h>
@@ -46,6 +48,10 @@ class Link {
     expect(redisEnableKeepAlive(context_.get()));
     const int on = 1;  // from 1.0 on, hiredis does not do this for such a connection
     setsockopt(context_->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+    // A blocking command has no other limit if the network loses it.
+    const auto limit_ms = static_cast<int>(KeepAlive().total() / std::chrono::milliseconds(1));
+    if (patience <= KeepAlive().total())
+      setsockopt(context_->fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &limit_ms, sizeof(limit_ms));
     socket_ = Descriptor::borrow(context_->fd);
   }
 

@@ -22,6 +22,7 @@ using namespace std::chrono_literals;
 // address.
 constexpr std::array<Duration, 3> kPatience = {20ms, 250ms, 2s};
 constexpr Duration kTryAgainAfter = 250ms;
+constexpr Duration kLookupIsFreshFor = 5s;
 
 bool is_answer_of_a_name_server(const Error& error) {
   return error.code() == ResolveError::unknown_name || error.code() == ResolveError::no_address;
@@ -54,8 +55,9 @@ Task<RpcClient> Redialer::connect(HostPort server, RpcClientOptions options) {
   co_return RpcClient(*std::move(encrypted), options);
 }
 
-bool Redialer::has_alternative() const {
-  return reached_ &&
+bool Redialer::may_lead_elsewhere() const {
+  if (!reached_ || reached_->name == reached_->address) return false;
+  return now() - reached_->at > kLookupIsFreshFor ||
          std::ranges::count(reached_->all, reached_->address.family(), &Address::family) > 1;
 }
 
@@ -65,7 +67,8 @@ Task<TcpStream> Redialer::look_up_and_dial(Attempt& attempt) {
   try {
     found = co_await try_for(attempt.deadline - now(), resolve(server.host(), server.port()));
   } catch (const Error& error) {
-    if (attempt.remembered.empty() || is_answer_of_a_name_server(error)) throw;
+    const bool is_final = name_ == Name::of_any_server && is_answer_of_a_name_server(error);
+    if (attempt.remembered.empty() || is_final) throw;
     found = attempt.remembered;
   }
   if (!found) throw TimedOut("resolve", server.host() + " (no name server answers)");
@@ -88,14 +91,13 @@ Task<TcpStream> Redialer::dial_if_lookup_hangs(const Attempt& attempt) {
 }
 
 Task<TcpStream> Redialer::dial(const Attempt& attempt, std::vector<Address> addresses) {
-  if (order_ == Order::in_turn && reached_) put_next_first(addresses);
-  const TimePoint began = now();
-  auto stream = co_await try_for(attempt.deadline - began, TcpStream::connect(addresses));
+  if (name_ == Name::of_any_server && reached_) put_next_first(addresses);
+  auto stream = co_await try_for(attempt.deadline - now(), TcpStream::connect(addresses));
   if (!stream) throw TimedOut("connect", attempt.server.to_string());
   reached_ = Reached{.name = attempt.server,
                      .all = std::move(addresses),
                      .address = stream->peer_address(),
-                     .round_trip = now() - began};
+                     .at = now()};
   co_return *std::move(stream);
 }
 

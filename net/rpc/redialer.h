@@ -17,11 +17,15 @@ namespace coracle::net {
 
 class Redialer {
  public:
-  // Which address of a name is tried first: the resolver's choice; or the one after that of the
-  // last connection, because each may be a server of its own.
-  enum class Order : std::uint8_t { as_resolved, in_turn };
+  enum class Name : std::uint8_t {
+    // The caller checks who answers. So the last addresses are tried even if the name seems to be
+    // unknown, as it does with some resolvers when no name server answers.
+    of_one_server,
+    // Each address may be a server of its own, so the addresses take turns.
+    of_any_server,
+  };
 
-  explicit Redialer(Order order = Order::as_resolved) : order_(order) {}
+  explicit Redialer(Name name = Name::of_one_server) : name_(name) {}
 
   // As RpcClient::connect(). It looks the name up each time. But if no name server answers, and the
   // last connection was to the same name, it tries the addresses of that one.
@@ -33,11 +37,11 @@ class Redialer {
     HostPort name;
     std::vector<Address> all;  // of that name
     Address address;
-    Duration round_trip{};  // at most
+    TimePoint at{};
   };
   [[nodiscard]] const std::optional<Reached>& reached() const { return reached_; }
-  // Returns    whether that name has another address of the same family.
-  [[nodiscard]] bool has_alternative() const;
+  // Returns    whether that name had another address of the same family, or may have one by now.
+  [[nodiscard]] bool may_lead_elsewhere() const;
 
  private:
   struct Attempt {
@@ -52,7 +56,7 @@ class Redialer {
   Task<TcpStream> dial(const Attempt& attempt, std::vector<Address> addresses);
   void put_next_first(std::vector<Address>& addresses) const;
 
-  Order order_;
+  Name name_;
   std::optional<Reached> reached_;
   std::size_t lookups_overtaken_ = 0;  // in a row
 };

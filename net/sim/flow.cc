@@ -175,6 +175,7 @@ void Flow::receive(const Segment& segment) {
     return;
   }
   ++receiver_.counts().received;
+  receiver_.counts().round_trip = there_.shortest_latency() + back_.shortest_latency();
   other().acknowledge(segment.ack, segment.edge);
   deliver(segment);
 }

@@ -122,9 +122,8 @@ class Network {
   // Returns    the longest time that something is in transit from `from` to `to`.
   [[nodiscard]] Duration longest_latency(const coracle::sim::Host& from,
                                          const coracle::sim::Host& to) const;
-  // Returns    when a segment from `from` to `to` was last dropped, or when the last one arrives
-  // that
-  //            is in transit for more than 2 ms; TimePoint::min() if there was none.
+  // Returns    when a segment from `from` to `to` was last dropped, or when the last slow one
+  //            (over 2 ms in transit) arrives; TimePoint::min() if there was none.
   [[nodiscard]] TimePoint last_trouble(const coracle::sim::Host& from,
                                        const coracle::sim::Host& to) const;
   // Puts a firewall in front of `to` that rejects everything from `from`: attempts to connect are

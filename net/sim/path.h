@@ -26,6 +26,7 @@ class Path {
 
   [[nodiscard]] bool cut() const { return cut_; }
   [[nodiscard]] bool rejecting() const { return rejecting_; }
+  [[nodiscard]] Duration shortest_latency() const { return link_->latency.min; }
   [[nodiscard]] Duration longest_latency() const {
     return link_->latency.max + link_->latency.exponential_mean;
   }

@@ -13,6 +13,7 @@
 
 #include <coracle/net/udp.h>
 #include <coracle/net/uv/inherited_sockets.h>
+#include <coracle/net/uv/udp_source.h>
 #include <coracle/net/uv/uv_tcp.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/uv/poll.h>
@@ -200,7 +201,7 @@ bool is_about_groups(int error) {
 class UvUdp final : public UdpCore, private coracle::runtime_detail::uv::PollSink {
  public:
   UvUdp(coracle::runtime_detail::uv::Poll socket, std::optional<Address> peer)
-      : socket_(std::move(socket)), peer_(std::move(peer)) {
+      : socket_(std::move(socket)), peer_(std::move(peer)), source_(descriptor(), peer_) {
     socket_.set_sink(*this);
     const Address own = local_address();
     is_ipv6_ = own.family() == Address::Family::ipv6;
@@ -275,6 +276,7 @@ class UvUdp final : public UdpCore, private coracle::runtime_detail::uv::PollSin
 
   coracle::runtime_detail::uv::Poll socket_;
   const std::optional<Address> peer_;
+  UdpSource source_;
   std::uint16_t shared_port_ = 0;  // its port, if it has all addresses of the machine
   bool is_ipv6_ = false;
   bool may_group_ = false;
@@ -308,12 +310,18 @@ int UvUdp::try_receive(std::span<DatagramSlot> places) {
 }
 
 int UvUdp::try_send(std::span<const DatagramSlot> datagrams) {
+  if (const int error = source_.renew_if_due()) return -error;
   Messages messages(datagrams, peer_.has_value(), may_group_, shared_port_);
   const int sent =
       sendmmsg(descriptor(), messages.get(), messages.count(), MSG_DONTWAIT | MSG_NOSIGNAL);
   if (sent >= 0) return messages.datagrams_in(sent);
   const int error = errno;
   const bool may_have_moved = error == EINVAL || error == ENETUNREACH;
+  if (may_have_moved) {
+    const Address before = source_.address();
+    if (const int lost = source_.renew()) return -lost;
+    if (source_.address() != before) return try_send(datagrams);
+  }
   if (may_have_moved && shared_port_ != 0 && messages.group_size(0) == 1 &&
       datagrams.front().address.arrival().port == shared_port_) {
     DatagramSlot from_anywhere = datagrams.front();  // the machine no longer has that address

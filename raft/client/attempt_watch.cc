@@ -123,7 +123,7 @@ TimePoint AttemptWatch::judge(const Attempt& attempt, bool has_led, GivingUp& ve
            GivingUp::Why::silent);
   // Signs of life on a newer connection say nothing about this one, and may be another server's.
   if (attempt.is_sent && attempt.connection != server.client.get())
-    consider(after(attempt, attempt.began, timeout), GivingUp::Why::silent);
+    consider(after(attempt, server.former_heard_at, timeout), GivingUp::Why::silent);
   if (!attempt.is_sent) due = deadline_after(due, 1ms);  // see dial_until()
   // Nobody would answer a write sooner than a leader that lives, and a copy would wait behind it.
   const bool is_best =

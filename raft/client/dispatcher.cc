@@ -71,9 +71,8 @@ Task<bool> Dispatcher::attempt(Operation& operation, KnownServer& server, Call& 
     // may lead to a server that is not cut off.
     const std::string& code = refusal.fault().code;
     const bool may_be_cut_off = code == kNotLeader || code == kOutcomeUnknown;
-    const bool tries_another =
-        is_no_member(server) || (may_be_cut_off && server.redialer.has_alternative());
-    if (tries_another && server.client == client) server.client.reset();
+    if (is_no_member(server) || (may_be_cut_off && server.redialer.may_lead_elsewhere()))
+      server.drop(client);
     refused(operation, server, call, refusal.fault());
   } catch (const Error& error) {
     if (error.code() == std::errc::message_size) {  // nothing was sent, and never will be
@@ -82,7 +81,7 @@ Task<bool> Dispatcher::attempt(Operation& operation, KnownServer& server, Call& 
       throw net::RpcError(kBadCommand, error.what());
     }
     if (attempt.is_sent && operation.writes()) operation.may_have_effect = true;
-    if (server.client == client) server.client.reset();
+    server.drop(client);
     const bool was_turned_away = client != nullptr && error.code() == std::errc::connection_reset &&
                                  options_.encryption == nullptr && !was_served_;
     operation.failed(std::string(error.what()) +
@@ -130,8 +129,7 @@ void Dispatcher::give_up(Operation& operation, const Attempt& attempt,
   const bool is_alive = verdict.why == GivingUp::Why::no_result;
   if (attempt.is_sent && operation.writes()) operation.may_have_effect = true;
   // It may be dead without an error. Or another address of the name may lead to a better server.
-  if ((!is_alive || server.redialer.has_alternative()) && server.client == client)
-    server.client.reset();
+  if (!is_alive || server.redialer.may_lead_elsewhere()) server.drop(client);
   const char* const step = client == nullptr ? "connect" : "wait for";
   operation.failed(TimedOut(step, server.address.to_string()).what());
   operation.goes_on_at_once = !is_silent;

@@ -50,8 +50,11 @@ Task<> KnownServer::dial(const ClientOptions& options, TimePoint until) {
   calls.limits = options.limits;
   calls.encryption = options.encryption;
   net::RpcClient dialed = co_await redialer.connect(address, calls);
-  dialed.on_progress([this] { heard_at = progressed_at = now(); });
   client = std::make_shared<net::RpcClient>(std::move(dialed));
+  client->on_progress([this, connection = client.get()] {
+    heard_at = progressed_at = now();
+    if (connection != client.get()) former_heard_at = heard_at;
+  });
   cluster = {};
   leads = false;
   heard_at = now();

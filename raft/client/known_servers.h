@@ -25,16 +25,17 @@ struct KnownServer {
 
   const net::HostPort address;
   net::Connector& connector;
-  net::Redialer redialer{net::Redialer::Order::in_turn};  // a name may stand for all servers
+  net::Redialer redialer{net::Redialer::Name::of_any_server};
   Mutex dialing;
   std::shared_ptr<net::RpcClient> client;  // closed after the last call that uses it
   ClusterInfo cluster;                     // what it has said on that connection
   std::size_t hints_to_ignore = 0;
 
   // Signs of life (attempt_watch.h).
-  TimePoint heard_at{};       // when it last answered anything
-  TimePoint answered_at{};    // the same for an operation
-  TimePoint progressed_at{};  // a part of a large message has crossed, or its queue has moved
+  TimePoint heard_at{};         // when it last answered anything
+  TimePoint answered_at{};      // the same for an operation
+  TimePoint progressed_at{};    // a part of a large message has crossed, or its queue has moved
+  TimePoint former_heard_at{};  // as `heard_at`, on a connection that was dropped
   Duration round_trip{};
   Mutex pinging;
   TimePoint pinged_at = kNever;  // of the ping that it has not answered yet
@@ -47,6 +48,12 @@ struct KnownServer {
   void note_answer() {
     heard_at = answered_at = now();
     if (is_crowded()) progressed_at = heard_at;
+  }
+  // Later calls get a new connection, if this is the current connection.
+  void drop(const std::shared_ptr<net::RpcClient>& connection) {
+    if (client != connection) return;
+    client.reset();
+    former_heard_at = heard_at;
   }
   // Returns    whether the server has closed a connection on which it has answered a moment ago.
   [[nodiscard]] bool seems_to_stop() const;

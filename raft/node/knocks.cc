@@ -3,20 +3,20 @@
 // election timeout. (H9, H10)
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
 
 #include <coracle/raft/node/server.h>
-#include <coracle/runtime/sleep.h>
+#include <coracle/runtime/task_group.h>
 
 namespace coracle::raft {
 namespace {
 
 // Long enough for TCP to resume after a short interruption.
 constexpr Duration kFalseAlarmWithin = std::chrono::seconds(1);
-constexpr Duration kRestAfterFalseAlarm = std::chrono::minutes(10);
 
 }  // namespace
 
-Task<> Node::Server::knock_when_overdue() {
+Task<> Node::Server::knock_when_overdue(TaskGroup& node) {
   ElectionTimer& timer = state_.timer();
   for (;;) {
     knocks_at_ = timer.knock_time();
@@ -30,24 +30,29 @@ Task<> Node::Server::knock_when_overdue() {
     timer.knocked(knock == Knock::answered);
     if (knock != Knock::unanswered || state_.leader() != leader || !state_.is_peer(leader))
       continue;
+    node.spawn("alarm", &Server::rest_after_false_alarm, this, leader, state_.term(),
+               state_.peer(leader).incarnation);
     state_.leader_is_unreachable(now());
     state_changed();
-    co_await rest_after_false_alarm(leader);
   }
 }
 
 // If the same process is soon heard again, the network has only paused. If that has cost an
 // election, the next pause must not. A pause of this server's own link costs none, and is usual
 // just after that link has come back.
-Task<> Node::Server::rest_after_false_alarm(ServerId leader) {
-  const Term term = state_.term();
-  const std::uint64_t process = state_.peer(leader).incarnation;
-  co_await sleep_for(std::max(kFalseAlarmWithin, 2 * state_.timer().patience().silence_max()));
-  if (state_.term() == term || !state_.is_peer(leader)) co_return;
-  if (state_.peer(leader).seems_unreachable || state_.peer(leader).incarnation != process)
-    co_return;
-  core_.report({.kind = EventKind::false_alarm, .peer = leader});
-  co_await sleep_for(kRestAfterFalseAlarm);
+Task<> Node::Server::rest_after_false_alarm(ServerId leader, Term term, std::uint64_t process) {
+  ElectionTimer& timer = state_.timer();
+  const Duration timeout = timer.patience().silence_max();
+  TimePoint end = deadline_after(now(), std::max(kFalseAlarmWithin, 2 * timeout));
+  while (now() < end && state_.is_peer(leader) && state_.peer(leader).incarnation == process) {
+    const bool follows_again = state_.term() == term && state_.leader() == leader;
+    if (follows_again) end = std::min(end, deadline_after(now(), timeout));  // a vote may be near
+    if (state_.term() != term && !state_.peer(leader).seems_unreachable) {
+      if (timer.try_rest(now())) core_.report({.kind = EventKind::false_alarm, .peer = leader});
+      co_return;
+    }
+    co_await core_.changed.wait_until(end);
+  }
 }
 
 }  // namespace coracle::raft

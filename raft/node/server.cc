@@ -87,7 +87,7 @@ Task<> Node::Server::run_tasks() {
       node.spawn("checkpoints", &Server::keep_identity_checkpoints, this);
     }
     node.spawn("roles", &Server::run_roles, this);
-    node.spawn("knocks", &Server::knock_when_overdue, this);
+    node.spawn("knocks", &Server::knock_when_overdue, this, std::ref(node));
     node.spawn("apply", &ApplyLoop::run, &apply_loop_);
     node.spawn("write_snapshots", &Snapshots::write_all, &snapshots_);
     node.spawn("free_space", &Snapshots::free_space, &snapshots_);

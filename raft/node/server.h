@@ -110,9 +110,9 @@ class Node::Server final : private MessageHandler {
   Task<> await_cancellation();
   Task<> await_fatal_refusal();  // ends the node when it learns that it must not run
   Task<> keep_identity_checkpoints();
-  Task<> write_changes();       // stores term, vote and entries
-  Task<> knock_when_overdue();  // knocks.cc
-  Task<> rest_after_false_alarm(ServerId leader);
+  Task<> write_changes();                      // stores term, vote and entries
+  Task<> knock_when_overdue(TaskGroup& node);  // knocks.cc
+  Task<> rest_after_false_alarm(ServerId leader, Term term, std::uint64_t process);
   Task<> keep_space();
   void update_space();
   void end();

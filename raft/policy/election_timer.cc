@@ -18,6 +18,7 @@ constexpr Duration kFirstHurriedTurn = 500us;
 // Whoever chooses longer timeouts expects longer interruptions of the network.
 constexpr Duration kShortestKnockStep = 5ms;
 constexpr int kKnockStepsPerTimeout = 30;
+constexpr Duration kRestAfterFalseAlarm = 10min;
 // Enough for the timeout of any other server to run out, and for its election.
 constexpr int kTimeoutsToYield = 2;
 
@@ -87,8 +88,8 @@ void ElectionTimer::postpone_hurried_turn(TimePoint now) {
 
 // Without pre-votes, one follower with a bad link would depose the leader.
 void ElectionTimer::expect_heartbeat(TimePoint due) {
-  if (options_.connection_hint && options_.pre_vote && options_.adaptive_timeouts)
-    knock_time_ = deadline_after(due, knock_step());
+  const bool knocks = options_.connection_hint && options_.pre_vote && options_.adaptive_timeouts;
+  if (knocks && due >= rests_until_) knock_time_ = deadline_after(due, knock_step());
 }
 
 Duration ElectionTimer::knock_step() const {
@@ -98,6 +99,13 @@ Duration ElectionTimer::knock_step() const {
 void ElectionTimer::knocked(bool is_answered) {
   knock_time_ = kNever;
   machine_has_answered_ = is_answered;
+}
+
+bool ElectionTimer::try_rest(TimePoint now) {
+  if (now < rests_until_) return false;
+  rests_until_ = deadline_after(now, kRestAfterFalseAlarm);
+  knock_time_ = kNever;
+  return true;
 }
 
 // ---- In turns ----

@@ -68,7 +68,7 @@ class ElectionTimer {
   // This server has granted a pre-vote: a hurried turn waits for that candidate. (P12)
   void postpone_hurried_turn(TimePoint now);
 
-  // ---- Knocks (H9) ----
+  // ---- Knocks (H9, H10) ----
   // The leader has promised its next heartbeat for then. That holds until the timer restarts.
   void expect_heartbeat(TimePoint due);
   // Return     when that heartbeat is overdue, or kNever; and the least time between two knocks.
@@ -77,6 +77,9 @@ class ElectionTimer {
   // This server has knocked. Whether the machine has answered holds until the timer restarts.
   void knocked(bool is_answered);
   [[nodiscard]] bool machine_has_answered() const { return machine_has_answered_; }
+  // There was a false alarm: for ten minutes, no heartbeat is overdue. (H10)
+  //   Returns    false if the server rests already.
+  [[nodiscard]] bool try_rest(TimePoint now);
 
   // ---- In turns (C9, P12) ----
   // The leader has named this server's place in the line of successors.
@@ -138,6 +141,7 @@ class ElectionTimer {
 
   std::uint32_t rank_ = 0;
   Term hurried_in_ = 0;
+  TimePoint rests_until_ = TimePoint::min();
   int yielded_ = 0;  // timeouts since it last heard a leader
   bool is_retired_ = false;
 };

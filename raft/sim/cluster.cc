@@ -338,6 +338,7 @@ void RaftCluster::renumber(ServerId server) {
   CORACLE_CHECK(uses_dns_, "a server must have a name to get a new address");
   const net::Address address = network_.renumber(host(server));
   simulated(server).new_address = address;
+  simulated(server).renumbered_at = now();
   network_.set_addresses(host_name_of(server), {address});
 }
 

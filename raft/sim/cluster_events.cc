@@ -1,6 +1,7 @@
 // What RaftCluster does when a server has run, or reports something: it tells the trace, the
 // observer and the invariants.
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include <coracle/raft/sim/cluster.h>
@@ -116,7 +117,9 @@ void RaftCluster::check_is_gone(const SimulatedServer& server, const Event& lost
 void RaftCluster::check_is_unreachable(const SimulatedServer& server, ServerId leader) const {
   const TimePoint trouble = std::max(network_.last_trouble(server.host, host(leader)),
                                      network_.last_trouble(host(leader), server.host));
-  CORACLE_CHECK(trouble >= server.knocked_at || simulated(leader).new_address,
+  // Until its connection is given up, a server knocks at the old address. (N6)
+  const bool has_moved = simulated(leader).renumbered_at > now() - std::chrono::seconds(5);
+  CORACLE_CHECK(trouble >= server.knocked_at || has_moved,
                 "a server must not give up a machine that answers its knocks at once (H9)");
 }
 

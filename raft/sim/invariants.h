@@ -286,8 +286,7 @@ class OneEarlyElection {
   std::map<ServerId, Term> last_;
 };
 
-// An incarnation gives up a leader's machine at most once a second, and not at all for ten minutes
-// after a false alarm. (H10)
+// After a false alarm, an incarnation gives up no machine for ten minutes. (H10)
 class FewFalseAlarms {
  public:
   void started(ServerId server) { next_.erase(server); }

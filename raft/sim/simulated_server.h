@@ -89,7 +89,8 @@ class SimulatedServer {
   ServerId lost_connection_to = kNobody;    // the leader that it has not heard since, if any
   bool lost_by_firewall = false;            // whether a firewall ended that connection
   std::optional<net::Address> new_address;  // of its machine
-  TimePoint knocked_at{};                   // when it last began to, by the clock of the world
+  TimePoint renumbered_at = TimePoint::min();
+  TimePoint knocked_at{};  // when it last began to, by the clock of the world
   std::optional<EventKind> crashes_at;
   std::uint64_t crashes_after = 0;  // or so many disk operations later
   bool crashes_machine = false;

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <cstddef>
 #include <memory>
@@ -14,6 +13,7 @@
 
 #include <coracle/net/rpc/redialer.h>
 #include <coracle/raft/rpc_transport.h>
+#include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/event.h>
 #include <coracle/runtime/log.h>
@@ -79,12 +79,14 @@ struct RpcTransport::Link {
     }
   }
 
-  // A call begins. When it ends, `calls` must be decremented.
-  void ask() {
+  // Counts a call for as long as the result exists.
+  [[nodiscard]] auto ask() {
     ++calls;
-    if (unanswered_since) return;
-    unanswered_since = now();
-    asks.notify_one();
+    if (!unanswered_since) {
+      unanswered_since = now();
+      asks.notify_one();
+    }
+    return runtime_detail::ScopeGuard([this] { --calls; });
   }
   // The peer has answered something on the current connection.
   void hear() { unanswered_since = calls > 0 ? std::optional(now()) : std::nullopt; }
@@ -113,7 +115,6 @@ struct RpcTransport::Link {
   Condition asks;            // there is a call without an answer now
   bool fell_silent = false;  // the last connection did, and no attempt to connect has failed since
   Condition probe_wanted;
-  std::array<Duration, 2> round_trips{};  // the latest; one stall of the peer does not count
   std::string reported;
 };
 

@@ -7,13 +7,10 @@
 #include <coracle/raft/transport/large_packets.h>
 #include <coracle/raft/transport/rpc_link.h>
 #include <coracle/runtime/combinators.h>
-#include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task_group.h>
 
 namespace coracle::raft {
-
-using runtime_detail::ScopeGuard;
 
 namespace {
 
@@ -50,17 +47,13 @@ Task<> probe_until_closed(net::RpcClient& peer) {
 // Followers have nothing to say to each other until an election. Probes keep a firewall from
 // forgetting their connections, and let await_silence() notice if it has. (N7)
 Task<> RpcTransport::keep_probing(Link& link, net::RpcClient& client) {
-  link.round_trips.fill(link.redialer.reached()->round_trip);
   for (;;) {
     co_await link.probe_wanted.wait_until(deadline_after(now(), kProbeEvery));
-    const TimePoint sent = now();
     {
-      const ScopeGuard at_end([&link] { --link.calls; });
-      link.ask();
+      const auto counted = link.ask();
       co_await probe_until_closed(client);
     }
     link.hear();
-    link.round_trips = {link.round_trips[1], now() - sent};
   }
 }
 
@@ -126,7 +119,7 @@ Task<Knock> RpcTransport::knock(ServerId peer, Duration step) {
   if (known == links_.end() || known->second->client == nullptr) co_return Knock::not_tried;
   const std::shared_ptr<Link> link = known->second;
   const net::Address machine = link->redialer.reached()->address;
-  step = std::max(step, 2 * std::ranges::min(link->round_trips));
+  step = std::max(step, 2 * segments_with(*link).round_trip);
   Knock found = Knock::unanswered;
   coracle::Event is_known;
   co_await task_group([&](TaskGroup& dials) -> Task<> {

@@ -282,10 +282,9 @@ Task<std::optional<AnyReply>> RpcTransport::exchange(const Request& request, Tim
   const std::shared_ptr<net::RpcClient> client = link.client;
   bool is_answered = false;
   const ScopeGuard at_end([&] {
-    --link.calls;
     if (is_answered && client == link.client) link.hear();
   });
-  link.ask();
+  const auto counted = link.ask();
   const OnWire<const Request&> sent{request};
   std::optional<OnWire<typename Request::Reply>> reply;
   try {

@@ -16,7 +16,6 @@ import sqlite3
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 import unittest.mock
 import warnings
@@ -46,11 +45,7 @@ class WithServers(unittest.TestCase):
         return self.cluster
 
     def until(self, holds):
-        deadline = time.monotonic() + PATIENCE
-        while not (result := holds()):
-            self.assertLess(time.monotonic(), deadline, self.cluster.logs())
-            time.sleep(0.05)
-        return result
+        return self.cluster.until(holds)
 
     def log(self):
         return "".join(self.cluster.log_of(server).read_text("utf-8") for server in self.ids)

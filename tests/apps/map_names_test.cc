@@ -134,6 +134,22 @@ TEST(MapNames, ServersMeetAgainWhileNoNameServerAnswers) {
   }
 }
 
+// With some settings of nsswitch.conf, an outage of DNS looks like this.
+TEST(MapNames, ServersMeetAgainWhileTheirNamesSeemUnknown) {
+  NamedCluster cluster;
+  cluster.put("x", "1");
+  cluster.servers.clear();
+  for (const sim::Host* host : cluster.hosts) {
+    cluster.servers.emplace_back(net::sim::Network::address_of(*host, 7000));
+    cluster.network.set_addresses(host->name(), {});
+  }
+  cluster.network.partition({cluster.hosts[0]}, {cluster.hosts[1], cluster.hosts[2]});
+  cluster.network.partition({cluster.hosts[1]}, {cluster.hosts[2]});
+  cluster.world.run_for(10s);
+  cluster.network.heal();
+  cluster.put("y", "2");
+}
+
 TEST(MapNames, AClientConnectsAgainWhileNoNameServerAnswers) {
   for (const net::sim::Lookups outage : kOutages) {
     NamedCluster cluster;
@@ -171,6 +187,29 @@ TEST(MapNames, AClientWithOneNameForAllServersFailsOver) {
       EXPECT_LT(cluster.world.now() - began, 2500ms) << first << " hangs=" << hangs;
     }
   }
+}
+
+// When the client connected, only the first pod was ready.
+TEST(MapNames, AClientLearnsThatItsNameHasMoreAddresses) {
+  NamedCluster cluster;
+  std::vector<net::Address> all;
+  for (const sim::Host* host : cluster.hosts)
+    all.push_back(net::sim::Network::address_of(*host, 0));
+  cluster.network.set_addresses("db", {all[0]});
+  bool has_written = false;
+  cluster.client.start([&]() -> Task<> {
+    const std::vector<net::HostPort> name(1, net::HostPort("db", 7000));
+    MapClient map(name);
+    co_await map.put("x", "1");
+    has_written = true;
+    co_await sleep_for(10s);
+    co_await map.put("x", "2");
+  });
+  ASSERT_TRUE(cluster.world.run_until([&] { return has_written; }, 10s));
+  cluster.network.set_addresses("db", all);
+  cluster.network.partition({cluster.hosts[0]}, {cluster.hosts[1], cluster.hosts[2]});
+  ASSERT_TRUE(cluster.world.run_until([&] { return !cluster.client.running(); }, 1min));
+  EXPECT_EQ(cluster.client.failure(), nullptr) << describe_exception(cluster.client.failure());
 }
 
 TEST(MapNames, AServerListensWhereItsOwnNameLeadsNow) {

@@ -53,11 +53,7 @@ class WithService(unittest.TestCase):
         self.cluster.start(server, flags=["--api", f"127.0.0.1:{self.api[server]}", *flags])
 
     def until(self, holds):
-        deadline = time.monotonic() + PATIENCE
-        while not (result := holds()):
-            self.assertLess(time.monotonic(), deadline, self.cluster.logs())
-            time.sleep(0.05)
-        return result
+        return self.cluster.until(holds)
 
     def open(self, path, body=None, server=1, headers=None, timeout=PATIENCE):
         kind = http.client.HTTPSConnection if self.tls else http.client.HTTPConnection

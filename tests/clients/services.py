@@ -9,7 +9,6 @@ import subprocess
 import sys
 import tempfile
 import threading
-import time
 import unittest
 import unittest.mock
 
@@ -60,11 +59,7 @@ class WithServers(unittest.TestCase):
         return ended.stdout + ended.stderr
 
     def until(self, holds):
-        deadline = time.monotonic() + PATIENCE
-        while not (result := holds()):
-            self.assertLess(time.monotonic(), deadline, self.cluster.logs())
-            time.sleep(0.02)
-        return result
+        return self.cluster.until(holds)
 
     def await_ready(self, *servers):
         for address in map(self.cluster.address, servers):

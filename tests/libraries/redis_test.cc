@@ -21,6 +21,7 @@
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task_group.h>
 #include "tests/apps/program.h"
+#include "tests/net/socket_option.h"
 #include "tests/runtime/failures.h"
 #include "tests/runtime/forked.h"
 #include "tests/runtime/sweep.h"
@@ -59,6 +60,18 @@ class RedisTest : public testing::Test {
  protected:
   static void SetUpTestSuite() { run(wait_for_redis()); }
 };
+
+// Also under a blocking command. The kernel's part is not tested here.
+TEST_F(RedisTest, WaitsTwoMinutesForAPeerThatTakesNothing) {
+  run([]() -> Task<> {
+    TestRedis redis;
+    const RedisReply reply = co_await redis.command("CLIENT", "INFO");
+    const std::string info(reply.text().value());
+    const std::size_t begin = info.find(" addr=") + 6;
+    const Address own = Address::from(info.substr(begin, info.find(' ', begin) - begin));
+    EXPECT_EQ(option_of(own, own.with_port(redis_port()), IPPROTO_TCP, TCP_USER_TIMEOUT), 120'000);
+  }());
+}
 
 TEST_F(RedisTest, ConnectsAgainAfterAFork) {
   run([]() -> Task<> {

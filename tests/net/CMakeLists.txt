@@ -29,6 +29,7 @@ coracle_test(net_tests
     rpc/rpc_reserved_test.cc
     rpc/rpc_sweep_test.cc
     rpc/rpc_udp_test.cc
+    rpc/redialer_test.cc
     select_sockets_test.cc
     serve_rejects_test.cc
     serve_test.cc
@@ -75,6 +76,9 @@ coracle_test(net_readiness_test PART long:system SOURCES readiness_test.cc USES 
 
 # Replaces sendmmsg.
 coracle_test(net_udp_sendmmsg_test PART long:system SOURCES udp_sendmmsg_test.cc USES net)
+
+# Moves into network namespaces of its own.
+coracle_test(net_udp_lan_test PART long:system SOURCES udp_lan_test.cc USES net)
 
 # Socket activation and the readiness message.
 coracle_app(managed_partner SOURCES managed_partner.cc USES net)

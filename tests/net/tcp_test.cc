@@ -12,30 +12,12 @@
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task_group.h>
 #include <coracle/runtime/timeout.h>
+#include "tests/net/socket_option.h"
 #include "tests/net/tcp_pair.h"
 #include "tests/net/unused_address.h"
 
 namespace coracle::net {
 namespace {
-
-// Returns an option of this process's socket with these ends; -1 if there is none.
-int option_of(const Address& local, const Address& peer, int level, int option) {
-  const auto port_of = [](int descriptor, auto* get_name) {
-    sockaddr_in name{};
-    socklen_t bytes = sizeof(name);
-    const bool has_one = get_name(descriptor, reinterpret_cast<sockaddr*>(&name), &bytes) == 0;
-    return has_one ? ntohs(name.sin_port) : 0;
-  };
-  for (int descriptor = 0; descriptor < 1000; ++descriptor) {
-    if (port_of(descriptor, &getsockname) != local.port()) continue;
-    if (port_of(descriptor, &getpeername) != peer.port()) continue;
-    int value = -1;
-    socklen_t bytes = sizeof(value);
-    getsockopt(descriptor, level, option, &value, &bytes);
-    return value;
-  }
-  return -1;
-}
 
 int option_of(const TcpStream& stream, int level, int option) {
   return option_of(stream.local_address(), stream.peer_address(), level, option);
@@ -371,6 +353,7 @@ TEST(Tcp, CountsItsSegments) {
     }
     EXPECT_EQ(client.segment_counts().sent - client.segment_counts().resent, 3U);
     EXPECT_GE(server.segment_counts().received - before, 3U);
+    EXPECT_GT(client.segment_counts().round_trip, Duration::zero());
   });
 }
 

@@ -13,7 +13,7 @@ import signal
 import socket
 import subprocess
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from surface import Client
@@ -128,6 +128,14 @@ class Cluster:
                 lines = self.log_of(server).read_text("utf-8", "replace").splitlines()[-8:]
                 texts.append("\n".join([f"server {server}:", *lines]))
         return "\n".join(texts)
+
+    def until(self, holds: Callable[[], Any]) -> Any:
+        """Waits for a true result, and returns it."""
+        deadline = time.monotonic() + PATIENCE
+        while not (result := holds()):
+            assert time.monotonic() < deadline, self.logs()
+            time.sleep(0.02)
+        return result
 
     def status(self, server: int) -> list[Any]:
         """Its id, role, term, leader, vote, commit, last and applied index, ..."""

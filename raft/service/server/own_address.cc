@@ -30,7 +30,7 @@ Task<std::vector<net::Address>> addresses_if_any(const net::HostPort& name) try 
 //   Returns    why it does not listen there; an empty text if it does.
 std::string try_to_listen(const ServerSetup& setup, const net::Address& address,
                           RpcTransport& transport) {
-  if (setup.encryption == nullptr && !setup.insecure && !address.is_loopback())
+  if (is_exposed(setup, address) && !setup.insecure)
     return address.to_string() + " needs --tls or --insecure";
   try {
     return transport.listen_also(net::TcpListener::listen(address)) ? "" : "the server stops";
@@ -40,6 +40,10 @@ std::string try_to_listen(const ServerSetup& setup, const net::Address& address,
 }
 
 }  // namespace
+
+bool is_exposed(const ServerSetup& setup, const net::Address& address) {
+  return setup.encryption == nullptr && !address.is_loopback();
+}
 
 Task<net::Address> own_address(const ServerSetup& setup) {
   const net::HostPort own = setup.members.at(setup.id);

@@ -8,6 +8,9 @@
 
 namespace coracle::raft::service_detail {
 
+// Returns    whether other machines could reach the server at this address without encryption.
+[[nodiscard]] bool is_exposed(const ServerSetup& setup, const net::Address& address);
+
 //   Throws     Error if the name cannot be resolved.
 [[nodiscard]] Task<net::Address> own_address(const ServerSetup& setup);
 

@@ -117,7 +117,7 @@ void check_keeps_release(const Node& node, const Options& options) {
 
 // Whoever reaches a server without encryption can read and change everything.
 void check_is_safe(const ServerSetup& setup, const net::Address& address) {
-  if (setup.encryption != nullptr || address.is_loopback()) return;
+  if (!is_exposed(setup, address)) return;
   if (!setup.insecure) {
     throw MustNotRun(setup.data, "anyone who reaches " + address.to_string() +
                                      named(" could read its data: add --tls (see `coracle "

@@ -4,8 +4,10 @@
 #include <set>
 
 #include <coracle/runtime/combinators.h>
+#include <coracle/runtime/run.h>
 #include "tests/net/http/http_world.h"
 #include "tests/net/http/turns.h"
+#include "tests/net/socket_option.h"
 #include "tests/net/tls/certificates.h"
 
 namespace coracle::net {
@@ -176,6 +178,28 @@ TEST(Http2Client, FillsALongLink) {
     return hosts.world.now().time_since_epoch() / 1ms;
   };
   EXPECT_LT(time_with(&kAssumed), time_with(nullptr) + 1000);
+}
+
+// As after this machine has got another address. The kernel's part is not tested here.
+TEST(Http2Client, WaitsTwoMinutesForAPeerThatTakesNothing) {
+  run([]() -> Task<> {
+    TcpListener listener = TcpListener::listen(Address::loopback(0));
+    HttpServer server({.http2 = &kAssumed});
+    server.get("/", [](HttpRequest& request) { return request.peer_name(); });
+    HttpClient client({.http2 = &kAssumed});
+    co_await task_group([&](TaskGroup& group) -> Task<> {
+      group.spawn("serve", [&]() -> Task<> {
+        Event stopping;
+        TcpStream stream = co_await listener.accept();
+        co_await server.serve(std::move(stream), stopping);
+      });
+      const HttpResponse own = co_await client.get("http://" + listener.name() + "/");
+      EXPECT_EQ(option_of(Address::from(own.body()), listener.local_address(), IPPROTO_TCP,
+                          TCP_USER_TIMEOUT),
+                120'000);
+      group.cancel();
+    });
+  }());
 }
 
 TEST(Http2Client, NamesAServerThatLacksIt) {
