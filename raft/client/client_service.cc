@@ -107,7 +107,8 @@ Task<LeaderInfo> ClientService::await_leader(net::RpcPeer& caller, std::optional
                        .term = internals.term(),
                        .leader = internals.leader(),
                        .address = internals.address_of(internals.leader()),
-                       .timeout = internals.options().timing.timeout_min};
+                       .timeout = internals.options().timing.timeout_min,
+                       .known_for = now() - internals.leader_known_since()};
 }
 
 std::vector<MemberInfo> members_of(const Membership& membership) {

@@ -43,6 +43,7 @@ void NodeCore::record(const Event& event) {
   statistics.count(event);
   if (event.kind == EventKind::became_leader || event.kind == EventKind::heard_leader ||
       event.kind == EventKind::found_leader) {
+    leader_known_since = now();
     leader_changed.notify_all();
   }
   LogLevel level = is_turning_point(event.kind) ? LogLevel::info : LogLevel::debug;

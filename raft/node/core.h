@@ -57,6 +57,7 @@ class NodeCore {
   Applier applier;
   Statistics statistics;
   Condition leader_changed;  // a leader was elected, or heard for the first time
+  TimePoint leader_known_since{};
   Condition leader_unknown;  // this server knows no leader
   State state;
   Watchdog watchdog{state, applier.call()};
@@ -75,7 +76,7 @@ class NodeCore {
   Condition earlier_timer;   // a timer was set that is due before all others
   Condition room;            // there may be room for further commands
   Condition to_send;         // as leader: there are new entries, or the window has room again
-  Condition read_round;      // as leader: a round of reads began
+  Condition read_round;      // as leader: a heartbeat is due sooner, as for a round of reads
   Condition read_confirmed;  // a round of reads was confirmed, or the epoch is over
 };
 

@@ -161,8 +161,12 @@ class Node::Server final : private MessageHandler {
   NodeInternals internals_{core_, snapshots_};
   const bool has_database_;
 
-  // As leader: the followers that get heartbeats and entries, and the next heartbeat of each.
-  std::map<ServerId, TimePoint> served_;
+  // As leader: the followers that get heartbeats and entries, and when each gets the next one.
+  struct Heartbeats {
+    TimePoint regular;
+    TimePoint promised;  // never later
+  };
+  std::map<ServerId, Heartbeats> served_;
   TaskGroup* tasks_ = nullptr;  // of the node, while it runs
   TaskGroup* role_ = nullptr;   // the scope of the running role
   Epoch role_epoch_{};          // the epoch for which it runs

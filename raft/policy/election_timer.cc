@@ -87,9 +87,12 @@ void ElectionTimer::postpone_hurried_turn(TimePoint now) {
 // ---- Knocks ----
 
 // Without pre-votes, one follower with a bad link would depose the leader.
+bool ElectionTimer::uses_knocks() const {
+  return options_.connection_hint && options_.pre_vote && options_.adaptive_timeouts;
+}
+
 void ElectionTimer::expect_heartbeat(TimePoint due) {
-  const bool knocks = options_.connection_hint && options_.pre_vote && options_.adaptive_timeouts;
-  if (knocks && due >= rests_until_) knock_time_ = deadline_after(due, knock_step());
+  if (uses_knocks() && due >= rests_until_) knock_time_ = deadline_after(due, knock_step());
 }
 
 Duration ElectionTimer::knock_step() const {

@@ -69,6 +69,7 @@ class ElectionTimer {
   void postpone_hurried_turn(TimePoint now);
 
   // ---- Knocks (H9, H10) ----
+  [[nodiscard]] bool uses_knocks() const;
   // The leader has promised its next heartbeat for then. That holds until the timer restarts.
   void expect_heartbeat(TimePoint due);
   // Return     when that heartbeat is overdue, or kNever; and the least time between two knocks.

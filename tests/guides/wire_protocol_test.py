@@ -225,7 +225,7 @@ class Protocol(WithCluster):
     def test_a_follower_names_the_leader_for_what_it_does_not_forward(self):
         deadline = time.monotonic() + PATIENCE
         while time.monotonic() < deadline:  # until no election comes between
-            _, term, leader, address, _ = self.result("coracle.await_leader", 0)
+            _, term, leader, address, *_ = self.result("coracle.await_leader", 0)
             client = self.connect(leader % 3 + 1)
             error, _ = client.call("coracle.transfer_leadership", [leader])
             if leader != 0 and error == ["not_leader", address]:

@@ -211,6 +211,18 @@ TEST(SlowService, AClientLeavesAHungLeaderAsSoonAsThereIsANewOne) {
   }
 }
 
+// The election is over before the client has connected to another server, as with TLS.
+TEST(SlowService, AClientLeavesADeadLeaderThatWasReplacedBeforeItAsked) {
+  SlowWorld at;
+  at.start();
+  const auto cut_off = [&] {
+    for (const ServerId id : {2U, 3U})
+      at.network.link(*at.client, *at.at(id).host, {.latency = {12ms, 12ms, {}}});
+    at.network.partition({at.at(1).host}, {at.at(2).host, at.at(3).host, at.client});
+  };
+  EXPECT_LT(at.pause_after(cut_off, 1), 150ms);
+}
+
 TEST(SlowService, AClientLeavesAHungFollowerAfterOneElectionTimeout) {
   SlowWorld at;
   at.start();
