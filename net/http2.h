@@ -23,7 +23,7 @@ struct Http2Options {
   // GrpcChannel then doubles this time.
   TimeSpan ping_after = std::chrono::minutes(5);
   // The connection is broken if the peer then stays silent for this long. A client also gives up
-  // if the peer's machine has accepted no data for two minutes, or for this time if it is longer.
+  // if the peer's machine has accepted no data for two minutes, unless this time is longer.
   TimeSpan ping_timeout = std::chrono::seconds(20);
   // An older connection gets no further request, so that clients reach new servers; a server says
   // so with GOAWAY. Requests in progress continue. Each connection draws its own limit, up to a

@@ -91,7 +91,7 @@ def measure(condition: str, chosen: argparse.Namespace) -> list[object]:
         counts: collections.Counter[str] = collections.Counter()
         for path, size in logs.items():
             counts += count_in(path.read_bytes()[size:].decode())
-    return [condition, round(time.monotonic() - began), counts["became_leader"],
+    return [condition, time.monotonic() - began, counts["became_leader"],
             counts["by a knock"], counts["lost_machine"]]
 
 

@@ -1,6 +1,5 @@
 #include <coracle/net/http2/client_session.h>
 
-#include <algorithm>
 #include <array>
 #include <cerrno>
 
@@ -134,7 +133,8 @@ Task<std::shared_ptr<Http2ClientSession>> Http2ClientSession::open(Stream stream
                                                                    std::size_t head_bytes_max) {
   stream.set_linger(Duration::zero());  // no request is left by then
   // Keepalive is silent while a request is on its way, and new requests would keep this connection.
-  stream.set_user_timeout(std::max<Duration>(KeepAlive().total(), options.ping_timeout));
+  const Duration limit = KeepAlive().total();
+  if (Duration(options.ping_timeout) <= limit) stream.set_user_timeout(limit);
   const auto session =
       std::make_shared<Http2ClientSession>(stream.give_core(), options, head_bytes_max);
   const WaitingFor step("the server to begin HTTP/2");

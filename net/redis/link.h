@@ -20,7 +20,6 @@
 #include <coracle/net/connection_lifetime.h>
 #include <coracle/net/core/connector.h>
 #include <coracle/net/host_port.h>
-#include <coracle/net/keep_alive.h>
 #include <coracle/net/redis/session.h>
 #include <coracle/net/redis_reply.h>
 #include <coracle/runtime/combinators.h>
@@ -48,9 +47,9 @@ class Link {
     expect(redisEnableKeepAlive(context_.get()));
     const int on = 1;  // from 1.0 on, hiredis does not do this for such a connection
     setsockopt(context_->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-    // A blocking command has no other limit if the network loses it.
-    const auto limit_ms = static_cast<int>(KeepAlive().total() / std::chrono::milliseconds(1));
-    if (patience <= KeepAlive().total())
+    // A blocking command has no other limit if the network loses it. Keepalive takes as long.
+    const int limit_ms = 30'000;
+    if (patience <= std::chrono::milliseconds(limit_ms))
       setsockopt(context_->fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &limit_ms, sizeof(limit_ms));
     socket_ = Descriptor::borrow(context_->fd);
   }

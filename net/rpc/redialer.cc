@@ -55,10 +55,11 @@ Task<RpcClient> Redialer::connect(HostPort server, RpcClientOptions options) {
   co_return RpcClient(*std::move(encrypted), options);
 }
 
-bool Redialer::may_lead_elsewhere() const {
+bool Redialer::try_to_leave(bool is_idle) {
   if (!reached_ || reached_->name == reached_->address) return false;
-  return now() - reached_->at > kLookupIsFreshFor ||
-         std::ranges::count(reached_->all, reached_->address.family(), &Address::family) > 1;
+  has_left_ = (is_idle && now() - reached_->at > kLookupIsFreshFor) ||
+              std::ranges::count(reached_->all, reached_->address.family(), &Address::family) > 1;
+  return has_left_;
 }
 
 Task<TcpStream> Redialer::look_up_and_dial(Attempt& attempt) {
@@ -67,7 +68,8 @@ Task<TcpStream> Redialer::look_up_and_dial(Attempt& attempt) {
   try {
     found = co_await try_for(attempt.deadline - now(), resolve(server.host(), server.port()));
   } catch (const Error& error) {
-    const bool is_final = name_ == Name::of_any_server && is_answer_of_a_name_server(error);
+    const bool is_final =
+        name_ == Name::of_any_server && !has_left_ && is_answer_of_a_name_server(error);
     if (attempt.remembered.empty() || is_final) throw;
     found = attempt.remembered;
   }
@@ -94,6 +96,7 @@ Task<TcpStream> Redialer::dial(const Attempt& attempt, std::vector<Address> addr
   if (name_ == Name::of_any_server && reached_) put_next_first(addresses);
   auto stream = co_await try_for(attempt.deadline - now(), TcpStream::connect(addresses));
   if (!stream) throw TimedOut("connect", attempt.server.to_string());
+  has_left_ = false;
   reached_ = Reached{.name = attempt.server,
                      .all = std::move(addresses),
                      .address = stream->peer_address(),

@@ -21,14 +21,15 @@ class Redialer {
     // The caller checks who answers. So the last addresses are tried even if the name seems to be
     // unknown, as it does with some resolvers when no name server answers.
     of_one_server,
-    // Each address may be a server of its own, so the addresses take turns.
+    // Each address may be a server of its own, so the addresses take turns. A name server
+    // that does not know the name is believed.
     of_any_server,
   };
 
   explicit Redialer(Name name = Name::of_one_server) : name_(name) {}
 
-  // As RpcClient::connect(). It looks the name up each time. But if no name server answers, and the
-  // last connection was to the same name, it tries the addresses of that one.
+  // As RpcClient::connect(). It looks the name up each time. But if that fails or hangs, and the
+  // last connection was to the same name, it tries the addresses of that connection.
   //   Borrows    this object until it returns.
   [[nodiscard]] Task<RpcClient> connect(HostPort server, RpcClientOptions options);
 
@@ -40,8 +41,11 @@ class Redialer {
     TimePoint at{};
   };
   [[nodiscard]] const std::optional<Reached>& reached() const { return reached_; }
-  // Returns    whether that name had another address of the same family, or may have one by now.
-  [[nodiscard]] bool may_lead_elsewhere() const;
+  // The server of that connection lives, but does not help.
+  //   Returns    whether to connect again: the name had another address of the same family, or the
+  //              connection is idle and the lookup is old. Then the next connect() may use the last
+  //              addresses after any failed lookup, so nothing is lost.
+  [[nodiscard]] bool try_to_leave(bool is_idle);
 
  private:
   struct Attempt {
@@ -58,6 +62,7 @@ class Redialer {
 
   Name name_;
   std::optional<Reached> reached_;
+  bool has_left_ = false;              // a server that lives
   std::size_t lookups_overtaken_ = 0;  // in a row
 };
 

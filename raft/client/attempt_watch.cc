@@ -79,10 +79,11 @@ Task<std::optional<GivingUp>> AttemptWatch::watch(Attempt& attempt) {
     questions.spawn("ping", &AttemptWatch::keep_pinging, this, std::ref(attempt.server));
     questions.spawn("news", &AttemptWatch::keep_informed, this, std::cref(attempt.server));
     for (bool has_led = false;;) {
-      has_led = has_led || is_named(attempt.server);
       // An election can be over before an informant answers.
-      const bool may_have_led = has_led || leader_changed_at_ > attempt.server.heard_at;
-      const TimePoint due = judge(attempt, may_have_led, verdict);
+      const bool was_replaced =
+          news_ && news_->former != kNobody && news_->former == attempt.server.id();
+      has_led = has_led || is_named(attempt.server) || was_replaced;
+      const TimePoint due = judge(attempt, has_led, verdict);
       if (now() >= due) break;
       co_await changed_.wait_until(due);
     }
@@ -209,8 +210,6 @@ Task<> AttemptWatch::ask_first(KnownServer& server, TaskGroup& others, Condition
       if (news_) co_return;
       informant_ = &server;
       news_ = info;
-      const bool is_recent = info.leader != kNobody && info.known_for < info.timeout;
-      if (is_recent) leader_changed_at_ = now() - std::max(info.known_for, Duration());
       changed_.notify_all();
       co_return others.cancel();
     }

@@ -103,12 +103,13 @@ Task<LeaderInfo> ClientService::await_leader(net::RpcPeer& caller, std::optional
         replaced.wait());
   }
   const NodeInternals& internals = NodeInternals::of(node_);
+  const Duration timeout = internals.options().timing.timeout_min;
   co_return LeaderInfo{.server = internals.identity().self,
                        .term = internals.term(),
                        .leader = internals.leader(),
                        .address = internals.address_of(internals.leader()),
-                       .timeout = internals.options().timing.timeout_min,
-                       .known_for = now() - internals.leader_known_since()};
+                       .timeout = timeout,
+                       .former = internals.former_leader(timeout)};
 }
 
 std::vector<MemberInfo> members_of(const Membership& membership) {

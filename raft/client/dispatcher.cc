@@ -71,7 +71,8 @@ Task<bool> Dispatcher::attempt(Operation& operation, KnownServer& server, Call& 
     // may lead to a server that is not cut off.
     const std::string& code = refusal.fault().code;
     const bool may_be_cut_off = code == kNotLeader || code == kOutcomeUnknown;
-    if (is_no_member(server) || (may_be_cut_off && server.redialer.may_lead_elsewhere()))
+    if (is_no_member(server) ||
+        (may_be_cut_off && server.redialer.try_to_leave(server.in_flight == 0)))
       server.drop(client);
     refused(operation, server, call, refusal.fault());
   } catch (const Error& error) {
@@ -129,7 +130,7 @@ void Dispatcher::give_up(Operation& operation, const Attempt& attempt,
   const bool is_alive = verdict.why == GivingUp::Why::no_result;
   if (attempt.is_sent && operation.writes()) operation.may_have_effect = true;
   // It may be dead without an error. Or another address of the name may lead to a better server.
-  if (!is_alive || server.redialer.may_lead_elsewhere()) server.drop(client);
+  if (!is_alive || server.redialer.try_to_leave(server.in_flight == 0)) server.drop(client);
   const char* const step = client == nullptr ? "connect" : "wait for";
   operation.failed(TimedOut(step, server.address.to_string()).what());
   operation.goes_on_at_once = !is_silent;

@@ -43,7 +43,9 @@ void NodeCore::record(const Event& event) {
   statistics.count(event);
   if (event.kind == EventKind::became_leader || event.kind == EventKind::heard_leader ||
       event.kind == EventKind::found_leader) {
-    leader_known_since = now();
+    const bool is_own = event.kind == EventKind::became_leader;
+    const ServerId leader = is_own ? state.identity().self : event.peer;
+    if (leader != leader_change.to) leader_change = {leader_change.to, leader, now()};
     leader_changed.notify_all();
   }
   LogLevel level = is_turning_point(event.kind) ? LogLevel::info : LogLevel::debug;

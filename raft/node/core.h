@@ -57,7 +57,11 @@ class NodeCore {
   Applier applier;
   Statistics statistics;
   Condition leader_changed;  // a leader was elected, or heard for the first time
-  TimePoint leader_known_since{};
+  struct {
+    ServerId from = kNobody;
+    ServerId to = kNobody;
+    TimePoint at{};
+  } leader_change;           // the last one that this server has seen
   Condition leader_unknown;  // this server knows no leader
   State state;
   Watchdog watchdog{state, applier.call()};

@@ -26,7 +26,11 @@ const Release& NodeInternals::release() const { return state().release(); }
 bool NodeInternals::is_voter() const { return state().is_voter(); }
 std::vector<ServerId> NodeInternals::voting_peers() const { return state().voting_peers(); }
 ServerId NodeInternals::leader() const { return state().leader(); }
-TimePoint NodeInternals::leader_known_since() const { return core_.leader_known_since; }
+
+ServerId NodeInternals::former_leader(Duration within) const {
+  return now() - core_.leader_change.at < within ? core_.leader_change.from : kNobody;
+}
+
 std::string NodeInternals::address_of(ServerId member) const { return state().address_of(member); }
 const net::Encryption* NodeInternals::member_encryption() const {
   return core_.transport.member_encryption();

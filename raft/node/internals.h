@@ -53,7 +53,8 @@ class NodeInternals {
   [[nodiscard]] bool is_voter() const;
   [[nodiscard]] std::vector<ServerId> voting_peers() const;
   [[nodiscard]] ServerId leader() const;  // kNobody when none is known
-  [[nodiscard]] TimePoint leader_known_since() const;
+  // Returns    the leader before, if it was replaced within this time; otherwise kNobody.
+  [[nodiscard]] ServerId former_leader(Duration within) const;
   // Returns    where a member has answered, or else its recorded address; empty for any other.
   [[nodiscard]] std::string address_of(ServerId member) const;
   // Returns    what secures its connections to members; nullptr if nothing does.

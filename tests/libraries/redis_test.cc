@@ -62,14 +62,14 @@ class RedisTest : public testing::Test {
 };
 
 // Also under a blocking command. The kernel's part is not tested here.
-TEST_F(RedisTest, WaitsTwoMinutesForAPeerThatTakesNothing) {
+TEST_F(RedisTest, WaitsHalfAMinuteForAPeerThatTakesNothing) {
   run([]() -> Task<> {
     TestRedis redis;
     const RedisReply reply = co_await redis.command("CLIENT", "INFO");
     const std::string info(reply.text().value());
     const std::size_t begin = info.find(" addr=") + 6;
     const Address own = Address::from(info.substr(begin, info.find(' ', begin) - begin));
-    EXPECT_EQ(option_of(own, own.with_port(redis_port()), IPPROTO_TCP, TCP_USER_TIMEOUT), 120'000);
+    EXPECT_EQ(option_of(own, own.with_port(redis_port()), IPPROTO_TCP, TCP_USER_TIMEOUT), 30'000);
   }());
 }
 

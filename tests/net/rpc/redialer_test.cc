@@ -50,5 +50,34 @@ TEST(Redialer, LearnsANewAddressFromASlowNameServer) {
   EXPECT_EQ(reached, (std::vector{addresses[0], addresses[0], addresses[0], addresses[1]}));
 }
 
+TEST(Redialer, LeavesOnlyAnIdleConnectionForAnOldLookupAndLosesNothing) {
+  coracle::sim::Simulation world(1);
+  sim::Network network(world);
+  world.add_host("db").start([]() -> Task<> {
+    const TcpListener listener = TcpListener::listen(Address::from("0.0.0.0:7000"));
+    co_await sleep_for(1h);
+  });
+  bool is_back = false;
+  coracle::sim::Host& client = world.add_host("client");
+  client.start([&]() -> Task<> {
+    Redialer redialer(Redialer::Name::of_any_server);
+    const HostPort server("db", 7000);
+    co_await sleep_for(10ms);
+    const RpcClient first = co_await redialer.connect(server, {});
+    EXPECT_FALSE(redialer.try_to_leave(/*is_idle=*/true));
+    co_await sleep_for(10s);
+    EXPECT_FALSE(redialer.try_to_leave(/*is_idle=*/false));
+    EXPECT_TRUE(redialer.try_to_leave(/*is_idle=*/true));
+    const RpcClient second = co_await redialer.connect(server, {});
+    is_back = true;
+    const RpcClient third = co_await redialer.connect(server, {});
+  });
+  world.run_for(1s);
+  network.set_addresses("db", {});
+  world.run_for(1min);
+  EXPECT_TRUE(is_back);
+  EXPECT_NE(client.failure(), nullptr) << "otherwise an unknown name is believed";
+}
+
 }  // namespace
 }  // namespace coracle::net
