@@ -54,7 +54,8 @@ namespace coracle::net {
 class Redis {
  public:
   // A server that owes a reply and is silent for `patience` counts as lost, however long each
-  // caller waits. The time for which a command asks to block is added.
+  // caller waits. The time for which a command asks to block is added. A machine that accepts no
+  // data for 30 s counts as lost even then, unless `patience` is longer.
   Redis(std::string host, std::uint16_t port, std::string password = "",
         Duration patience = std::chrono::seconds(10), const ConnectionLifetime& lifetime = {})
       : host_(std::move(host)),

@@ -340,6 +340,7 @@ coracle_library(program
     service/demo/local_cluster.cc
     service/demo/pipe_lines.cc
     service/elections/account.cc
+    service/elections/account_feed.cc
     service/elections/account_page.cc
     service/elections/account_text.cc
     service/elections/cause.cc

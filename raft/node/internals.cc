@@ -37,6 +37,11 @@ const net::Encryption* NodeInternals::member_encryption() const {
 }
 
 TimePoint NodeInternals::election_deadline() const { return state().timer().deadline(); }
+Duration NodeInternals::lengthened_timeout() const {
+  const Duration silence = state().timer().patience().silence_max();
+  return silence > state().liveness().leader_timing().timeout_min ? silence : Duration();
+}
+
 Duration NodeInternals::timeout_extension() const { return state().timer().extension(); }
 Duration NodeInternals::quorum_timeout() const { return state().liveness().quorum_timeout(); }
 std::optional<Duration> NodeInternals::silence_of_leader(TimePoint now) const {

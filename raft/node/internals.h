@@ -64,6 +64,8 @@ class NodeInternals {
   [[nodiscard]] TimePoint election_deadline() const;  // kNever while it leads
   // Returns    how much longer than drawn its timeout is, because of measured delays. (C10)
   [[nodiscard]] Duration timeout_extension() const;
+  // Returns    to what late heartbeats have lengthened its minimum timeout; 0 if they have not.
+  [[nodiscard]] Duration lengthened_timeout() const;
   // Returns    how long a leader waits for a majority at least. (L5)
   [[nodiscard]] Duration quorum_timeout() const;
   // Returns    nothing if no leader was heard since the start, or its process has ended.

@@ -80,7 +80,7 @@ TEST(DemoConsole, SaysWhatItWouldHaveUnderstood) {
   EXPECT_EQ(answer_to("slow 1 2 -1ms").text, "usage: slow A B DELAY\n");
   EXPECT_EQ(answer_to("heal 1").text, "usage: heal [A] [B]\n");
   EXPECT_EQ(answer_to("timing 300-150ms").text, "usage: timing SHORTEST-LONGEST\n");
-  EXPECT_EQ(answer_to("trials 0").text, "usage: trials COUNT\n");
+  EXPECT_EQ(answer_to("trials 0").text, "usage: trials COUNT|stop\n");
   EXPECT_EQ(answer_to("log loud").text, "usage: log quiet|normal|all\n");
   EXPECT_EQ(answer_to("status now").text, "usage: status\n");
   EXPECT_EQ(answer_to("elect").text, "no such command: elect (help lists them)\n");

@@ -6,6 +6,7 @@
 #include <array>
 #include <chrono>
 #include <csignal>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -15,6 +16,7 @@
 #include <coracle/net/rpc_server.h>
 #include <coracle/net/tcp.h>
 #include <coracle/raft/client.h>
+#include <coracle/raft/service/elections/account_feed.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task_group.h>
@@ -33,9 +35,9 @@ class LiveViewTest : public testing::Test {
  public:
   // Runs `experiment(view)` on the clients' host, while the view watches the cluster.
   template <class Experiment>
-  void watch(Experiment experiment, bool is_demo = true) {
+  void watch(Experiment experiment) {
     const auto client = [&]() -> Task<> {
-      LiveView view({.has_controls = is_demo});
+      LiveView view({.has_controls = true});
       for (std::size_t at = 0; at < world.addresses.size(); ++at) {
         view.follow(at + 1, world.addresses[at]);
       }
@@ -173,17 +175,38 @@ TEST_F(LiveViewTest, ASilentLeaderIsReplacedAndThenFollows) {
   });
 }
 
-// As the page of `coracle serve` does it: nobody says that a server was killed.
-TEST_F(LiveViewTest, MeasuresAFailoverThatNobodyAnnounces) {
-  const auto experiment = [&](LiveView& view) -> Task<> {
-    const raft::ServerId leader = co_await view.settled();
-    world.servers.at(leader - 1)->crash();
-    const LeaderGap gap = co_await next_gap(view);
-    EXPECT_EQ(gap.cause, "other");
-    EXPECT_EQ(gap.lost, leader);
-    EXPECT_LT(gap.elapsed, 50);
-  };
-  watch(experiment, /*is_demo=*/false);
+// As the page of `coracle serve` does it: nobody says what was done to a server.
+TEST_F(LiveViewTest, AServersPageRevisesAnAccountOnce) {
+  sim::Host& leader = world.elect();
+  world.servers[2]->jump_clock(1h);
+  world.run([&]() -> Task<> {
+    AccountFeed accounts;
+    LiveView view({.on_answer = std::bind_front(&AccountFeed::take, &accounts)});
+    for (std::size_t at = 0; at < 3; ++at) view.follow(at + 1, world.addresses[at]);
+    std::string received;
+    const auto hang = [&]() -> Task<> {
+      co_await sleep_for(1s);
+      leader.pause();
+      co_await sleep_for(3s);
+      leader.resume();
+      received = co_await show(view, 1min);
+    };
+    co_await when_any(view.run(), accounts.run(view), hang());
+    std::vector<std::string> reasons;
+    for (std::size_t at = 0; (at = received.find("\"reason\":", at + 1)) != received.npos;)
+      reasons.push_back(received.substr(at + 10, 6));
+    EXPECT_EQ(reasons, (std::vector<std::string>{"silent", "paused"}));
+    EXPECT_NE(received.find("no longer answers"), received.npos);
+    EXPECT_TRUE(view.gaps().empty());
+  });
+}
+
+TEST_F(LiveViewTest, ABrowserHearsSomethingEverySecond) {
+  world.run([&]() -> Task<> {
+    LiveView view;
+    const std::string received = co_await show(view, 5500ms);
+    EXPECT_GE(std::ranges::count(received, '{'), 6) << received;
+  });
 }
 
 TEST_F(LiveViewTest, DoesNotWaitForAServerThatIsDown) {

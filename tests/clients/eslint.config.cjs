@@ -8,4 +8,5 @@ module.exports = [
   configs.recommended,
   { rules, languageOptions: { ecmaVersion: 2022, globals: globals['shared-node-browser'] } },
   { files: ['**/node.js', 'tests/**'], languageOptions: { globals: globals.node } },
+  { files: ['tests/page/**'], languageOptions: { globals: globals.browser } },
 ];

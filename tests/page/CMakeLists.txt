@@ -13,7 +13,7 @@ set_tests_properties(page:modules PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 120)
 coracle_test_part(long:browser PROGRAMS coracle jobs bank TESTS page:modules)
 
 # The page in headless Chromium, with real clusters.
-foreach(name IN ITEMS control people replay serve story trials)
+foreach(name IN ITEMS cable control failovers people replay serve story trials)
   add_test(NAME page:${name}
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/browser/run $<TARGET_FILE:coracle> ${name})
   set_tests_properties(page:${name} PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 1800)

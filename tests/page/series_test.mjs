@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 
 import { Cluster, oldestFirst } from '../../raft/service/page/model.js';
-import { GROUPS, csvOf, timesOf } from '../../raft/service/page/series.js';
+import { GROUPS, csvOf, rangesOf, timesOf } from '../../raft/service/page/series.js';
 
 function clusterWith(gaps) {
   const cluster = new Cluster();
@@ -23,12 +23,24 @@ test('killed leaders are a series of their own', () => {
   assert.deepEqual(timesOf(cluster, group('handover')), []);
 });
 
-test('where timeouts decide, only those with the current range count', () => {
+test('each range of timeouts has its own times', () => {
   const cluster = clusterWith([{ elapsed: 30, cause: 'silence', timeouts: '25-50' },
     { elapsed: 160, cause: 'silence', timeouts: '150-300' }]);
   assert.deepEqual(timesOf(cluster, group('silent')), [160]);
   cluster.apply({ is: 'timing', t: 1, heartbeat: 8.3, shortest: 25, longest: 50 });
   assert.deepEqual(timesOf(cluster, group('silent')), [30]);
+  assert.deepEqual(rangesOf(cluster), ['25-50', '150-300']);
+  assert.deepEqual(timesOf(cluster, group('silent'), '150-300'), [160]);
+});
+
+test('accounts come in any order, and replace those of the same term', () => {
+  const cluster = new Cluster();
+  cluster.apply({ is: 'start', t: 0, accounts: true });
+  for (const [term, cause, elapsed] of [[4, 'silence', 170], [2, 'kill', 5], [6, 'other'], [4, 'pause', 171]]) {
+    cluster.apply({ is: 'gap', t: 1, term, cause, elapsed, why: 'Because.' });
+  }
+  assert.deepEqual(oldestFirst(cluster.gaps).map(({ cause }) => cause), ['kill', 'pause', 'other']);
+  assert.deepEqual(['silent', 'other'].map((id) => timesOf(cluster, group(id))), [[171], []]);
 });
 
 test('the CSV has the columns of the benchmark', () => {

@@ -35,7 +35,9 @@ Task<> explain_elections(const ElectionsFlags& flags) {
   const Json all{{"elections", changes}, {"attempts", attempts}, {"notes", caveats}};
   const ResultFiles::Content json = [&] { return all.print(2) + "\n"; };
   const ResultFiles::Content page = [&] {
-    return page_of(accounts, reports, "Why the leader changed");
+    std::vector<std::string> notes = attempts;
+    notes.insert(notes.end(), caveats.begin(), caveats.end());
+    return page_of(accounts, reports, "Why the leader changed", {{"notes", notes}});
   };
   co_await flags.files.write(text, json, page);
 }

@@ -218,6 +218,7 @@ void DemoCluster::resume(DemoServer& server, TaskGroup& group) {
 
 // While this waits, other commands may restart servers, or add some.
 Task<> DemoCluster::restart_with(const Timing& timing, TaskGroup& group) {
+  co_await trials_.end("the servers were restarted");
   timing_.change(timing);
   std::vector<DemoServer*> running;
   for (const auto& server : servers_) {

@@ -13,6 +13,7 @@
 #include <coracle/raft/client.h>
 #include <coracle/raft/service/demo/demo_client.h>
 #include <coracle/raft/service/demo/demo_server.h>
+#include <coracle/raft/service/demo/trial_series.h>
 #include <coracle/raft/service/flags/members_flag.h>
 #include <coracle/raft/service/view/live_view.h>
 #include <coracle/raft/timing_flags.h>
@@ -61,7 +62,7 @@ class DemoCluster {
   // Mends all links.
   [[nodiscard]] Task<> mend_links();
 
-  // Restarts all servers that are up, with these times.
+  // Ends the trials, and restarts all servers that are up, with these times.
   //   Requires   valid times (raft::validate()).
   [[nodiscard]] Task<> restart_with(const Timing& timing, TaskGroup& group);
 
@@ -70,8 +71,7 @@ class DemoCluster {
   void start(DemoServer& server, TaskGroup& group);
   void resume(DemoServer& server, TaskGroup& group);
 
-  // How many series of trials are running (demo_trials.h).
-  [[nodiscard]] int& trials() { return trials_; }
+  [[nodiscard]] TrialSeries& trials() { return trials_; }
 
   // Stops an only server once it leads, and lists the next server in its --members. Other
   // servers can be added after its next start.
@@ -112,7 +112,7 @@ class DemoCluster {
   Condition news_;
   LiveView view_;
   std::map<std::pair<std::uint64_t, std::uint64_t>, LinkFault> broken_;  // the lower id first
-  int trials_ = 0;
+  TrialSeries trials_;
   DemoClient client_{members_, view_};
   std::shared_ptr<coracle::Event> load_ends_;
   std::vector<std::unique_ptr<DemoServer>> servers_;

@@ -200,6 +200,8 @@ Task<> DemoConsole::add(Arguments /*none*/) {
     co_await cluster_.prepare_growth();
     if (only.state() == DemoServer::State::down) cluster_.start(only, group_);
   }
+  if (!cluster_.view().can_replace(kNobody))
+    co_return answer_("no server is added: that needs a connected majority with working disks");
   DemoServer& server = cluster_.prepare_server();
   server.start(group_);
   const std::string address = server.address().to_string();
@@ -207,6 +209,9 @@ Task<> DemoConsole::add(Arguments /*none*/) {
   const auto act = [&](Client& client) { return client.add_server(server.id(), address); };
   const bool added = co_await operate(act);
   if (added) answer_(fmt::format("node={} is a member and votes", server.id()));
+  if (added || !cluster_.view().drop_unless_member(server.id())) co_return;
+  if (server.state() != DemoServer::State::down) co_await server.kill();
+  show(server, "(not added)");
 }
 
 Task<> DemoConsole::remove(Arguments which) {
@@ -347,6 +352,11 @@ Task<> DemoConsole::set_timing(Arguments election_timeout) {
 }
 
 Task<> DemoConsole::run_trials(Arguments count) {
+  if (count[0] == "stop") {
+    const bool runs = cluster_.trials().runs;
+    co_await cluster_.trials().end("they were stopped");
+    co_return answer_(runs ? "the trials are stopped" : "no trials are running");
+  }
   const std::uint64_t trials = number_of(count[0]);
   if (trials > kTrialsMax) throw Misused();
   const std::string result = co_await silence_leaders(cluster_, trials);
@@ -450,7 +460,7 @@ std::vector<DemoConsole::Command> DemoConsole::commands(const Definition& servic
       {"timing", "SHORTEST-LONGEST",
        "restart the servers with other election timeouts, for example 150-300ms",
        &DemoConsole::set_timing},
-      {"trials", "COUNT",
+      {"trials", "COUNT|stop",
        "silence one leader after the other, and measure the time without a leader",
        &DemoConsole::run_trials},
       {"tasks", "N", "show what each task of a server is waiting for, with file and line",

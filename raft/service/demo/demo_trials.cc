@@ -6,10 +6,13 @@
 #include <cerrno>
 #include <numeric>
 #include <optional>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include <coracle/net/rpc_client.h>
-#include <coracle/raft/service/view/counted.h>
+#include <coracle/runtime/combinators.h>
+#include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/shielded.h>
 #include <coracle/runtime/timeout.h>
@@ -18,6 +21,8 @@ namespace coracle::raft::service_detail {
 namespace {
 
 constexpr Duration kElectionMax = std::chrono::seconds(30);
+constexpr std::string_view kNoMajority =
+    "without the leader, the others are no majority: start, unstall or connect them";
 constexpr Duration kSpeakMax = std::chrono::milliseconds(500);
 
 // As bench/election/statistics.py has it: interpolated linearly.
@@ -61,29 +66,58 @@ Task<> silence(DemoCluster& cluster, ServerId leader) {
   co_await with_cleanup(await_successor(view, leader, client), let_speak(view, leader, client));
 }
 
+// Returns    why the trials ended early; empty if they did not.
+Task<std::string> run_series(DemoCluster& cluster, std::uint64_t trials, std::vector<double>& times,
+                             ServerId& leader) {
+  LiveView& view = cluster.view();
+  try {
+    while (times.size() < trials) {
+      view.tell_trials({{"running", true}, {"done", times.size()}, {"count", trials}});
+      const auto settled = co_await try_for(kElectionMax, view.settled());
+      if (!settled) throw Error(ETIMEDOUT, "wait for a leader");
+      leader = *settled;
+      if (!view.can_replace(leader)) co_return std::string(kNoMajority);
+      const bool replaced = co_await try_for(kElectionMax, silence(cluster, leader));
+      if (!replaced) throw Error(ETIMEDOUT, "wait for another leader");
+      leader = kNobody;
+      times.push_back(view.gaps().back().elapsed);
+    }
+  } catch (const Error& error) {
+    co_return fmt::format("ended early: {}", error.what());
+  }
+  co_return std::string();
+}
+
+Task<std::string> await_no_majority(LiveView& view, const ServerId& leader) {
+  while (view.can_replace(leader)) co_await view.changed();
+  co_return std::string(kNoMajority);
+}
+
+Task<std::string> await_order_to_end(TrialSeries& series) {
+  while (series.ends_because.empty()) co_await series.changed.wait();
+  co_return "ended early: " + series.ends_because;
+}
+
 }  // namespace
 
 Task<std::string> silence_leaders(DemoCluster& cluster, std::uint64_t trials) {
-  if (cluster.trials() > 0) co_return "trials are already running";
-  const Counted counted(cluster.trials());
+  TrialSeries& series = cluster.trials();
+  if (std::exchange(series.runs, true)) co_return "trials are already running";
+  const runtime_detail::ScopeGuard at_end([&series] {
+    series.runs = false;
+    series.ends_because.clear();
+    series.changed.notify_all();
+  });
   std::vector<double> times;
-  std::string failure;
-  try {
-    while (times.size() < trials) {
-      const auto leader = co_await try_for(kElectionMax, cluster.view().settled());
-      if (!leader) throw Error(ETIMEDOUT, "wait for a leader");
-      if (!cluster.view().can_replace(*leader)) {
-        failure = " (without the leader, the others are no majority: start those that are down)";
-        break;
-      }
-      const bool replaced = co_await try_for(kElectionMax, silence(cluster, *leader));
-      if (!replaced) throw Error(ETIMEDOUT, "wait for another leader");
-      times.push_back(cluster.view().gaps().back().elapsed);
-    }
-  } catch (const Error& error) {
-    failure = fmt::format(" (ended early: {})", error.what());
-  }
-  co_return figures_of(std::move(times)) + failure;
+  ServerId leader = kNobody;  // that is being replaced
+  const auto ended =
+      co_await when_any(run_series(cluster, trials, times, leader),
+                        await_no_majority(cluster.view(), leader), await_order_to_end(series));
+  const auto& [ran, no_majority, order] = ended.results;
+  const std::string why = ran.value_or(order.value_or(no_majority.value_or("")));
+  cluster.view().tell_trials(
+      {{"running", false}, {"done", times.size()}, {"count", trials}, {"why", why}});
+  co_return figures_of(std::move(times)) + (why.empty() ? "" : " (" + why + ")");
 }
 
 }  // namespace coracle::raft::service_detail

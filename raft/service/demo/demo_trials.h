@@ -10,7 +10,8 @@
 namespace coracle::raft::service_detail {
 
 // Silences one leader after the other, at a random time between two heartbeats, until all others
-// follow its successor. So only the election timeouts decide how long that takes.
+// follow its successor. So only the election timeouts decide how long that takes. Ends as soon
+// as that is impossible, or at TrialSeries::end().
 //   Returns    the figures, in one line; or why the trials ended early.
 //   Canceled   throws; a leader may still be silent.
 //   Borrows    `cluster` until it returns.

@@ -77,6 +77,9 @@ struct Account {
   std::optional<double> first_commit{};  // milliseconds
   std::span<const ObservedEvent> until_first_commit{};
 
+  // Returns    the milliseconds until that first commit, or until the election if none is known.
+  //   Requires   `gap`.
+  [[nodiscard]] double total() const { return gap->won + first_commit.value_or(0); }
   // Returns    the stretch of a server, preferably one with a departure; nullptr if it has none.
   [[nodiscard]] const Stretch* stretch_of(ServerId server) const;
 };

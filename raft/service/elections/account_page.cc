@@ -63,17 +63,16 @@ class AccountReplay {
       script += fmt::format("# {}\n{}\n{}\n", why(account), reports_.date_of(account.at),
                             change_of(account));
     }
-    Json start{{"title", title}, {"remembered", true}, {"script", script}};
+    Json start{{"title", title}, {"remembered", true}, {"accounts", true}, {"script", script}};
     start.update(more);
     records_.add("start", 0, start);
     const Observation& latest = reports_.best_informed().told;
     records_.add(0, latest.timing, latest.adaptive_timeouts);
     if (accounts.empty()) picture_all({latest.status.leader, latest.status.term}, nullptr);
-    std::uint64_t line = 0;
     for (const Account& account : accounts) {
       picture_all(account.before, &account);
-      records_.add("line", time_, {{"number", line + 2}});
-      records_.add("line", time_, {{"number", line += kLinesOfAccount}});
+      records_.add("line", time_, {{"number", line_ + 2}});
+      records_.add("line", time_, {{"number", line_ += kLinesOfAccount}});
       replay(account);
       time_ += kIdle;
     }
@@ -90,11 +89,10 @@ class AccountReplay {
 
   // Shows all members as they were before an account; as `unknown` if they do not tell.
   void picture_all(const LedTerm& led, const Account* account) {
+    const std::vector<MemberInfo>& members = reports_.best_informed().told.members;
+    const std::vector<ServerId> replicas = ids_with_role(members, "learner");
     for (const auto& [id, address] : reports_.addresses) {
-      const Stretch* const stretch = account == nullptr ? nullptr : account->stretch_of(id);
-      const bool is_known = account == nullptr
-                                ? reports_.latest_of(id) != nullptr
-                                : stretch != nullptr && stretch->departure != nullptr;
+      const bool is_known = is_known_to_run(id, std::ranges::count(replicas, id) > 0, account);
       const bool leads = id == led.server;
       terms_[id] = led.term;
       records_.add("server", time_,
@@ -103,8 +101,20 @@ class AccountReplay {
                     {"role", leads ? "leader" : "follower"},
                     {"term", led.term},
                     {"vote", kNobody},
-                    {"leader", led.server}});
+                    {"leader", led.server},
+                    {"voters", ids_with_role(members, "voter")},
+                    {"read_replicas", replicas}});
     }
+  }
+
+  // A read replica takes no part in elections, so it is enough that it was started before.
+  [[nodiscard]] bool is_known_to_run(ServerId id, bool is_replica, const Account* account) const {
+    const ServerReport* const latest = reports_.latest_of(id);
+    if (account == nullptr) return latest != nullptr;
+    const Stretch* const stretch = account->stretch_of(id);
+    if (stretch != nullptr && stretch->departure != nullptr) return true;
+    return is_replica && latest != nullptr && !latest->told.events.empty() &&
+           latest->told.events.front().at <= account->at;
   }
 
   void replay(const Account& account) {
@@ -126,7 +136,8 @@ class AccountReplay {
       time_ +=
           std::min(static_cast<double>(step.at - std::exchange(before, step.at)) / 1000, kIdle);
       show(step.server, *step.event);
-      if (step.event->is(EventKind::became_leader)) show_times(account);
+      const bool replaces = account.finding.cause != Cause::first;
+      if (replaces && step.event->is(EventKind::became_leader)) show_times(account);
     }
   }
 
@@ -170,24 +181,38 @@ class AccountReplay {
   }
 
   void show_times(const Account& account) {
-    if (!account.gap) return;
-    LeaderGap gap = *account.gap;
-    gap.began = time_ - gap.elapsed;
-    records_.add(gap, account.stretch_of(gap.leader)->incarnation->told.timing);
-    if (account.first_commit) {
-      records_.add(kFirstCommit, time_, {{"term", gap.term}, {"after", *account.first_commit}});
-    }
+    Json gap = gap_of(account, reports_);
+    gap.update({{"line", line_}});
+    records_.add("gap", time_, gap);
   }
 
   const ServerReports& reports_;
   std::string text_;
   Records records_{[this](std::string_view record) { text_.append(record).push_back('\n'); }};
   PageTime time_ = 0;
+  std::uint64_t line_ = 0;              // of the script
   std::map<ServerId, Term> terms_;      // as they are shown
   std::map<ServerId, PageTime> acted_;  // when each server has last sent something
 };
 
 }  // namespace
+
+Json gap_of(const Account& account, const ServerReports& reports) {
+  const ServerReport* const winner = reports.latest_of(account.after.server);
+  const Timing& timing = (winner != nullptr ? *winner : reports.best_informed()).told.timing;
+  Json fields{{"cause", cause_in_page(account.finding)},
+              {"lost", account.before.server},
+              {"leader", account.after.server},
+              {"term", account.after.term},
+              {"timeouts", timeouts_of(timing)},
+              {"reason", to_string(account.finding.cause)},
+              {"why", why(account)}};
+  if (!account.gap) return fields;
+  LeaderGap gap = *account.gap;
+  gap.elapsed = account.total();
+  fields.update(fields_of(gap, account.stretch_of(gap.leader)->incarnation->told.timing));
+  return fields;
+}
 
 std::string page_of(std::span<const Account> accounts, const ServerReports& reports,
                     const std::string& title, const Json& more) {

@@ -9,6 +9,9 @@
 
 namespace coracle::raft::service_detail {
 
+// Returns    the fields of the record `gap`; without times if the new leader has not told them.
+[[nodiscard]] Json gap_of(const Account& account, const ServerReports& reports);
+
 // Returns    one HTML document. `more` are further fields of its record `start`.
 [[nodiscard]] std::string page_of(std::span<const Account> accounts, const ServerReports& reports,
                                   const std::string& title, const Json& more = {});

@@ -135,10 +135,9 @@ Sentences time_of(const Account& account) {
     std::ranges::replace(words, '_', ' ');
     if (milliseconds >= 0.05) parts.push_back(words + " " + print_milliseconds(milliseconds));
   }
-  const double sum = account.gap->won + account.first_commit.value_or(0);
   const ObservedEvent& departure = *account.stretch_of(account.after.server)->departure;
   const bool lacks_timeout = !departure.since && departure.is(EventKind::began_pre_vote);
-  return {fmt::format("{} ms{}: {}.", print_milliseconds(sum),
+  return {fmt::format("{} ms{}: {}.", print_milliseconds(account.total()),
                       lacks_timeout ? " after its election timeout" : "", fmt::join(parts, ", "))};
 }
 

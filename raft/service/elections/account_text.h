@@ -21,9 +21,8 @@ namespace coracle::raft::service_detail {
 [[nodiscard]] std::string describe(const Account& account, const ServerReports& reports);
 [[nodiscard]] Json to_json(const Account& account, const ServerReports& reports);
 
-// Returns    a sentence for each server that does not answer, knows no leader, tells less than
-// others,
-//            or has a wrong date.
+// Returns    a sentence for each server that does not answer, knows no leader, tells less
+//            than others, or has a wrong date.
 [[nodiscard]] std::vector<std::string> caveats_of(const ServerReports& reports);
 // Returns    a sentence for each server that has given up its leader, and then found it again.
 [[nodiscard]] std::vector<std::string> failed_attempts_of(const ServerReports& reports);

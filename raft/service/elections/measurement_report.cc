@@ -34,6 +34,7 @@ std::string_view kind_of(const MeasurementReport::Pause& pause) {
   if (pause.elections.empty()) return "no election";
   const std::string_view cause = cause_in_page(pause.elections.front().finding);
   if (cause == "kill") return "leader ended";
+  if (pause.elections.front().finding.cause == Cause::unreachable) return "unreachable";
   if (cause == "cut") return "lost majority";
   if (cause == "stop" || cause == "transfer") return "transfer";
   return cause == "other" ? "other election" : "leader silent";
@@ -178,6 +179,22 @@ std::string MeasurementReport::heading() const {
                      measurement_.reports.date_of(probes.front().began));
 }
 
+std::vector<std::string> MeasurementReport::pause_lines() const {
+  std::vector<std::string> lines;
+  for (const auto& [probe, elections, delays] : pauses_) {
+    std::string text = fmt::format("{}  {}{}", measurement_.reports.date_of(probe.began),
+                                   probe.is_answered ? "" : "over ", printed_ms(probe.took()));
+    for (const Account& account : elections) {
+      text += fmt::format("{}  {}  cause={}", &account == &elections.front() ? "" : ";",
+                          change_of(account), to_string(account.finding.cause));
+    }
+    if (elections.empty())
+      text += fmt::format("  no election{}{}", delays.empty() ? "" : ": ", fmt::join(delays, ", "));
+    lines.push_back(std::move(text));
+  }
+  return lines;
+}
+
 std::string MeasurementReport::text() const {
   std::string text = heading() + fmt::format(".\n\n{:24}{:>8}", "milliseconds", "count");
   for (const auto& [label, share] : kPercentiles) text += fmt::format("{:>8}", label);
@@ -187,17 +204,7 @@ std::string MeasurementReport::text() const {
       text += fmt::format("{:>8}", print_milliseconds(times.quantile(share)));
   }
   text += pauses_.empty() ? "\n\nWrites did not pause.\n" : "\n\nWrites paused:\n";
-  for (const auto& [probe, elections, delays] : pauses_) {
-    text += fmt::format("{}  {}{}", measurement_.reports.date_of(probe.began),
-                        probe.is_answered ? "" : "over ", printed_ms(probe.took()));
-    for (const Account& account : elections) {
-      text += fmt::format("{}  {}  cause={}", &account == &elections.front() ? "" : ";",
-                          change_of(account), to_string(account.finding.cause));
-    }
-    if (elections.empty())
-      text += fmt::format("  no election{}{}", delays.empty() ? "" : ": ", fmt::join(delays, ", "));
-    text += "\n";
-  }
+  for (const std::string& line : pause_lines()) text += line + "\n";
   for (const std::vector<std::string>& paragraph : {advice(), notes()}) {
     text += "\n";
     for (const std::string& line : paragraph) text += line + "\n";
@@ -249,7 +256,7 @@ std::string MeasurementReport::page() const {
   std::vector<Account> accounts;
   for (const Pause& pause : pauses_)
     std::ranges::copy(pause.elections, std::back_inserter(accounts));
-  const Json measured{{"series", series}, {"sentences", sentences}};
+  const Json measured{{"series", series}, {"pauses", pause_lines()}, {"sentences", sentences}};
   return page_of(accounts, measurement_.reports, heading(), {{"measured", measured}});
 }
 

@@ -41,6 +41,7 @@ class MeasurementReport {
   void make_rows();
   [[nodiscard]] std::optional<Speeds> speeds() const;
   [[nodiscard]] std::string heading() const;
+  [[nodiscard]] std::vector<std::string> pause_lines() const;
   [[nodiscard]] std::vector<std::string> advice() const;
   [[nodiscard]] std::vector<std::string> notes() const;
   [[nodiscard]] const Timing& timing() const {

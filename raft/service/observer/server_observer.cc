@@ -294,6 +294,7 @@ Observation ServerObserver::observation(std::uint64_t after) const {
   }
   seen.writes = times_after(now() - kTimesTold, internals().writes());
   seen.priority = internals().options().priority;
+  seen.lengthened = internals().lengthened_timeout();
   seen.ends_silence = is_breakable_;
   seen.events = history_.after(after);
   std::ranges::copy_if(votes_, std::back_inserter(seen.votes),

@@ -82,6 +82,7 @@ struct Observation {
   ObservedTimes writes{};  // each with its sync
   std::uint32_t priority = 1;
   bool ends_silence = false;  // it is breakable
+  Duration lengthened{};      // as NodeInternals::lengthened_timeout()
 
   static constexpr std::size_t kRequiredFields = 21;  // new fields go last (codec.h)
   static auto fields(auto& self) {
@@ -89,7 +90,7 @@ struct Observation {
                     self.until_election, self.log, self.members, self.links, self.events,
                     self.votes, self.accepts, self.adaptive_timeouts, self.stalls, self.durable,
                     self.commands, self.holds, self.date, self.writes, self.priority,
-                    self.ends_silence);
+                    self.ends_silence, self.lengthened);
   }
 };
 

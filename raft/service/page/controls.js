@@ -1,10 +1,12 @@
 // Buttons, sliders and a console for the demo. All of them send the commands that can also be typed
 // in its terminal, and the page shows them: so people learn the commands by the way.
 import { byId, set, setText, show } from './elements.js';
+import { count, plural, setting } from './words.js';
 
 // Among these are the ranges of the Raft paper's Figure 16.
 const SHORTEST = [12, 25, 50, 100, 150, 200, 300, 500];
 const LONGEST = [24, 50, 100, 155, 175, 200, 300, 400, 600, 1000];
+const TRIALS = 100;
 const ANSWERS_MAX = 20000;  // characters
 
 export class Controls {
@@ -17,6 +19,7 @@ export class Controls {
     for (const button of document.querySelectorAll('[data-command]')) {
       button.addEventListener('click', () => this.run(button.dataset.command));
     }
+    byId('trials').addEventListener('click', ({ detail: clicks }) => clicks > 1 || this.runOrStopTrials());
     this.prepareConsole(this.box.querySelector('form'));
     this.prepareTimeouts(byId('timeouts'));
   }
@@ -25,6 +28,19 @@ export class Controls {
     const answer = await this.send(text);
     show(byId('answer'), true);
     setText(byId('answer'), `${text}: ${answer}`);
+  }
+
+  // The record `trials` tells how they go on. Any other answer comes from elsewhere.
+  async runOrStopTrials() {
+    const answer = await this.send(this.trialsRun ? 'trials stop' : `trials ${TRIALS}`);
+    if (!/trials/.test(answer)) setText(byId('trials-state'), answer);
+  }
+
+  drawTrials({ running, done, count: wanted, why }) {
+    this.trialsRun = running;
+    setText(byId('trials'), running ? 'Stop the trials' : `Run ${TRIALS} trials`);
+    const progress = `${count(done)} of ${plural(wanted, 'trial')} done`;
+    setText(byId('trials-state'), running ? `Running: ${progress}.` : `${progress}${why ? ` (${why})` : ''}.`);
   }
 
   async type(text) {
@@ -62,27 +78,27 @@ export class Controls {
 
   prepareTimeouts(form) {
     const { shortest, longest } = form.elements;
-    set(shortest, 'max', SHORTEST.length - 1);
-    set(longest, 'max', LONGEST.length - 1);
-    const read = () => [SHORTEST[shortest.value], LONGEST[longest.value]];
+    let [lows, highs] = [SHORTEST, LONGEST];
+    const read = () => [lows[shortest.value], highs[longest.value]];
     this.writeTimeouts = ([low, high]) => {
-      shortest.value = nearest(SHORTEST, low);
-      longest.value = nearest(LONGEST, high);
+      [lows, highs] = [including(SHORTEST, low), including(LONGEST, high)];
+      Object.assign(shortest, { max: lows.length - 1, value: lows.indexOf(low) });
+      Object.assign(longest, { max: highs.length - 1, value: highs.indexOf(high) });
       tell();
     };
     const tell = () => {
-      const texts = read().map((ms) => `${ms} ms`);
+      const texts = read().map((ms) => `${ms >= 100 ? count(ms) : setting(ms)} ms`);
       form.querySelectorAll('output').forEach((output, i) => setText(output, texts[i]));
       set(shortest, 'aria-valuetext', texts[0]);
       set(longest, 'aria-valuetext', texts[1]);
     };
     // The longest is always longer than the shortest.
     shortest.addEventListener('input', () => {
-      while (read()[0] >= read()[1]) longest.value++;
+      while (read()[0] >= read()[1] && longest.value < highs.length - 1) longest.value++;
       tell();
     });
     longest.addEventListener('input', () => {
-      while (read()[0] >= read()[1]) shortest.value--;
+      while (read()[0] >= read()[1] && shortest.value > 0) shortest.value--;
       tell();
     });
     form.addEventListener('submit', (event) => {
@@ -95,7 +111,7 @@ export class Controls {
     const allowed = Boolean(cluster.about.controls);
     if (allowed !== this.allowed) {
       this.allowed = allowed;
-      for (const part of [this.box, byId('timeouts')]) show(part, allowed);
+      for (const part of [this.box, byId('timeouts'), byId('trials')]) show(part, allowed);
       for (const button of document.querySelectorAll('[data-command]')) show(button, allowed);
     }
     set(byId('load'), 'data-command', cluster.hasLoad ? 'load off' : 'load on');
@@ -107,7 +123,6 @@ export class Controls {
   }
 }
 
-function nearest(values, wanted) {
-  const distances = values.map((value) => Math.abs(Math.log(value / wanted)));
-  return distances.indexOf(Math.min(...distances));
+function including(values, value) {
+  return [...new Set([...values, value])].sort((a, b) => a - b);
 }

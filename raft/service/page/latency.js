@@ -3,11 +3,12 @@ import { arrangeChildren, html, keep, set, setText, show, svg } from './elements
 import { expectedMean } from './election_model.js';
 import { paperFigures, shareWithin } from './paper.js';
 import { phasesOf } from './reasons.js';
-import { GROUPS, rangeOf, timesOf } from './series.js';
+import { GROUPS, rangeOf, rangesOf, timesOf } from './series.js';
 import { summarize } from './statistics.js';
 import { milliseconds, reasonOf, setting } from './words.js';
 
 export const MARGIN = { side: 10, top: 26, bottom: 26 };
+const SETTING = 85;  // the least height of the dots of one range of timeouts
 const DOT = 7;  // the distance between dots
 
 // A logarithmic axis of whole decades that include both times. `x` returns the place of a time.
@@ -61,58 +62,81 @@ export class Latency {
   }
 
   draw(cluster) {
-    const seen = [cluster.gaps, cluster.commits, cluster.timing, cluster.voters().length];
+    const seen = [cluster.gaps, cluster.commits, cluster.timing, cluster.voters().length, cluster.about.remembered && cluster.line];
     if (this.seen?.every((value, i) => value === seen[i])) return;
     this.seen = seen;
-    this.drawLast(cluster);
-    const groups = GROUPS.map((group) => ({ ...group, times: timesOf(cluster, group) }));
+    // A replay of accounts explains a leader change before it has ended.
+    const isEarlier = cluster.about.remembered && cluster.gaps?.line !== cluster.line;
+    const last = isEarlier ? undefined : cluster.gaps;
+    this.drawLast(cluster, last);
+    const settings = rangesOf(cluster).map((range) => ({ range, label: `Timeouts ${range.replace('-', '–')} ms`,
+      groups: GROUPS.map((group) => ({ ...group, title: (cluster.about.accounts && group.told) || group.title,
+        times: timesOf(cluster, group, range) })) }));
     const paper = paperFigures(rangeOf(cluster.timing));
     const model = expectedMean(cluster.timing, cluster.voters().length);
-    this.drawTable(groups, paper, model, rangeOf(cluster.timing));
-    this.redraw = () => this.drawDistribution(groups, paper, model, cluster.gaps);
+    this.drawTable(settings, paper, model);
+    this.drawing.style.setProperty('--height', `${170 + (settings.length - 1) * SETTING}px`);
+    this.redraw = () => this.drawDistribution(settings, paper, model, last);
     this.redraw();
   }
 
-  drawLast(cluster) {
-    const [value, unit, why] = this.number.children;
-    const gap = cluster.gaps;
-    setText(value, gap ? milliseconds(gap.elapsed) : '');
-    setText(unit, gap ? 'ms' : '');
-    setText(why, gap ? reasonOf(cluster, gap) : 'No leader has been lost yet.');
-    const phases = phasesOf(cluster);
+  drawLast(cluster, gap) {
+    const [value, unit, reason] = this.number.children;
+    const isTimed = gap?.elapsed !== undefined;
+    const none = cluster.about.remembered ? 'This leader change has no time so far.' : 'No leader has been lost yet.';
+    setText(value, isTimed ? milliseconds(gap.elapsed) : '');
+    setText(unit, isTimed ? 'ms' : gap ? 'An unknown time' : '');
+    setText(reason, gap ? reasonOf(cluster, gap) : none);
+    const why = this.box.querySelector('#why');
+    show(why, gap?.date !== undefined);
+    setText(why, gap?.date === undefined ? '' : `${new Date(gap.date).toLocaleString()}: ${gap.why}`);
+    const phases = phasesOf({ gaps: gap, commits: cluster.commits });
     const box = this.box.querySelector('#phases');
+    setText(box.firstChild, gap?.why ? 'That is until the first commit, by the new leader\'s clock:' : 'That is until all follow. Until the first commit:');
     show(box, phases.length > 0);
     box.lastChild.replaceChildren(...phases.map(([name, ms]) => html('li', {}, `${name} ${ms === undefined ? 'not yet' : `${milliseconds(ms)} ms`}`)));
     box.children[1].replaceChildren(...phases.map(() => html('i')));
     phases.forEach(([, ms = 0], i) => { box.children[1].children[i].style.flexGrow = 1000 * ms; });
   }
 
-  drawTable(groups, paper, model, range) {
-    setText(this.heading, `Timeouts ${range.replace('-', '–')} ms`);
-    const rows = groups.filter((group) => group.times.length > 0 || group.id !== 'handover')
-      .map(({ id, title, times }) => [id, title, times.length ? summarize(times) : {}]);
-    if (paper) rows.push(['paper', 'Raft paper', paper]);
-    if (Number.isFinite(model)) rows.push(['model', 'Calculated', { mean: model }]);
-    keep(this.rows, rows.map(([id]) => id), (id) => html('tr', { 'data-series': id },
-      html('th', { scope: 'row' }), html('td'), html('td'), html('td'), html('td')));
-    arrangeChildren(this.table, rows.map(([id]) => this.rows.get(id)));
-    for (const [id, title, figures] of rows) {
-      const row = this.rows.get(id);
-      const { count, p50, p99, mean } = figures;
-      const cells = [title, count ?? (id === 'paper' || id === 'model' ? '' : 0),
-        ...[p50, p99, mean].map((ms) => (ms === undefined ? '' : milliseconds(ms)))];
+  // The current setting has the head of the table, and each earlier one a row as its heading.
+  drawTable([current, ...earlier], paper, model) {
+    setText(this.heading, current.label);
+    const rowsOf = ({ range, groups }, isCurrent) => groups.filter((group) => group.times.length > 0 || (isCurrent && group.isAlwaysShown))
+      .map(({ id, title, times }) => ({ id, range, title, ...(times.length ? summarize(times) : { count: 0 }) }));
+    const rows = rowsOf(current, true);
+    if (paper) rows.push({ ...paper, id: 'paper', title: 'Raft paper' });
+    if (Number.isFinite(model)) rows.push({ id: 'model', title: 'Calculated', mean: model });
+    for (const each of earlier) rows.push({ id: 'setting', range: each.range, title: each.label }, ...rowsOf(each, false));
+    const keyOf = ({ id, range }) => `${id} ${range}`;
+    keep(this.rows, rows.map(keyOf), () => html('tr', {}, html('th', { scope: 'row' }), html('td'), html('td'), html('td'), html('td')));
+    arrangeChildren(this.table, rows.map((row) => this.rows.get(keyOf(row))));
+    for (const { id, range, title, count = '', p50, p99, mean } of rows) {
+      const row = this.rows.get(keyOf({ id, range }));
+      set(row, 'data-series', id);
+      set(row, 'data-timeouts', range);
+      const cells = [title, count, ...[p50, p99, mean].map((ms) => (ms === undefined ? '' : milliseconds(ms)))];
       cells.forEach((text, i) => setText(row.children[i], String(text)));
     }
   }
 
-  drawDistribution(groups, paper, model, last) {
+  // One lane for each setting, on the same axis; the current one is at the top.
+  drawDistribution(settings, paper, model, last) {
     const { width, height } = this.size ?? {};
     if (!width) return;
-    const base = height - MARGIN.bottom;
-    const { x, parts } = timeAxis(1, Math.max(1000, ...groups.flatMap((group) => group.times)), width, base);
-    if (paper) parts.push(...this.paper(paper, x, base));
-    if (Number.isFinite(model)) parts.push(...this.model(model, x, base));
-    parts.push(...stackedDots(groups, x, MARGIN.top, base, last));
+    const bottom = height - MARGIN.bottom;
+    const times = settings.flatMap(({ groups }) => groups.flatMap((group) => group.times));
+    const { x, parts } = timeAxis(1, Math.max(1000, ...times), width, bottom);
+    const lane = (bottom - MARGIN.top) / settings.length;
+    if (paper) parts.push(...this.paper(paper, x, MARGIN.top + lane));
+    if (Number.isFinite(model)) parts.push(...this.model(model, x, MARGIN.top + lane));
+    settings.forEach(({ range, label, groups }, i) => {
+      const [top, base] = [MARGIN.top + i * lane, MARGIN.top + (i + 1) * lane];
+      const labels = settings.length === 1 ? []
+        : [svg('line', { x1: 0, x2: width, y1: base, y2: base, class: 'grid' }), svg('text', { x: MARGIN.side, y: top + 14 }, label)];
+      const newest = (last?.timeouts ?? settings[0].range) === range ? last : undefined;
+      parts.push(svg('g', { 'data-timeouts': range }, ...labels, ...stackedDots(groups, x, top + (labels.length ? 20 : 0), base, newest)));
+    });
     this.drawing.replaceChildren(...parts);
   }
 

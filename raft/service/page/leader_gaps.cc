@@ -28,12 +28,19 @@ bool LeaderGaps::hear(ServerId one, ServerId other) const {
   return able(one) && able(other) && !cut_.contains(std::minmax(one, other));
 }
 
-bool LeaderGaps::reaches_majority(ServerId server) const {
+bool LeaderGaps::reaches_majority(ServerId server, const std::set<ServerId>& without) const {
   const auto voters =
       std::ranges::count_if(servers_, [](const auto& each) { return each.second.votes; });
-  const auto reached =
-      std::ranges::count_if(servers_, [&](const auto& each) { return hear(server, each.first); });
+  const auto reached = std::ranges::count_if(servers_, [&](const auto& each) {
+    return hear(server, each.first) && !without.contains(each.first);
+  });
   return 2 * reached > voters;
+}
+
+bool LeaderGaps::can_elect_without(const std::set<ServerId>& servers) const {
+  return std::ranges::any_of(servers_, [&](const auto& each) {
+    return !servers.contains(each.first) && reaches_majority(each.first, servers);
+  });
 }
 
 void LeaderGaps::begin(std::string_view cause, PageTime at) {

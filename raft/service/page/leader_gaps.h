@@ -72,6 +72,8 @@ class LeaderGaps {
 
   // Returns    whether there is a leader, and all that can hear it follow it.
   [[nodiscard]] bool is_settled() const;
+  // Returns    whether some server reaches a majority without these.
+  [[nodiscard]] bool can_elect_without(const std::set<ServerId>& servers) const;
   [[nodiscard]] ServerId leader() const { return leader_.id; }
 
   // Returns    the time without a leader that has just ended, once; otherwise nothing.
@@ -106,7 +108,8 @@ class LeaderGaps {
   };
 
   [[nodiscard]] bool hear(ServerId one, ServerId other) const;
-  [[nodiscard]] bool reaches_majority(ServerId server) const;
+  [[nodiscard]] bool reaches_majority(ServerId server,
+                                      const std::set<ServerId>& without = {}) const;
   [[nodiscard]] bool is_awaited(ServerId server) const;
   void begin(std::string_view cause, PageTime at);
   void forget_unless_lost();

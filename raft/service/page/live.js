@@ -9,6 +9,11 @@ import { Player } from './player.js';
 import { View } from './view.js';
 
 const RETRY_MS = 2000;
+// The server sends something every second. A connection that stays silent may be dead without an error.
+const OLD_MS = 3000;
+const GIVE_UP_MS = 10_000;
+// A fault that comes so long after the moment that is shown is another story, and waits for no slow motion.
+const ANOTHER_FAULT_MS = 300;
 // A browser keeps at most six connections to a server. Pages that nobody looks at must not use them
 // up, or the seventh never loads.
 const HIDDEN_MS = 60_000;
@@ -20,7 +25,9 @@ export class Live {
     this.past = new Past({});
     this.cluster = new Cluster();
     this.records = [];  // that are not applied yet
-    this.token = new URLSearchParams(location.hash.slice(1)).get('token');
+    const token = () => new URLSearchParams(location.hash.slice(1)).get('token');
+    this.token = token();
+    addEventListener('hashchange', () => token() !== this.token && location.reload());
     this.frames = new Frames((now) => this.draw(now));
     this.controls = new Controls((text) => this.send(text));
     this.view = new View({
@@ -39,7 +46,7 @@ export class Live {
   restOrGoOn() {
     clearTimeout(this.rest);
     if (document.hidden) {
-      this.rest = setTimeout(() => this.events.close(), HIDDEN_MS);
+      this.rest = setTimeout(() => this.disconnect(), HIDDEN_MS);
     } else if (this.events.readyState === EventSource.CLOSED) {
       this.connect();
     }
@@ -47,9 +54,12 @@ export class Live {
 
   connect() {
     const events = this.events = new EventSource('events');
-    events.addEventListener('open', () => this.tell(''));
+    this.expectMore();
     events.addEventListener('message', ({ data }) => {
+      this.expectMore();
+      this.setOld(false);
       const batch = data.split('\n').map((line) => JSON.parse(line));
+      if (batch[0].is === 'alive') return;
       for (const record of batch) this.receive(record);
       // The clock of a demo goes on; that of `serve` may begin again.
       if (batch[0].is !== 'start') this.past.add(batch);
@@ -57,31 +67,56 @@ export class Live {
       else this.past = new Past(batch[0]);
     });
     events.addEventListener('error', () => {
-      this.tell('The server does not answer, so this picture is old. The page continues when the ' +
-        'server does. A demo that you start again has a new link.');
+      this.setOld(true);
       // The browser tries again by itself, except after an answer that is no stream of events.
       if (events.readyState === EventSource.CLOSED) setTimeout(() => this.restOrGoOn(), RETRY_MS);
     });
   }
 
-  tell(problem) {
-    setText(byId('connection'), problem);
-    show(byId('connection'), problem !== '');
+  disconnect() {
+    this.events.close();
+    for (const timer of this.timers) clearTimeout(timer);
+  }
+
+  expectMore() {
+    for (const timer of this.timers ?? []) clearTimeout(timer);
+    const giveUp = () => {
+      this.disconnect();
+      if (!document.hidden) this.connect();
+    };
+    this.timers = [setTimeout(() => this.setOld(true), OLD_MS), setTimeout(giveUp, GIVE_UP_MS)];
+  }
+
+  setOld(isOld) {
+    if (isOld === Boolean(this.view.isOld)) return;
+    setText(byId('connection'), !isOld ? '' : 'The server does not answer, so this picture is old. The page continues ' +
+      `when the server does.${this.isDemo ? ' A demo that you start again has a new link.' : ''}`);
+    show(byId('connection'), isOld);
+    this.view.setOld(isOld);
+    this.player.drawPresent();
+    this.frames.request(true);
   }
 
   receive(record) {
     const now = performance.now();
     if (record.is === 'start') {
       for (const id of ['lessons', 'client']) show(byId(id), record.controls);
+      this.isDemo = record.controls;
+      show(byId('locked'), record.controls && this.token === null);
       record.controls &&= this.token !== null;  // only the complete link allows commands
       this.records = [];
+      this.skipsTo = 0;
       this.pace.clear(record.t);
       this.offset = Infinity;
     }
     // How much our clock is ahead of the server's. The record with the shortest way here knows it
     // best; the limit slowly rises, because no two clocks run at the same speed.
     this.offset = Math.min(now - record.t, this.offset + 0.05);
+    if (record.is === 'trials') this.controls.drawTrials(record);
+    if (record.why && record.is === 'gap') record.date = Date.now() - (now - this.offset - record.t);  // by our own clock
+    const isAnotherFault = record.about === 'fault' && this.pace.waiting && record.t > this.pace.time + ANOTHER_FAULT_MS;
     this.records.push(record);
+    if (isAnotherFault) this.skipsTo = this.records.length;
     const known = record.is === 'server' && this.cluster.servers.get(record.id);
     const isRoutine = record.is === 'message' || (known && ['role', 'state', 'leader'].every((field) => record[field] === known[field]));
     this.frames.request(!isRoutine);
@@ -93,8 +128,14 @@ export class Live {
     const present = performance.now() - this.offset;
     if (this.player.recording) {
       for (const record of records.splice(0)) cluster.apply(record);
+      this.skipsTo = 0;
       pace.time = present;
       return this.player.draw(now);
+    }
+    if (this.skipsTo > 0) {
+      for (const record of records.splice(0, this.skipsTo)) cluster.apply(record);
+      this.skipsTo = 0;
+      pace.clear(cluster.time);
     }
     records.splice(0, pace.advance(cluster, records, 0, records.length, present, now));
     this.controls.draw(cluster);

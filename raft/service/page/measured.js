@@ -1,14 +1,16 @@
 // The result of `measure`: a table, and the distribution of each of its rows.
-import { html, show, svg } from './elements.js';
+import { html, setText, show, svg } from './elements.js';
 import { MARGIN, stackedDots, timeAxis } from './latency.js';
 import { count, milliseconds } from './words.js';
 
 const LANE = 54;  // the height of one distribution
 
-export function showMeasured(box, { series, sentences }) {
+export function showMeasured(box, { series, pauses, sentences }) {
   show(box, true);
   box.querySelector('tbody').append(...series.map((row) => html('tr', {}, html('th', { scope: 'row' }, row.name),
     html('td', {}, count(row.count)), ...[row.p50, row.p90, row.p99, row.max].map((ms) => html('td', {}, milliseconds(ms))))));
+  setText(box.querySelector('#paused'), pauses.length > 0 ? 'Writes paused:' : 'Writes did not pause.');
+  box.querySelector('#pauses').append(...pauses.map((text) => html('li', {}, text)));
   box.lastElementChild.append(...sentences.map((text) => html('p', {}, text)));
   const drawing = box.querySelector('svg');
   const bottom = MARGIN.top + series.length * LANE;

@@ -1,7 +1,7 @@
 // What the page knows about a cluster: the result of all records up to some moment.
 // docs/internals/web-ui.md lists the records.
 
-import { milliseconds, nameOf } from './words.js';
+import { failoverNews } from './words.js';
 
 // Lists only grow at their newest end, and `copy` is called thousands of times for a recording. So
 // each item points to the one before it, and copies share them.
@@ -33,7 +33,7 @@ function forgetOldest(items) {
 
 const PICTURE = { state: 'up', role: 'follower', term: 0, vote: 0, leader: 0, commit: 0, applied: 0,
   first: 1, last: 0, snapshot: 0, log: [], timeout: 0, deadline: 0, voters: [], read_replicas: [],
-  release: 0, knows: 0, accepts: 0, waits_for: [], commands: [], holds: '' };
+  release: 0, knows: 0, accepts: 0, waits_for: [], commands: [], holds: '', lengthened: 0 };
 
 // A live server is asked several times per second: in between, we do not know whether a heartbeat
 // has arrived.
@@ -42,6 +42,11 @@ export function missesLeaderSince(server, { about, timing }) {
   if (!follows || !server.timeout) return Infinity;
   const since = server.deadline - server.timeout + 2 * timing.heartbeat;
   return (about.live || about.sampled) && server.t < since ? Infinity : since;
+}
+
+// A server that joins a cluster blocks its vote in that term, which looks like a vote for itself.
+export function knownVote({ id, vote, term, stoodIn }) {
+  return vote === id && stoodIn !== term ? 0 : vote;
 }
 
 export class Cluster {
@@ -151,26 +156,33 @@ export class Cluster {
 
   changeServer(record) {
     const before = this.servers.get(record.id) ?? PICTURE;
-    this.servers.set(record.id, { ...before, ...record });
+    const server = { ...before, ...record };
+    if (server.role === 'candidate' || server.role === 'leader') server.stoodIn = server.term;
+    this.servers.set(record.id, server);
   }
 
   // A server that cannot win asks for votes again and again: the newest time is enough.
   addNote(record) {
     const last = this.notes;
-    const repeated = last && (record.about === 'election' || last.text === record.text) && last.server === record.server &&
+    const repeated = last && !record.isOnce && (record.about === 'election' || last.text === record.text) && last.server === record.server &&
       withoutTimes(last.text) === withoutTimes(record.text);
     this.notes = repeated ? added({ ...record, times: (last.times ?? 1) + 1 }, last.before)
       : added(record, last);
     forgetOldest(this.notes);
   }
 
+  // Servers tell their accounts in any order, and a later one may know more about the same term.
   addGap(record) {
-    const servers = this.voters().length;
-    this.gaps = added({ ...record, servers }, this.gaps);
+    const later = [];
+    let earlier = this.gaps;
+    for (; this.about.accounts && earlier?.term >= record.term; earlier = earlier.before) later.unshift(earlier);
+    const known = later[0]?.term === record.term ? later.shift() : undefined;
+    const gap = { ...record, servers: known?.servers ?? this.voters().length };
+    this.gaps = [gap, ...later].reduce((gaps, each) => added(each, gaps), earlier);
     forgetOldest(this.gaps);
-    const news = this.about.remembered ? 'The cluster has a leader' : `All follow ${nameOf(this, record.leader)}`;
-    this.addNote({ t: record.t, about: 'election', server: record.leader,
-      text: `${news}: the failover has taken ${milliseconds(record.elapsed)} ms.` });
+    const text = failoverNews(this, record);
+    if (known && failoverNews(this, known) === text) return;
+    this.addNote({ t: record.t, about: 'election', server: record.leader, text, isOnce: Boolean(record.why) });
   }
 
   // An answer is news before the next picture of its server is.

@@ -39,7 +39,7 @@ export class Past {
 
   // As a recording has them.
   recorded() {
-    return [{ is: 'start', t: this.beginning ?? 0, title: this.start.title, sampled: true }, ...this.before, ...this.records,
+    return [{ is: 'start', t: this.beginning ?? 0, title: this.start.title, sampled: true, accounts: this.start.accounts }, ...this.before, ...this.records,
       { is: 'end', t: this.records.at(-1)?.t, passed: true }];
   }
 

@@ -16,11 +16,16 @@ export function replay(text) {
   const view = new View({ jump: (time) => player.seek(time), changed: () => frames.request(true) });
   const player = new Player(view, frames);
   const records = parseRecords(text);
-  const { next, remembered, measured } = records.find((record) => record.is === 'start') ?? {};
+  const { next, index, remembered, measured, notes = [] } = records.find((record) => record.is === 'start') ?? {};
   document.body.classList.toggle('remembered', Boolean(remembered));
-  if (remembered) {
-    setText(byId('lesson-title'), 'The leader changes');
-    setText(byId('phases').firstChild, 'That is until the election. Until the first commit:');
+  if (remembered) setText(byId('lesson-title'), 'The leader changes');
+  byId('notes').append(...notes.map((note) => html('p', {}, note)));
+  show(byId('notes'), notes.length > 0);
+  if (index) {
+    set(byId('lessons'), 'href', './index.html');
+    set(byId('lessons'), 'target', false);
+    setText(byId('lessons'), 'All lessons');
+    show(byId('lessons'), true);
   }
   if (measured) showMeasured(byId('measured'), measured);
   if (next) {
@@ -82,11 +87,17 @@ export class Player {
     this.playing = true;
     this.drawRange(0, 1);
     this.slider.value = 1;
-    set(this.slider, 'aria-valuetext', 'live');
-    setText(this.output, 'live');
+    this.drawPresent();
     setText(this.button('play'), 'Pause view');
     this.view.jump();
     this.frames.request(true);
+  }
+
+  drawPresent() {
+    if (this.recording) return;
+    const word = this.view.isOld ? 'old' : 'live';
+    set(this.slider, 'aria-valuetext', word);
+    setText(this.output, word);
   }
 
   drawRange(min, max) {
@@ -237,7 +248,9 @@ export class Player {
     });
     this.slider.addEventListener('change', () => this.saveLink());
     this.box.querySelector('select').addEventListener('change', (event) => {
+      const [before, now] = [this.speed, performance.now()];
       this.speed = this.pace.speed = Number(event.target.value);
+      if (this.readUntil > now) this.readUntil = now + (this.readUntil - now) * before / this.speed;
     });
     addEventListener('keydown', (event) => this.press(event));
   }

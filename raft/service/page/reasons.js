@@ -74,10 +74,10 @@ export function brokenLinks(cluster) {
 // The steps of the last failover, as [name, milliseconds]. The last one has no time until it has ended.
 export function phasesOf({ gaps, commits }) {
   if (gaps?.won === undefined) return [];
-  const { t, elapsed, noticed, asked, stood, won, term } = gaps;
-  let committed;
+  const { t, elapsed, noticed, asked, stood, won, term, why } = gaps;
+  let committed = why && elapsed > won ? elapsed - won : undefined;
   for (const commit of newestFirst(commits)) {
-    if (commit.term === term) committed = commit.after ?? Math.max(0, commit.t - (t - elapsed) - won);
+    if (commit.term === term) committed = Math.max(0, commit.t - (t - elapsed) - won);
     if (commit.term <= term) break;
   }
   return [['noticing', noticed], ...(asked > noticed ? [['failed rounds', asked - noticed]] : []),

@@ -32,6 +32,7 @@ std::vector<Json::Field> changes(const ServerPicture* before, const ServerPictur
   compare("deadline", &ServerPicture::deadline);
   compare("voters", &ServerPicture::voters);
   compare("read_replicas", &ServerPicture::read_replicas);
+  compare("lengthened", &ServerPicture::lengthened);
   compare("release", &ServerPicture::release);
   compare("knows", &ServerPicture::knows);
   compare("accepts", &ServerPicture::accepts);
@@ -72,6 +73,27 @@ std::vector<std::pair<LogIndex, Term>> last_terms(const Log& log) {
   return terms;
 }
 
+std::string timeouts_of(const Timing& timing) {
+  const auto whole = [](Duration span) {
+    return std::to_string(std::chrono::round<std::chrono::milliseconds>(span).count());
+  };
+  return whole(timing.timeout_min) + "-" + whole(timing.timeout_max);
+}
+
+Json fields_of(const LeaderGap& gap, const Timing& timing) {
+  return {{"elapsed", rounded(gap.elapsed)},
+          {"noticed", rounded(gap.noticed)},
+          {"asked", rounded(gap.asked)},
+          {"stood", rounded(gap.stood)},
+          {"won", rounded(gap.won)},
+          {"cause", gap.cause},
+          {"lost", gap.lost},
+          {"leader", gap.leader},
+          {"term", gap.term},
+          {"failed_rounds", gap.failed_rounds},
+          {"timeouts", timeouts_of(timing)}};
+}
+
 void Records::add(std::string_view kind, PageTime at, const Json& fields) {
   Json record{{"is", kind}, {"t", at}};
   record.update(fields);
@@ -96,21 +118,7 @@ void Records::add(PageTime at, const ClientPicture& client) {
 }
 
 void Records::add(const LeaderGap& gap, const Timing& timing) {
-  const auto whole = [](Duration span) {
-    return std::to_string(std::chrono::round<std::chrono::milliseconds>(span).count());
-  };
-  add("gap", gap.began + gap.elapsed,
-      {{"elapsed", rounded(gap.elapsed)},
-       {"noticed", rounded(gap.noticed)},
-       {"asked", rounded(gap.asked)},
-       {"stood", rounded(gap.stood)},
-       {"won", rounded(gap.won)},
-       {"cause", gap.cause},
-       {"lost", gap.lost},
-       {"leader", gap.leader},
-       {"term", gap.term},
-       {"failed_rounds", gap.failed_rounds},
-       {"timeouts", whole(timing.timeout_min) + "-" + whole(timing.timeout_max)}});
+  add("gap", gap.began + gap.elapsed, fields_of(gap, timing));
 }
 
 void Records::add(PageTime at, const ServerPicture& server) {

@@ -52,6 +52,7 @@ struct ServerPicture {
   std::vector<std::string> commands{};
   std::string holds{};
   std::vector<ServerId> read_replicas{};
+  double lengthened = 0;
 
   // Copies what a server says about itself: a raft::Status, or a ServerStatus (apps/cli).
   void take(const auto& status) {
@@ -87,6 +88,11 @@ struct ClientPicture {
 
 // Returns    the terms of the last entries, as in ServerPicture.
 [[nodiscard]] std::vector<std::pair<LogIndex, Term>> last_terms(const Log& log);
+
+// Returns    the range of the election timeouts, as in the record `gap`: `150-300`.
+[[nodiscard]] std::string timeouts_of(const Timing& timing);
+// Returns    the fields of the record `gap` for a time without a leader with this timing.
+[[nodiscard]] Json fields_of(const LeaderGap& gap, const Timing& timing);
 
 class Records {
  public:

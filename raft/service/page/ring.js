@@ -1,6 +1,6 @@
 // The servers on a ring, with their links, and an arc for what is left of each election timeout.
 import { html, keep, set, setText, svg } from './elements.js';
-import { missesLeaderSince } from './model.js';
+import { knownVote, missesLeaderSince } from './model.js';
 import { fullName, shortName } from './words.js';
 
 const ROLES = { 'pre-candidate': 'asks around', candidate: 'wants votes', leader: 'leader' };
@@ -15,7 +15,7 @@ export function roleOf(cluster, server) {
 function voteOf(cluster, server, separator) {
   if (server.state === 'unknown') return '';
   if (cluster.isReplica(server)) return 'read replica';
-  const vote = cluster.servers.get(server.vote);
+  const vote = cluster.servers.get(knownVote(server));
   if (!vote || !separator) return `term ${server.term}`;
   return `term ${server.term}${separator}voted ${shortName(vote)}`;
 }

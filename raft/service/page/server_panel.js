@@ -1,5 +1,6 @@
 // One server in detail: what it says about itself, and what can be done to it.
 import { html, keep, keepHeight, set, setText, show } from './elements.js';
+import { knownVote } from './model.js';
 import { releasesDiffer } from './release.js';
 import { count, fullName, shortName } from './words.js';
 
@@ -22,7 +23,7 @@ function actionsFor(cluster, server) {
 
 function describe(cluster, server) {
   const vote = cluster.servers.get(server.vote);
-  const voted = !server.vote ? 'Has not voted'
+  const voted = !server.vote ? 'Has not voted' : !knownVote(server) ? 'Has no vote to give'
     : server.vote === server.id ? 'Voted for itself' : `Voted for ${vote ? shortName(vote) : server.vote}`;
   const votes = cluster.isReplica(server) ? 'A read replica: it counts in no majority' : `${voted} in term ${server.term}`;
   const log = server.last ? `Its log ends with entry ${count(server.last)}` : 'Its log is empty';
@@ -91,7 +92,8 @@ export class ServerPanel {
 
   makeButton(action) {
     const button = html('button', { type: 'button', 'data-action': action });
-    button.addEventListener('click', () => {
+    button.addEventListener('click', ({ detail: clicks }) => {
+      if (clicks > 1) return;  // the first click may have put the opposite action here
       const id = Number(button.dataset.target);
       if (action === 'tasks') this.showTasks(id);
       else if (action === 'transfer' && this.leads) this.command('transfer');

@@ -11,7 +11,7 @@ import { Ring } from './ring.js';
 import { csvOf } from './series.js';
 import { ServerPanel } from './server_panel.js';
 import { Announcer, Timeline } from './timeline.js';
-import { ASIDE, fullName, plural, setting } from './words.js';
+import { ASIDE, fullName, milliseconds, namesOf, plural, setting } from './words.js';
 
 const READING_MS = 1500;
 const INVITATION = 'One server leads, and the others copy its log. What if the leader fails?';
@@ -68,6 +68,7 @@ export class View {
     this.panel.draw(cluster, chosen);
     this.ring.draw(cluster, chosen);
     this.latency.draw(cluster);
+    this.drawLengthened(cluster);
     show(byId('latency').querySelector('[data-action=csv]'), Boolean(cluster.gaps));
   }
 
@@ -76,13 +77,13 @@ export class View {
     const upOf = (some, noun) => `${some.filter((server) => server.state === 'up').length} of ${plural(some.length, noun)} up`;
     const up = replicas.length === 0 ? upOf(cluster.members(), 'server')
       : `${upOf(cluster.voters(), 'voter')} · ${upOf(replicas, 'read replica')}`;
-    const state = leader ? `${fullName(leader)} leads term ${leader.term}` : 'No leader';
+    const state = `${this.isOld ? 'Last seen: ' : ''}${leader ? `${fullName(leader)} leads term ${leader.term}` : 'No leader'}`;
     const title = cluster.about.title ?? 'Coracle';
     const tab = cluster.about.live ? `${state} · ${title}` : title;
     if (document.title !== tab) document.title = tab;
     setText(byId('title'), title);
     setText(byId('summary'), `${state} · ${up}`);
-    set(byId('summary'), 'class', leader ? 'led' : '');
+    set(byId('summary'), 'class', leader && !this.isOld ? 'led' : '');
     const { shortest, longest, heartbeat } = cluster.timing;
     const held = whyNotNext(cluster);
     const release = cluster.about.live && !held && releaseOf(cluster);
@@ -90,6 +91,21 @@ export class View {
       `election timeout ${setting(shortest)}–${setting(longest)} ms · heartbeat ${setting(heartbeat)} ms${release ? ` · release ${release}` : ''}`);
     setText(byId('release'), held);
     show(byId('release'), held !== '');
+  }
+
+  drawLengthened(cluster) {
+    const patient = cluster.voters().filter(({ state, role, lengthened }) => state === 'up' && role !== 'leader' && lengthened > 0);
+    const longest = Math.max(...patient.map(({ lengthened }) => lengthened));
+    show(byId('lengthened'), patient.length > 0);
+    setText(byId('lengthened'), patient.length === 0 ? '' : 'Heartbeats were late, as under load. That has lengthened the shortest timeout of ' +
+      `${namesOf(cluster, patient.map(({ id }) => id))} to ${patient.length > 1 ? 'up to ' : ''}${milliseconds(longest)} ms.`);
+  }
+
+  // A live page may hear nothing from its server.
+  setOld(isOld) {
+    this.isOld = isOld;
+    this.isStale = true;
+    document.body.classList.toggle('old', isOld);
   }
 
   // Returns what people have to act on.

@@ -61,9 +61,20 @@ export function namesOf(cluster, ids) {
 const LOST = { kill: 'was killed', stop: 'was stopped', pause: 'was paused', cut: 'was cut off',
   silence: 'fell silent', transfer: 'handed over' };
 
+// By the causes of `elections`, where the words above would claim more than the servers know.
+const TOLD = { ended: 'ended', unreachable: 'was unreachable', paused: 'did not run', lost_majority: 'lost its majority' };
+
 // What happened to the old leader, such as "after server 4 was killed".
-export function reasonOf(cluster, { lost, cause }) {
-  return `after ${lost ? nameOf(cluster, lost) : 'the leader'} ${LOST[cause] ?? 'no longer led'}`;
+export function reasonOf(cluster, { lost, cause, reason }) {
+  return `after ${lost ? nameOf(cluster, lost) : 'the leader'} ${TOLD[reason] ?? LOST[cause] ?? 'no longer led'}`;
+}
+
+// The sentence about a failover that has ended.
+export function failoverNews(cluster, gap) {
+  const took = gap.elapsed === undefined ? '' : `: the failover has taken ${milliseconds(gap.elapsed)} ms`;
+  if (!gap.why) return `All follow ${nameOf(cluster, gap.leader)}${took}.`;
+  if (cluster.about.remembered) return `The cluster has a leader${took}.`;
+  return `Term ${gap.term} has a leader ${reasonOf(cluster, gap)}${took}.`;
 }
 
 // `submit {"id":"a","tries":3}` becomes `submit a 3`.

@@ -157,6 +157,7 @@ std::string Recording::page() const {
   if (!next_file_.empty()) {
     start.update({{"next", {{"path", next_file_}, {"title", next_title_}}}});
   }
+  if (has_index_) start.update({{"index", true}});
   records.add("start", forgotten_, start);
   if (forgotten_ > 0) {
     records.add("note", forgotten_,

@@ -21,6 +21,9 @@ class Recording {
   // The page ends with a link to another one, in the same folder.
   void lead_to(std::string_view file, std::string_view title);
 
+  // The page has a link to `index.html`, in the same folder.
+  void link_index() { has_index_ = true; }
+
   // Adds a record of Recorder. If there are too many of them, forgets the oldest ones.
   void add(std::string_view record);
 
@@ -38,6 +41,7 @@ class Recording {
   std::string script_;
   std::string next_file_;  // empty: there is no next page
   std::string next_title_;
+  bool has_index_ = false;
   std::size_t bytes_max_;
   std::deque<std::string> parts_{1};  // a page may begin with each of them
   std::size_t bytes_ = 0;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -9,6 +10,7 @@
 #include <coracle/raft/client_service.h>
 #include <coracle/raft/node/internals.h>
 #include <coracle/raft/service/ask/server_status.h>
+#include <coracle/raft/service/elections/account_feed.h>
 #include <coracle/raft/service/server/read_options.h>
 #include <coracle/raft/service/view/counted.h>
 #include <coracle/runtime/combinators.h>
@@ -125,19 +127,35 @@ Task<> StatusPages::announce_end() {
   });
 }
 
+std::string StatusPages::address_of(ServerId server) const {
+  return NodeInternals::of(node_).address_of(server);
+}
+
+// --members may name a server that has been removed since, or has moved.
 void StatusPages::follow_members(LiveView& view) const {
-  for (const auto& [id, address] : setup_.members) view.follow(id, address);
-  view.follow_members(members_of(NodeInternals::of(node_).members()));
+  const NodeInternals& internals = NodeInternals::of(node_);
+  std::vector<MemberInfo> members = members_of(internals.members());
+  for (const auto& [id, address] : setup_.members) {
+    const bool is_member = std::ranges::count(members, id, &MemberInfo::id) > 0;
+    if (is_member || members.empty() || id == internals.identity().self) view.follow(id, address);
+  }
+  view.follow_members(members);
 }
 
 // Each browser has a view of its own: nobody is asked while nobody looks.
 Task<> StatusPages::show_cluster(net::HttpResponseStream& browser) {
   if (browsers_ >= kBrowsersMax) throw net::HttpError(503, "too many browsers show this page");
   const Counted counted(browsers_);
-  LiveView view({.follows_members = true, .links = kOthers, .encryption = setup_.encryption});
+  AccountFeed accounts;
+  LiveView view({.follows_members = true,
+                 .links = kOthers,
+                 .encryption = setup_.encryption,
+                 .on_answer = std::bind_front(&AccountFeed::take, &accounts),
+                 .address_of = std::bind_front(&StatusPages::address_of, this)});
   follow_members(view);
   co_await task_group([&](TaskGroup& group) -> Task<> {
     group.spawn("view", &LiveView::run, &view);
+    group.spawn("accounts", &AccountFeed::run, &accounts, std::ref(view));
     co_await when_any(view.show(browser), stopping_.wait());
     group.cancel();
   });
@@ -159,6 +177,11 @@ Task<HttpResponse> StatusPages::show_tasks(HttpRequest& request) {
   co_await turn_for_tasks();
   LiveView view({.encryption = setup_.encryption});
   follow_members(view);
+  for (const MemberInfo& member : members_of(NodeInternals::of(node_).members())) {
+    const auto address = net::HostPort::parse(address_of(member.id));
+    const bool is_self = member.id == NodeInternals::of(node_).identity().self;
+    if (address && !is_self) view.follow(member.id, *address);
+  }
   co_return co_await view.answer_tasks(request);
 }
 

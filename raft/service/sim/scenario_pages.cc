@@ -53,13 +53,14 @@ std::string title_of(std::string_view path) {
   return number.empty() ? title : number + ". " + title;
 }
 
-// Plays a script, prints whether it passed, and writes its page. That one leads to the page of the
-// script `next`, unless it is empty.
+// Plays a script, prints whether it passed, and writes its page. In a folder, that page leads to
+// the index, and to the page of the script `next`, unless that is empty.
 //   Returns    whether it passed.
 Task<bool> write_scenario_page(std::string path, std::string text, std::string page,
-                               std::string next) {
+                               std::optional<std::string> next) {
   Recording recording(title_of(path), text);
-  if (!next.empty()) recording.lead_to(name_of(next) + ".html", title_of(next));
+  if (next) recording.link_index();
+  if (next && !next->empty()) recording.lead_to(name_of(*next) + ".html", title_of(*next));
   const PlayedScript played = co_await play_script(text, {}, &recording);
   const std::string failure = failure_of(played);
   const std::string html = recording.page();
@@ -138,7 +139,7 @@ int write_scenario_pages(const std::vector<std::string>& paths,
   }
   const std::string& path = paths.front();
   if (!claim_of(path, texts.at(path))) return 1;
-  const bool passed = run_command(write_scenario_page(path, texts.at(path), to, ""));
+  const bool passed = run_command(write_scenario_page(path, texts.at(path), to, std::nullopt));
   return passed ? 0 : 1;
 }
 

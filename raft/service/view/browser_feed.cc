@@ -13,6 +13,10 @@ constexpr std::array<std::size_t, 3> kJournalMax{4000, 4000, 20'000};  // by Wor
 // Servers report an event one after the other. A browser gets their reports together and in order.
 constexpr Duration kGather = std::chrono::milliseconds(40);
 
+// So that a browser can tell a quiet cluster from a server that hangs.
+constexpr Duration kSilenceMax = std::chrono::seconds(1);
+constexpr std::string_view kAlive = R"({"is":"alive"})";
+
 }  // namespace
 
 Records BrowserFeed::at(Worth worth, PageTime time) {
@@ -35,7 +39,7 @@ Task<> BrowserFeed::show(net::HttpResponseStream& browser, const std::string& st
   const Counted counted(browsers_);
   co_await browser.send_event(start);
   std::array<std::uint64_t, 3> sent{told_, 0, 0};  // by Worth: passing records only from now on
-  for (;;) {
+  for (TimePoint speaks_at = now();;) {
     Batch batch;
     add_pictures(batch);
     for (std::size_t worth = 0; worth < journals_.size(); ++worth) {
@@ -47,8 +51,12 @@ Task<> BrowserFeed::show(net::HttpResponseStream& browser, const std::string& st
     std::string records;
     for (const auto& [when, record] : batch) records.append(record).append("\n");
     if (!records.empty()) records.pop_back();
-    if (!records.empty()) co_await browser.send_event(records);
-    co_await news_.wait();
+    if (records.empty() && now() >= speaks_at) records = kAlive;
+    if (!records.empty()) {
+      co_await browser.send_event(records);
+      speaks_at = deadline_after(now(), kSilenceMax);
+    }
+    co_await news_.wait_until(speaks_at);
     co_await sleep_for(kGather);
   }
 }

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <cctype>
+#include <cerrno>
 #include <charconv>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include <coracle/net/rpc_client.h>
@@ -24,6 +26,10 @@ constexpr Duration kHiddenEvery = std::chrono::milliseconds(500);
 // How long a server may take to answer before the page says that it is down.
 constexpr Duration kAnswerMax = std::chrono::seconds(1);
 constexpr Duration kRetryAfter = std::chrono::milliseconds(100);
+// A timeout that comes later than this says that this process has not run.
+constexpr Duration kLateMax = std::chrono::milliseconds(100);
+// Until the leader, too, has told what it has to say about a server that was behind.
+constexpr Duration kCatchUpMin = std::chrono::milliseconds(300);
 constexpr Duration kTreeTimeout = std::chrono::seconds(2);
 // How many microseconds the clocks of two machines may drift apart between two answers.
 constexpr std::int64_t kDriftMax = 50;
@@ -42,6 +48,12 @@ Json picture_after(const ObservedEvent& event, ServerId server, Term term) {
 struct LiveView::Server {
   ServerId id = kNobody;
   net::HostPort address;
+  std::vector<net::HostPort> known_addresses{address};
+  std::string recorded_address{};  // by the leader
+  TimePoint answer_due{};
+  bool is_missed = false;  // the page has said that it no longer answers
+  TimePoint behind_since = kNever;
+  std::optional<LogIndex> catches_up_to{};
   ServerPicture picture{};
   PageTime pictured = 0;  // when the picture has changed
   bool is_watched = true;
@@ -99,11 +111,33 @@ Task<> LiveView::watch(std::shared_ptr<Server> server) {
     try {
       co_await watch_once(*server);
     } catch (const Error&) {  // it is down, has been paused, or has just started
-      const bool was_up = std::exchange(server->answers, false);
-      if (was_up && !options_.has_controls) loses(*server);  // the demo knows better
+      const bool was_paused = now() > server->answer_due + kLateMax;
+      if (!was_paused) misses(*server);
     }
     co_await sleep_for(kRetryAfter);
   }
+}
+
+void LiveView::misses(Server& server) {
+  const bool was_up = std::exchange(server.answers, false);
+  if (options_.has_controls || !server.is_watched) return;  // the demo knows better
+  look_elsewhere(server);
+  if (!was_up) return;
+  loses(server);
+  server.is_missed = true;
+  note("fault", server.id, "Server " + std::to_string(server.id) + " no longer answers.");
+}
+
+// A server may have moved. Its addresses take turns, the newest first.
+void LiveView::look_elsewhere(Server& server) {
+  std::vector<net::HostPort>& known = server.known_addresses;
+  std::ranges::rotate(known, known.begin() + 1);
+  const std::string hint = options_.address_of ? options_.address_of(server.id) : "";
+  for (const std::string& text : {hint, server.recorded_address}) {
+    const std::optional<net::HostPort> address = net::HostPort::parse(text);
+    if (address && std::ranges::count(known, *address) == 0) known.insert(known.begin(), *address);
+  }
+  server.address = known.front();
 }
 
 // Follows one connection until it ends.
@@ -111,11 +145,14 @@ Task<> LiveView::watch_once(Server& server) {
   net::RpcClientOptions options;
   options.connect_timeout = kAnswerMax;
   options.encryption = options_.encryption;
+  server.answer_due = deadline_after(now(), kAnswerMax);
   net::RpcClient client = co_await net::RpcClient::connect(server.address, options);
   while (server.is_watched) {
     const Duration wait = feed_.has_browsers() || options_.on_answer ? kShownEvery : kHiddenEvery;
+    server.answer_due = deadline_after(now(), wait + kAnswerMax);
     const Observation seen = co_await with_timeout(wait + kAnswerMax, ask(client, server, wait));
-    take(server, seen);
+    if (seen.status.id != server.id) throw Error(EPROTO, "observe", "(another server answers)");
+    if (server.is_watched) take(server, seen);
   }
 }
 
@@ -128,6 +165,8 @@ void LiveView::take(Server& server, const Observation& seen) {
   const PageTime at = time_now();
   const bool is_back = !std::exchange(server.answers, true);
   if (is_back) recovers(server.id);
+  if (std::exchange(server.is_missed, false))
+    note("other", server.id, "Server " + std::to_string(server.id) + " answers again.");
   // Of all answers, the fastest says best how the clocks differ.
   const std::int64_t clock = microseconds_now() - seen.now;
   server.clock = is_back ? clock : std::min(server.clock + kDriftMax, clock);
@@ -137,7 +176,10 @@ void LiveView::take(Server& server, const Observation& seen) {
     server.seen = 0;
     server.links.clear();
   }
-  if (seen.timing != timing_ && seen.incarnation != 0) {
+  // Real servers may differ.
+  const bool sets_timing =
+      options_.has_controls || seen.status.role == "leader" || timing_.heartbeat == Duration();
+  if (sets_timing && seen.timing != timing_ && seen.incarnation != 0) {
     timing_ = seen.timing;
     feed_.at(Worth::fact, at).add(at, timing_, seen.adaptive_timeouts);
   }
@@ -163,20 +205,51 @@ void LiveView::take(Server& server, const Observation& seen) {
   picture.durable = seen.durable.value_or(picture.commit);
   picture.commands = seen.commands;
   picture.holds = seen.holds;
+  picture.lengthened = in_milliseconds(seen.lengthened);
   texts_.complete(picture);
+  follow_catching_up(server);
   feed_.changes();
+}
+
+// No event says that, and so the last sentence would be that the server rejects entries.
+void LiveView::follow_catching_up(Server& server) {
+  const auto leader = servers_.find(server.picture.leader);
+  if (server.behind_since == kNever || leader == servers_.end()) return;
+  if (leader->first == server.id) server.behind_since = kNever;
+  if (now() < deadline_after(server.behind_since, kCatchUpMin)) return;
+  if (!server.catches_up_to) server.catches_up_to = leader->second->picture.commit;
+  if (server.picture.applied < server.catches_up_to) return;
+  server.behind_since = kNever;
+  note("log", server.id, "Server " + std::to_string(server.id) + " has caught up.");
 }
 
 // Only the leader's word counts: others may not have heard of the latest change.
 void LiveView::take_members(const std::vector<MemberInfo>& members) {
   open_gap_.set_voters(ids_with_role(members, "voter"));
   for (const auto& [id, server] : servers_) {
-    const bool is_member = std::ranges::count(members, id, &MemberInfo::id) > 0;
-    if (!std::exchange(server->is_member, is_member) || is_member) continue;
-    set_state(*server, "removed");
-    server->is_watched = false;
+    const auto member = std::ranges::find(members, id, &MemberInfo::id);
+    const bool was_member = std::exchange(server->is_member, member != members.end());
+    if (server->is_member) server->recorded_address = member->address;
+    // Whoever has started the view may not know that the server was removed.
+    const bool may_join = !was_member && (server->answers || options_.has_controls);
+    if (!server->is_member && !may_join) drop(*server);
   }
-  if (options_.follows_members) follow_members(members);
+  std::vector<MemberInfo> wanted = members;
+  std::erase_if(wanted, [this](const MemberInfo& member) {
+    return !options_.follows_members && !servers_.contains(member.id);
+  });
+  follow_members(wanted);
+}
+
+void LiveView::drop(Server& server) {
+  set_state(server, "removed");
+  server.is_watched = false;
+}
+
+bool LiveView::drop_unless_member(ServerId id) {
+  Server& server = *servers_.at(id);
+  if (!server.is_member) drop(server);
+  return !server.is_member;
 }
 
 void LiveView::take(Server& server, const ObservedEvent& event) {
@@ -188,7 +261,14 @@ void LiveView::take(Server& server, const ObservedEvent& event) {
   }
   if (at < 0) return;  // from before: that is history, and not measured
   feed_.tell(Worth::passing, "server", at, picture_after(event, server.id, server.picture.term));
-  if (event.kind == kFirstCommit) feed_.tell(Worth::fact, event.kind, at, {{"term", event.term}});
+  if (event.kind == kFirstCommit && options_.has_controls)
+    feed_.tell(Worth::fact, event.kind, at, {{"term", event.term}});
+  const bool lacks_entries =
+      event.is(EventKind::refused_append) && event.refusal == Refusal::log_mismatch;
+  if (lacks_entries || (event.is(EventKind::started) && event.term > 0)) {
+    server.behind_since = now();
+    server.catches_up_to.reset();
+  }
   open_gap_.happened(server.id, event.kind, event.term, at);
   add_gap();
 }
@@ -244,7 +324,7 @@ void LiveView::follow_members(const std::vector<MemberInfo>& members) {
 
 void LiveView::add_gap() {
   const std::optional<LeaderGap> gap = open_gap_.take();
-  if (!gap) return;
+  if (!gap || !options_.has_controls) return;
   gaps_.push_back(*gap);
   feed_.at(Worth::fact, gap->began + gap->elapsed).add(*gap, timing_);
 }
@@ -255,12 +335,11 @@ Task<ServerId> LiveView::settled() {
 }
 
 bool LiveView::can_replace(ServerId leader) const {
-  const std::vector<ServerId>& voters = servers_.at(leader)->picture.voters;
-  const auto others = std::ranges::count_if(voters, [&](ServerId id) {
-    const auto found = servers_.find(id);
-    return id != leader && found != servers_.end() && found->second->picture.state == "up";
-  });
-  return static_cast<std::size_t>(others) > voters.size() / 2;
+  std::set<ServerId> unable{leader};
+  for (const auto& [id, server] : servers_) {
+    if (std::ranges::count(server->picture.stalls, "disk") > 0) unable.insert(id);
+  }
+  return open_gap_.can_elect_without(unable);
 }
 
 // ---- What the demo does ----
@@ -330,6 +409,14 @@ void LiveView::breaks_link(ServerId one, ServerId other, bool cut, Duration dela
                       : " is mended."));
 }
 
+void LiveView::tell_trials(const Json& fields) {
+  const auto keep = [this](std::string_view record) {
+    trials_ = std::make_shared<const std::string>(record);
+  };
+  Records(keep).add("trials", time_now(), fields);
+  feed_.changes();
+}
+
 void LiveView::note(std::string_view about, ServerId server, std::string_view text) {
   Json fields{{"about", about}, {"text", text}};
   if (server != kNobody) fields.update({{"server", server}});
@@ -354,7 +441,10 @@ Task<> LiveView::show(net::HttpResponseStream& browser) {
   std::string start;
   std::string title = program_name();
   title[0] = static_cast<char>(std::toupper(title[0]));
-  Json fields{{"title", title}, {"live", true}, {"controls", options_.has_controls}};
+  Json fields{{"title", title},
+              {"live", true},
+              {"controls", options_.has_controls},
+              {"accounts", !options_.has_controls}};
   std::vector<Json> links;
   links.reserve(options_.links.size());
   for (const PageLink& link : options_.links) {
@@ -363,7 +453,9 @@ Task<> LiveView::show(net::HttpResponseStream& browser) {
   if (!links.empty()) fields.update({{"links", links}});
   Records([&](std::string_view record) { start = record; }).add("start", 0, fields);
   std::map<ServerId, PageTime> shown;
+  std::shared_ptr<const std::string> trials_shown;
   const auto add_pictures = [&](BrowserFeed::Batch& batch) {
+    if (std::exchange(trials_shown, trials_) != trials_) batch.emplace(time_now(), *trials_);
     for (const auto& [id, server] : servers_) {
       const PageTime at = server->pictured;
       if (std::exchange(shown.try_emplace(id, -1).first->second, at) == at) continue;

@@ -38,13 +38,17 @@ struct PageLink {
 };
 
 struct LiveViewOptions {
-  bool has_controls = false;     // whether the page may send commands, and shows data
+  // Whether this is the demo: its page may send commands, shows data, and gets the failovers that
+  // the view measures from the faults that it is told.
+  bool has_controls = false;
   bool follows_members = false;  // whether to watch the members that the servers name, too
   std::vector<PageLink> links{};
   // Of the connections to the servers; must outlive the view. nullptr: none.
   const net::Encryption* encryption = nullptr;
   // Gets each answer of a server, and how many microseconds the clock of this process is ahead.
   std::function<void(ServerId server, const Observation& seen, std::int64_t clock)> on_answer{};
+  // Returns    a further address at which to look for a server that does not answer.
+  std::function<std::string(ServerId server)> address_of{};
 };
 
 // Returns    the fields of the record `server` after an event of a server that was in `term`.
@@ -91,9 +95,17 @@ class LiveView {
   // Watches those members that it does not watch yet.
   void follow_members(const std::vector<MemberInfo>& members);
 
+  // Shows a failover that ended at this microseconds_now(); or replaces that of the same term.
+  void tell_gap(std::int64_t at, const Json& fields) {
+    feed_.tell(Worth::fact, "gap", time_of(at), fields);
+  }
+
   // ---- What only the demo knows ----
   // Begins to watch a server, or watches it at another address.
   void follow(ServerId server, const net::HostPort& address);
+  // Stops showing a server, unless it is a member or becomes one.
+  //   Returns    false if it is a member.
+  bool drop_unless_member(ServerId server);
   // Its process was started.
   void started(ServerId server);
   // All servers are about to start again, which is not a time without a leader.
@@ -110,6 +122,8 @@ class LiveView {
     feed_.at(Worth::passing, time_now()).add(time_now(), client);
   }
   void tell_load(bool is_on) { feed_.tell(Worth::fact, "load", time_now(), {{"on", is_on}}); }
+  // Sets the fields of the record `trials`.
+  void tell_trials(const Json& fields);
   // Adds a sentence to the timeline.
   void note(std::string_view about, ServerId server, std::string_view text);
 
@@ -122,7 +136,8 @@ class LiveView {
   //   Borrows    this view.
   [[nodiscard]] Task<ServerId> settled();
 
-  // Returns    whether the others are a majority that can elect a successor of `leader`.
+  // Returns    whether the others are a connected majority with working disks, so that they can
+  //            elect a successor of `leader`, which may be kNobody.
   [[nodiscard]] bool can_replace(ServerId leader) const;
 
   // Waits for the next change of anything that the page shows.
@@ -148,6 +163,10 @@ class LiveView {
   void take(Server& server, const ObservedVote& vote);
   void take_messages(Server& server, const std::vector<ObservedLink>& links);
   void take_members(const std::vector<MemberInfo>& members);
+  void follow_catching_up(Server& server);
+  void misses(Server& server);
+  void look_elsewhere(Server& server);
+  void drop(Server& server);
   void loses(Server& server);
   void set_state(Server& server, std::string_view state);
   void add_gap();
@@ -159,7 +178,8 @@ class LiveView {
   Timing timing_{{}, {}, {}};  // none yet
   LeaderGaps open_gap_;
   std::vector<LeaderGap> gaps_;
-  EntryTexts texts_{nullptr};  // a server that has started again does not know them
+  std::shared_ptr<const std::string> trials_;  // that record
+  EntryTexts texts_{nullptr};                  // a server that has started again does not know them
   BrowserFeed feed_;
 };
 

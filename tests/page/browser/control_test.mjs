@@ -1,7 +1,9 @@
 // Every control does what it says, to real processes.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 
+import { until } from './servers.mjs';
 import { choose, demoTest, see, seeLeader, seeNo } from './visit.mjs';
 
 // What Linux says about a server's process: `T` is stopped.
@@ -163,3 +165,74 @@ demoTest('a server shows its tasks', async (page) => {
     String.raw`^main \(.*\n${watchesSignals}\s+at runtime/task_group\.h:\d+\n${watchesSignals}` +
     String.raw`\s+at raft/service/server/run_server\.cc:\d+`));
 });
+
+demoTest('a double click kills the leader once, and it catches up after its start', async (page, demo) => {
+  const first = await seeLeader(page);
+  const { x, y } = await page.locator('text="Kill the leader"').boundingBox();
+  await page.mouse.click(x + 5, y + 5);
+  await see(page, '[data-action=start]');
+  await page.mouse.down({ clickCount: 2 });
+  await page.mouse.up({ clickCount: 2 });
+  await seeLeader(page, first.term);
+  assert.equal((await demo.status())[first.id - 1].pid, 'none');
+
+  await press(page, 'Start');
+  await see(page, '#caption', `Server ${first.id} has caught up.`);
+});
+
+demoTest('a server is not added without a majority', async (page, demo) => {
+  const leader = await seeLeader(page);
+  for (const id of [1, 2, 3].filter((each) => each !== leader.id)) await demo.command(`kill ${id}`);
+  await press(page, 'Add a server');
+  await see(page, '#answer', 'no server is added');
+  await see(page, '#summary', '1 of 3 servers up');
+  assert.equal((await demo.status()).length, 3);
+});
+
+demoTest('a new server shows no vote', async (page) => {
+  await seeLeader(page);
+  await press(page, 'Add a server');
+  await see(page, '.server[data-server="4"] .role', 'follows');
+  await choose(page, 4);
+  assert.doesNotMatch(await page.locator('.server[data-server="4"], #server p').allTextContents().then(String), /voted (4|for)/i);
+});
+
+demoTest('a second fault does not wait for the slow motion of the first', async (page, demo) => {
+  const first = await seeLeader(page);
+  await page.clock.install();
+  await demo.command(`kill ${first.id}`);
+  await see(page, '#slow:not([hidden])');
+  await page.clock.pauseAt(await page.evaluate(() => Date.now() + 100));
+  const second = Number(/leader=(\d)/.exec(await demo.command('wait-leader 60s'))[1]);
+  await sleep(400);
+  await demo.command(`pause ${second}`);
+  // The page's clock advances by one second at most, which is less than half of that election.
+  for (let frame = 0; frame < 30 && await page.locator('[data-state=paused]').count() === 0; frame++) {
+    await sleep(200);
+    await page.clock.runFor(33);
+  }
+  assert.equal(await page.locator('[data-state=paused]').count(), 1);
+  await page.clock.resume();
+}, { servers: 5 });
+
+demoTest('a link without the token says so, and the full link gives the controls', async (page, demo) => {
+  await page.goto(demo.link.split('#')[0]);
+  await see(page, '#locked:not([hidden])', 'no token');
+  assert.equal(await page.locator('#console').isVisible(), false);
+  await page.evaluate((link) => { location.href = link; }, demo.link);
+  await see(page, '[data-action=kill]');
+  await see(page, '#locked[hidden]');
+});
+
+demoTest('the form has the timeouts that apply, and says when they are lengthened', async (page, demo) => {
+  await see(page, '#timeouts', /waits 40 ms to 80 ms for/);
+  const stall = async () => {
+    const leader = (await demo.status()).find(({ role }) => role === 'leader');
+    if (!leader) return;
+    process.kill(Number(leader.pid), 'SIGSTOP');
+    await sleep(22);
+    process.kill(Number(leader.pid), 'SIGCONT');
+  };
+  await until(() => stall().then(() => page.locator('#lengthened').isVisible()));
+  await see(page, '#lengthened', /lengthened the shortest timeout of servers? \d.* [\d.]+ ms/);
+}, { timing: ['--quick-failover'] });

@@ -56,6 +56,26 @@ test('a lesson explains what happens', async () => {
   });
 });
 
+test('a lesson leads to its index, and a higher speed shortens the current wait', async () => {
+  const demo = await Demo.start();
+  try {
+    await visit(new URL('lessons/04_split_vote.html', demo.link).href, async (page) => {
+      await page.clock.install();
+      await page.reload();
+      await see(page, '#explanation', 'Two candidates');
+      await page.clock.pauseAt(await page.evaluate(() => Date.now() + 100));
+      await page.selectOption('#player select', { label: '3× faster' });
+      await page.clock.runFor(3500);  // its first paragraph takes 7 s at normal speed
+      assert.ok(await timeOf(page) > 0);
+      await page.clock.resume();
+      await page.click('text="All lessons"');
+      await see(page, 'h1', 'Raft, step by step');
+    });
+  } finally {
+    await demo.stop();
+  }
+});
+
 test('steps go forward and back', async () => {
   await visit(`${lesson()}#t=0`, async (page) => {
     const sentences = [];
@@ -111,6 +131,12 @@ test('the pages of `measure` and `elections` show what a real cluster did', asyn
     await visit(`${measured}#t=0`, async (page) => {
       await see(page, '#measured tbody', 'pause: lost majority');
       await see(page, '#measured svg', 'linearizable read');
+      await see(page, '#pauses li', /ms +server \d \(term \d+\) -> .*cause=lost_majority/);
+      await page.setViewportSize({ width: 360, height: 740 });
+      await page.waitForFunction(() => {
+        const box = document.getElementById('measured');
+        return box.scrollWidth <= box.clientWidth && box.clientWidth < 360;
+      });
     });
     await visit(record('elections', 'elections', ...servers), async (page) => {
       await page.selectOption('#player select', { index: 5 });

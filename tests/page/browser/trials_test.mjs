@@ -37,3 +37,28 @@ demoTest('the exported trials have the figures that the page shows', async (page
     assert.deepEqual(shown, [String(count), ...expected]);
   }
 }, { servers: 5 });
+
+demoTest('two settings are compared, and trials tell how they go', async (page, demo) => {
+  await seeLeader(page);
+  await page.click('#trials');
+  await see(page, '#trials-state', /^Running: [1-9] of 100 trials done/);
+  assert.match(await demo.command('timing 300-600ms'), /^restarted/);
+  await see(page, '#trials-state', 'the servers were restarted');
+  await see(page, '#timing', '300–600 ms');
+
+  await page.click('text="Run 100 trials"');
+  await see(page, '#trials-state', /^Running: [1-9]/);
+  await page.click('text="Stop the trials"');
+  await see(page, '#trials-state', 'they were stopped');
+  for (const range of ['500-1000', '300-600']) {
+    await see(page, `#latency g[data-timeouts="${range}"]:has(.dots.silent)`, `Timeouts ${range.replace('-', '–')} ms`);
+    await see(page, `#latency [data-series=silent][data-timeouts="${range}"] td:nth-child(2)`, /^[1-9]/);
+  }
+
+  await page.click('text="Run 100 trials"');
+  await see(page, '#trials-state', /^Running/);
+  for (const id of [1, 2]) await demo.command(`kill ${id}`);
+  await see(page, '#trials-state', 'no majority');
+  const [button, state] = await Promise.all(['#trials', '#trials-state'].map((each) => page.locator(each).boundingBox()));
+  assert.ok(Math.abs(state.y - button.y) < 60, 'beside the button');
+}, { viewport: { width: 360, height: 740 } });

@@ -14,8 +14,8 @@ import { Demo } from './demo.mjs';
 let browser;
 after(() => browser?.close());
 
-// Opens a page, and calls `use(page)`. The options are those of Playwright's contexts.
-export async function visit(url, use, options = {}) {
+// Opens a page, and calls `use(page)`. The other options are those of Playwright's contexts.
+export async function visit(url, use, { mayLoseConnection = false, ...options } = {}) {
   browser ??= await startChromium();
   const context = await browser.newContext({ viewport: { width: 1280, height: 900 }, ...options });
   context.setDefaultTimeout(PATIENCE_MS);
@@ -25,7 +25,7 @@ export async function visit(url, use, options = {}) {
     await page.goto(url);
     await use(page);
     problems.push(...await tooWide(page));
-    assert.deepEqual(problems, []);
+    assert.deepEqual(problems.filter((problem) => !(mayLoseConnection && problem.includes('net::ERR_'))), []);
   } finally {
     await context.close();
   }
@@ -35,9 +35,9 @@ export async function visit(url, use, options = {}) {
 const TIMEOUTS = '500-1000ms';
 
 // A test with a demo of its own.
-export function demoTest(title, use, { servers = 3, program = 'coracle', ...options } = {}) {
+export function demoTest(title, use, { servers = 3, program = 'coracle', timing = ['--election-timeout', TIMEOUTS], ...options } = {}) {
   test(title, async () => {
-    const demo = await Demo.of(resolve(process.env.CORACLE, '..', program), '--nodes', String(servers), '--election-timeout', TIMEOUTS);
+    const demo = await Demo.of(resolve(process.env.CORACLE, '..', program), '--nodes', String(servers), ...timing);
     try {
       await visit(demo.link, (page) => use(page, demo), options);
     } finally {
