@@ -32,6 +32,7 @@ bool is_answer_of_a_name_server(const Error& error) {
 
 Task<RpcClient> Redialer::connect(HostPort server, RpcClientOptions options) {
   Attempt attempt{.server = server, .deadline = deadline_after(now(), options.connect_timeout)};
+  attempt.has_left = std::exchange(has_left_, false);
   const bool is_known = reached_ && reached_->name == server && server != reached_->address;
   TcpStream stream;
   if (is_known) {
@@ -69,7 +70,7 @@ Task<TcpStream> Redialer::look_up_and_dial(Attempt& attempt) {
     found = co_await try_for(attempt.deadline - now(), resolve(server.host(), server.port()));
   } catch (const Error& error) {
     const bool is_final =
-        name_ == Name::of_any_server && !has_left_ && is_answer_of_a_name_server(error);
+        name_ == Name::of_any_server && !attempt.has_left && is_answer_of_a_name_server(error);
     if (attempt.remembered.empty() || is_final) throw;
     found = attempt.remembered;
   }
@@ -96,7 +97,6 @@ Task<TcpStream> Redialer::dial(const Attempt& attempt, std::vector<Address> addr
   if (name_ == Name::of_any_server && reached_) put_next_first(addresses);
   auto stream = co_await try_for(attempt.deadline - now(), TcpStream::connect(addresses));
   if (!stream) throw TimedOut("connect", attempt.server.to_string());
-  has_left_ = false;
   reached_ = Reached{.name = attempt.server,
                      .all = std::move(addresses),
                      .address = stream->peer_address(),

@@ -52,6 +52,7 @@ class Redialer {
     HostPort server;
     TimePoint deadline;
     std::vector<Address> remembered{};
+    bool has_left = false;
     bool is_resolved = false;
   };
 

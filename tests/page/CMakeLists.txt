@@ -10,7 +10,8 @@ add_test(NAME page:modules
   COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/page_test.py
     ${PROJECT_BINARY_DIR}/raft/service/page/document.cc)
 set_tests_properties(page:modules PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 120)
-coracle_test_part(long:browser PROGRAMS coracle jobs bank TESTS page:modules)
+add_library(other_date MODULE EXCLUDE_FROM_ALL browser/other_date.cc)
+coracle_test_part(long:browser PROGRAMS coracle jobs bank other_date TESTS page:modules)
 
 # The page in headless Chromium, with real clusters.
 foreach(name IN ITEMS cable control failovers people replay serve story trials)

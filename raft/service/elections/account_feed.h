@@ -7,7 +7,7 @@
 #include <map>
 #include <string>
 
-#include <coracle/raft/service/elections/server_reports.h>
+#include <coracle/raft/service/elections/account.h>
 #include <coracle/raft/service/view/live_view.h>
 #include <coracle/runtime/event.h>
 #include <coracle/runtime/task.h>
@@ -39,10 +39,13 @@ class AccountFeed {
   };
 
   [[nodiscard]] ServerReports reports() const;
+  void tell_gap(LiveView& view, const Account& account, const ServerReports& all);
+  void tell_outage(LiveView& view, const Account* account, const ServerReports& all);
 
   std::deque<Incarnation> incarnations_;  // the oldest first
   coracle::Event has_news_;
   std::map<Term, Told> told_;  // by the new leader's term
+  std::string told_outage_ = Json().print();
 };
 
 }  // namespace coracle::raft::service_detail

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <tuple>
 
 #include <coracle/raft/service/elections/account_text.h>
@@ -91,7 +92,17 @@ class AccountReplay {
   void picture_all(const LedTerm& led, const Account* account) {
     const std::vector<MemberInfo>& members = reports_.best_informed().told.members;
     const std::vector<ServerId> replicas = ids_with_role(members, "learner");
-    for (const auto& [id, address] : reports_.addresses) {
+    std::vector<ServerId> voters = ids_with_role(members, "voter");
+    std::set<ServerId> shown;
+    for (const auto& [id, address] : reports_.addresses) shown.insert(id);
+    // A leader may have been removed since.
+    for (const ServerId id : {led.server, account == nullptr ? kNobody : account->after.server}) {
+      if (id != kNobody && shown.insert(id).second) voters.push_back(id);
+    }
+    for (const auto& [id, term] : std::exchange(terms_, {})) {
+      if (!shown.contains(id)) records_.add("server", time_, {{"id", id}, {"state", "removed"}});
+    }
+    for (const ServerId id : shown) {
       const bool is_known = is_known_to_run(id, std::ranges::count(replicas, id) > 0, account);
       const bool leads = id == led.server;
       terms_[id] = led.term;
@@ -102,7 +113,7 @@ class AccountReplay {
                     {"term", led.term},
                     {"vote", kNobody},
                     {"leader", led.server},
-                    {"voters", ids_with_role(members, "voter")},
+                    {"voters", voters},
                     {"read_replicas", replicas}});
     }
   }
@@ -178,6 +189,12 @@ class AccountReplay {
     if (event.finds_leader())
       picture.update({{"leader", event.is(EventKind::became_leader) ? server : event.peer}});
     records_.add("server", time_, picture);
+    if (event.finds_leader() && terms_.contains(event.peer) && terms_[event.peer] < event.term &&
+        reports_.latest_of(event.peer) == nullptr) {
+      terms_[event.peer] = event.term;
+      records_.add("server", time_,
+                   {{"id", event.peer}, {"state", "up"}, {"role", "leader"}, {"term", event.term}});
+    }
   }
 
   void show_times(const Account& account) {

@@ -62,13 +62,14 @@ export class Latency {
   }
 
   draw(cluster) {
-    const seen = [cluster.gaps, cluster.commits, cluster.timing, cluster.voters().length, cluster.about.remembered && cluster.line];
+    const outage = !cluster.leader() && cluster.outage;
+    const seen = [cluster.gaps, outage, cluster.commits, cluster.timing, cluster.voters().length, cluster.about.remembered && cluster.line];
     if (this.seen?.every((value, i) => value === seen[i])) return;
     this.seen = seen;
     // A replay of accounts explains a leader change before it has ended.
     const isEarlier = cluster.about.remembered && cluster.gaps?.line !== cluster.line;
     const last = isEarlier ? undefined : cluster.gaps;
-    this.drawLast(cluster, last);
+    this.drawLast(cluster, outage || last);
     const settings = rangesOf(cluster).map((range) => ({ range, label: `Timeouts ${range.replace('-', '–')} ms`,
       groups: GROUPS.map((group) => ({ ...group, title: (cluster.about.accounts && group.told) || group.title,
         times: timesOf(cluster, group, range) })) }));
@@ -85,7 +86,7 @@ export class Latency {
     const isTimed = gap?.elapsed !== undefined;
     const none = cluster.about.remembered ? 'This leader change has no time so far.' : 'No leader has been lost yet.';
     setText(value, isTimed ? milliseconds(gap.elapsed) : '');
-    setText(unit, isTimed ? 'ms' : gap ? 'An unknown time' : '');
+    setText(unit, isTimed ? 'ms' : !gap ? '' : gap.is === 'outage' ? 'No leader yet' : 'An unknown time');
     setText(reason, gap ? reasonOf(cluster, gap) : none);
     const why = this.box.querySelector('#why');
     show(why, gap?.date !== undefined);

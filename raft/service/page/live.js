@@ -12,6 +12,7 @@ const RETRY_MS = 2000;
 // The server sends something every second. A connection that stays silent may be dead without an error.
 const OLD_MS = 3000;
 const GIVE_UP_MS = 10_000;
+const GIVE_UP_MAX_MS = 80_000;  // on a slow link, the history takes long
 // A fault that comes so long after the moment that is shown is another story, and waits for no slow motion.
 const ANOTHER_FAULT_MS = 300;
 // A browser keeps at most six connections to a server. Pages that nobody looks at must not use them
@@ -21,6 +22,7 @@ const HIDDEN_MS = 60_000;
 export class Live {
   // `blank` is the HTML of this page.
   constructor(blank) {
+    this.patience = GIVE_UP_MS;
     this.connect();  // first, so that the answer comes while the page is built
     this.past = new Past({});
     this.cluster = new Cluster();
@@ -46,7 +48,10 @@ export class Live {
   restOrGoOn() {
     clearTimeout(this.rest);
     if (document.hidden) {
-      this.rest = setTimeout(() => this.disconnect(), HIDDEN_MS);
+      this.rest = setTimeout(() => {
+        this.disconnect();
+        this.setOld(true, '');  // the title of the tab can still be seen
+      }, HIDDEN_MS);
     } else if (this.events.readyState === EventSource.CLOSED) {
       this.connect();
     }
@@ -56,9 +61,10 @@ export class Live {
     const events = this.events = new EventSource('events');
     this.expectMore();
     events.addEventListener('message', ({ data }) => {
+      const batch = data.split('\n').map((line) => JSON.parse(line));
+      if (batch[0].is !== 'start') this.patience = GIVE_UP_MS;
       this.expectMore();
       this.setOld(false);
-      const batch = data.split('\n').map((line) => JSON.parse(line));
       if (batch[0].is === 'alive') return;
       for (const record of batch) this.receive(record);
       // The clock of a demo goes on; that of `serve` may begin again.
@@ -81,17 +87,23 @@ export class Live {
   expectMore() {
     for (const timer of this.timers ?? []) clearTimeout(timer);
     const giveUp = () => {
+      this.patience = Math.min(2 * this.patience, GIVE_UP_MAX_MS);
       this.disconnect();
       if (!document.hidden) this.connect();
     };
-    this.timers = [setTimeout(() => this.setOld(true), OLD_MS), setTimeout(giveUp, GIVE_UP_MS)];
+    this.timers = [setTimeout(() => this.setOld(true), OLD_MS), setTimeout(giveUp, this.patience)];
   }
 
-  setOld(isOld) {
+  trouble() {
+    if (this.offset === undefined) return 'The server does not answer, or has too many viewers. The page tries again.';
+    return 'The server does not answer, so this picture is old. The page continues when the server does.' +
+      (this.isDemo ? ' A demo that you start again has a new link.' : '');
+  }
+
+  setOld(isOld, text = isOld ? this.trouble() : '') {
+    setText(byId('connection'), text);
+    show(byId('connection'), text !== '');
     if (isOld === Boolean(this.view.isOld)) return;
-    setText(byId('connection'), !isOld ? '' : 'The server does not answer, so this picture is old. The page continues ' +
-      `when the server does.${this.isDemo ? ' A demo that you start again has a new link.' : ''}`);
-    show(byId('connection'), isOld);
     this.view.setOld(isOld);
     this.player.drawPresent();
     this.frames.request(true);
@@ -113,7 +125,7 @@ export class Live {
     // best; the limit slowly rises, because no two clocks run at the same speed.
     this.offset = Math.min(now - record.t, this.offset + 0.05);
     if (record.is === 'trials') this.controls.drawTrials(record);
-    if (record.why && record.is === 'gap') record.date = Date.now() - (now - this.offset - record.t);  // by our own clock
+    if (record.why && record.cause) record.date = Date.now() - (now - this.offset - record.t);  // by our own clock
     const isAnotherFault = record.about === 'fault' && this.pace.waiting && record.t > this.pace.time + ANOTHER_FAULT_MS;
     this.records.push(record);
     if (isAnotherFault) this.skipsTo = this.records.length;

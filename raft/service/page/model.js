@@ -74,6 +74,7 @@ export class Cluster {
       case 'link': this.links.set(`${record.from}-${record.to}`, record); return;
       case 'note': return this.addNote(record);
       case 'gap': return this.addGap(record);
+      case 'outage': this.outage = record.why ? record : undefined; return;
       case 'tasks': return this.changeTasks(record);
       // What follows describes everything completely.
       case 'anew': this.links = new Map(); this.tasks = new Map(); return;
@@ -144,6 +145,7 @@ export class Cluster {
     this.tasks = new Map();
     this.notes = undefined;
     this.gaps = undefined;
+    this.outage = undefined;
     this.violations = undefined;
     this.line = undefined;
     this.done = undefined;  // the line before
@@ -157,7 +159,8 @@ export class Cluster {
   changeServer(record) {
     const before = this.servers.get(record.id) ?? PICTURE;
     const server = { ...before, ...record };
-    if (server.role === 'candidate' || server.role === 'leader') server.stoodIn = server.term;
+    const stands = server.role === 'candidate' || server.role === 'leader';
+    server.stoodIn = stands ? server.term : Math.max(before.stoodIn ?? 0, record.stood_in ?? 0);
     this.servers.set(record.id, server);
   }
 
@@ -177,11 +180,12 @@ export class Cluster {
     let earlier = this.gaps;
     for (; this.about.accounts && earlier?.term >= record.term; earlier = earlier.before) later.unshift(earlier);
     const known = later[0]?.term === record.term ? later.shift() : undefined;
-    const gap = { ...record, servers: known?.servers ?? this.voters().length };
+    const isHistory = record.t < 0;
+    const gap = { ...record, servers: isHistory ? '' : known?.servers ?? this.voters().length };
     this.gaps = [gap, ...later].reduce((gaps, each) => added(each, gaps), earlier);
     forgetOldest(this.gaps);
     const text = failoverNews(this, record);
-    if (known && failoverNews(this, known) === text) return;
+    if (isHistory || (known && failoverNews(this, known) === text)) return;
     this.addNote({ t: record.t, about: 'election', server: record.leader, text, isOnce: Boolean(record.why) });
   }
 

@@ -33,6 +33,7 @@ std::vector<Json::Field> changes(const ServerPicture* before, const ServerPictur
   compare("voters", &ServerPicture::voters);
   compare("read_replicas", &ServerPicture::read_replicas);
   compare("lengthened", &ServerPicture::lengthened);
+  compare("stood_in", &ServerPicture::stood_in);
   compare("release", &ServerPicture::release);
   compare("knows", &ServerPicture::knows);
   compare("accepts", &ServerPicture::accepts);

@@ -53,6 +53,7 @@ struct ServerPicture {
   std::string holds{};
   std::vector<ServerId> read_replicas{};
   double lengthened = 0;
+  Term stood_in = 0;
 
   // Copies what a server says about itself: a raft::Status, or a ServerStatus (apps/cli).
   void take(const auto& status) {

@@ -19,8 +19,8 @@ export function rangeOf({ shortest, longest }) {
 // The current range of timeouts, and then the latest others with which a leader was lost.
 export function rangesOf(cluster) {
   const ranges = new Set([rangeOf(cluster.timing)]);
-  for (const { timeouts } of newestFirst(cluster.gaps)) {
-    if (timeouts && ranges.size < RANGES_MAX) ranges.add(timeouts);
+  for (const { timeouts, elapsed } of newestFirst(cluster.gaps)) {
+    if (timeouts && elapsed !== undefined && ranges.size < RANGES_MAX) ranges.add(timeouts);
   }
   return [...ranges];
 }

@@ -151,7 +151,8 @@ Task<> StatusPages::show_cluster(net::HttpResponseStream& browser) {
                  .links = kOthers,
                  .encryption = setup_.encryption,
                  .on_answer = std::bind_front(&AccountFeed::take, &accounts),
-                 .address_of = std::bind_front(&StatusPages::address_of, this)});
+                 .address_of = std::bind_front(&StatusPages::address_of, this),
+                 .cluster = [this] { return NodeInternals::of(node_).identity().cluster; }});
   follow_members(view);
   co_await task_group([&](TaskGroup& group) -> Task<> {
     group.spawn("view", &LiveView::run, &view);

@@ -151,7 +151,9 @@ Task<> LiveView::watch_once(Server& server) {
     const Duration wait = feed_.has_browsers() || options_.on_answer ? kShownEvery : kHiddenEvery;
     server.answer_due = deadline_after(now(), wait + kAnswerMax);
     const Observation seen = co_await with_timeout(wait + kAnswerMax, ask(client, server, wait));
-    if (seen.status.id != server.id) throw Error(EPROTO, "observe", "(another server answers)");
+    const ClusterId cluster = options_.cluster ? options_.cluster() : 0;
+    if (seen.status.id != server.id || (cluster != 0 && seen.status.cluster != cluster))
+      throw Error(EPROTO, "observe", "(another server answers)");
     if (server.is_watched) take(server, seen);
   }
 }
@@ -259,6 +261,7 @@ void LiveView::take(Server& server, const ObservedEvent& event) {
     feed_.tell(Worth::story, "note", at,
                {{"about", event.about}, {"server", server.id}, {"text", event.text}});
   }
+  if (event.is(EventKind::became_candidate)) server.picture.stood_in = event.term;
   if (at < 0) return;  // from before: that is history, and not measured
   feed_.tell(Worth::passing, "server", at, picture_after(event, server.id, server.picture.term));
   if (event.kind == kFirstCommit && options_.has_controls)

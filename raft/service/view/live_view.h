@@ -49,6 +49,8 @@ struct LiveViewOptions {
   std::function<void(ServerId server, const Observation& seen, std::int64_t clock)> on_answer{};
   // Returns    a further address at which to look for a server that does not answer.
   std::function<std::string(ServerId server)> address_of{};
+  // Returns    the cluster that the servers must belong to; 0 while that is not known.
+  std::function<ClusterId()> cluster{};
 };
 
 // Returns    the fields of the record `server` after an event of a server that was in `term`.
@@ -98,6 +100,11 @@ class LiveView {
   // Shows a failover that ended at this microseconds_now(); or replaces that of the same term.
   void tell_gap(std::int64_t at, const Json& fields) {
     feed_.tell(Worth::fact, "gap", time_of(at), fields);
+  }
+
+  // The same for a time without a leader that has not ended; without fields, there is none.
+  void tell_outage(std::int64_t at, const Json& fields) {
+    feed_.tell(Worth::fact, "outage", time_of(at), fields);
   }
 
   // ---- What only the demo knows ----

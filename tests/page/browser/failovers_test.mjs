@@ -102,8 +102,7 @@ serversTest('with TLS', async (servers) => {
 });
 
 serversTest('with clocks that differ by minutes', async (servers) => {
-  const shim = join(servers.folder, 'other_date.so');
-  execFileSync('c++', ['-shared', '-fPIC', '-o', shim, 'tests/page/browser/other_date.cc']);
+  const shim = join(process.env.CORACLE, '../../tests/page/libother_date.so');
   const ahead = { 1: '300', 2: '-420', 3: '600' };
   const leader = await servers.startAll((id) => ({ env: { LD_PRELOAD: shim, SECONDS_AHEAD: ahead[id] } }));
   assert.match(servers.command(['elections']), /The clock of server 2 is 4[12]\d.\d s behind/);
@@ -154,4 +153,40 @@ serversTest('the file of `elections` says what its text says', async (servers) =
     await see(page, '.server[data-server="4"]', 'read replica');
     await seeNo(page, '.server[data-server="4"][data-state=unknown]');
   });
+});
+
+serversTest('a page that is opened during an outage has its cause', async (servers) => {
+  const leader = await servers.startAll();
+  for (const id of leader.others) await servers.end(id);
+  const { why } = await until(() => servers.accounts([leader.id]).find(({ cause }) => cause === 'lost_majority'));
+  await visit(servers.link(leader.id), async (page) => {
+    await see(page, '#latency .number', `No leader yet after server ${leader.id} lost its majority`);
+    await see(page, '#why', why);
+    await see(page, `.server[data-server="${leader.id}"]`, `voted ${leader.id}`);
+    for (const id of leader.others) servers.start(id);
+    await servers.expectAccounts(page);
+    await seeNo(page, '#latency .number', 'No leader yet');
+  });
+});
+
+serversTest('a server of another cluster is no member, at whatever address', async (servers) => {
+  const { others: [own, other] } = await servers.startAll();
+  await servers.end(other);
+  servers.start(other, { listed: [other], data: 'stranger' });
+  await servers.leader(0, [other]);
+  await visit(servers.link(own), async (page) => {
+    await see(page, '#summary', '2 of 3 servers up');
+    await page.waitForTimeout(1000);
+    assert.match(await textOf(page, '#summary'), /2 of 3 servers up/);
+  });
+});
+
+serversTest('the file of `elections` shows a leader that was removed since', async (servers) => {
+  const first = await servers.startAll();
+  servers.command(['remove', String(first.id), '--timeout', '100s']);
+  await servers.end(first.id);
+  await servers.leader(first.term, first.others);
+  const file = join(servers.folder, 'elections.html');
+  servers.command(['elections', '--html', file], first.others);
+  await visit(`${pathToFileURL(file)}#t=1100`, (page) => see(page, '#summary', `Server ${first.id} leads`));
 });

@@ -105,6 +105,7 @@ demoTest('a page that nobody looks at gives back its connection', async (page) =
   assert.equal(connections, 0, 'for a moment, it keeps it');
   await turn(true);
   await page.clock.fastForward('02:00');
+  await page.waitForFunction(() => document.title.startsWith('Last seen: '));
   const again = page.waitForRequest('**/events');
   await turn(false);
   await again;

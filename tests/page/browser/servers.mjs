@@ -44,10 +44,10 @@ export class Servers {
   }
 
   // `before` are the words in front of the program.
-  start(id, { flags = [], program = process.env.CORACLE, before = [], env = {} } = {}) {
-    const members = [...new Set([...IDS, id])].map((each) => `${each}=${this.host(each)}:7101`).join();
+  start(id, { flags = [], program = process.env.CORACLE, before = [], env = {}, listed = IDS, data = id } = {}) {
+    const members = [...new Set([...listed, id])].map((each) => `${each}=${this.host(each)}:7101`).join();
     const [first, ...words] = [...before, program, 'serve', '--id', id, '--members', members, '--data',
-      join(this.folder, String(id)), '--http', `${this.host(id)}:8080`, '--log', 'warn', ...this.flags, ...flags];
+      join(this.folder, String(data)), '--http', `${this.host(id)}:8080`, '--log', 'warn', ...this.flags, ...flags];
     this.processes.set(id, spawn(first, words, { stdio: 'inherit', env: { ...process.env, ...env } }));
   }
 
