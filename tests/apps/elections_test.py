@@ -117,7 +117,7 @@ class Faults:
 
     def cut(self):
         run("ip", "link", "set", "cable1", "nomaster")
-        yield "silent"
+        yield "unreachable"
         run("ip", "link", "set", "cable1", "master", "bridge0")
         yield "lost_majority"
 

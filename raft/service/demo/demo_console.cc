@@ -16,6 +16,7 @@
 #include <coracle/raft/service/demo/pipe_lines.h>
 #include <coracle/runtime/duration_text.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/timeout.h>
 
 namespace coracle::raft::service_detail {
 namespace {
@@ -26,6 +27,7 @@ constexpr Duration kDelayMax = std::chrono::seconds(10);
 constexpr int kHeartbeatsPerTimeout = 3;
 constexpr std::uint64_t kTrialsMax = 10'000;
 constexpr Duration kOperatorTimeout = std::chrono::seconds(10);
+constexpr Duration kMajorityTimeout = std::chrono::seconds(2);  // enough for a restart
 
 // Thrown for an invalid argument. The console then prints the command's usage.
 struct Misused {};
@@ -48,6 +50,10 @@ std::uint64_t number_of(std::string_view word) {
   const auto [stop, error] = std::from_chars(word.data(), end, number);
   if (error != std::errc() || stop != end || number == 0) throw Misused();
   return number;
+}
+
+Task<> await_majority(LiveView& view) {
+  while (!view.can_replace(kNobody)) co_await view.changed();
 }
 
 }  // namespace
@@ -200,7 +206,8 @@ Task<> DemoConsole::add(Arguments /*none*/) {
     co_await cluster_.prepare_growth();
     if (only.state() == DemoServer::State::down) cluster_.start(only, group_);
   }
-  if (!cluster_.view().can_replace(kNobody))
+  const bool has_majority = co_await try_for(kMajorityTimeout, await_majority(cluster_.view()));
+  if (!has_majority)
     co_return answer_("no server is added: that needs a connected majority with working disks");
   DemoServer& server = cluster_.prepare_server();
   server.start(group_);

@@ -294,7 +294,8 @@ std::string_view reason_for_transfer(Cause cause) {
 }  // namespace
 
 std::string print_milliseconds(double milliseconds) {
-  return fmt::format("{:.{}f}", milliseconds, milliseconds < 10 ? 2 : milliseconds < 100 ? 1 : 0);
+  const double ms = milliseconds + 1e-6;  // a half is rounded up, as in the web UI
+  return fmt::format("{:.{}f}", ms, ms < 10 ? 2 : ms < 100 ? 1 : 0);
 }
 
 std::string change_of(const Account& account) {

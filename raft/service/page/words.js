@@ -3,8 +3,9 @@
 export const ASIDE = /^(\(|The script: )/;  // single messages that are lost, and statements
 
 // Three significant digits, like the tables of the benchmarks.
-export function milliseconds(ms) {
-  if (!Number.isFinite(ms)) return '–';
+export function milliseconds(time) {
+  if (!Number.isFinite(time)) return '–';
+  const ms = time + 1e-6;  // a half is rounded up, as by `elections`
   if (ms >= 100) return count(ms);
   return ms >= 10 ? ms.toFixed(1) : ms.toFixed(2);
 }

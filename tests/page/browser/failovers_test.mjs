@@ -62,16 +62,17 @@ serversTest('a stopped leader has the time and the phases of `elections`', async
 
 serversTest('a page that is opened after incidents has them, each by its cause', async (servers) => {
   const first = await servers.startAll();
-  servers.command(['transfer']);
-  const second = await servers.leader(first.term);
-  await servers.end(second.id);
-  await servers.leader(second.term, second.others);
-  await visit(servers.link(second.others[0]), async (page) => {
-    await see(page, '#latency .number', `after server ${second.id} ended`);
-    await servers.expectAccounts(page, second.others);
-    await see(page, '#latency [data-series=killed] td:nth-child(2)', /^1$/);
-    await see(page, '#latency .dots.killed');
-    await see(page, '#latency [data-series=handover], #timeline', 'handed over');
+  await servers.end(first.id);
+  const second = await servers.leader(first.term, first.others);
+  servers.command(['transfer', '--timeout', '100s'], first.others);
+  await servers.leader(second.term, first.others);
+  await visit(servers.link(second.id), async (page) => {
+    await see(page, '#latency .number', `after server ${second.id} handed over`);
+    await servers.expectAccounts(page, first.others);
+    for (const series of ['killed', 'handover']) {
+      await see(page, `#latency [data-series=${series}] td:nth-child(2)`, /^1$/);
+      await see(page, `#latency .dots.${series}`);
+    }
   });
 });
 

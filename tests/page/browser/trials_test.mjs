@@ -57,7 +57,7 @@ demoTest('two settings are compared, and trials tell how they go', async (page, 
 
   await page.click('text="Run 100 trials"');
   await see(page, '#trials-state', /^Running/);
-  for (const id of [1, 2]) await demo.command(`kill ${id}`);
+  for (const link of ['1 2', '1 3', '2 3']) await demo.command(`cut ${link}`);
   await see(page, '#trials-state', 'no majority');
   const [button, state] = await Promise.all(['#trials', '#trials-state'].map((each) => page.locator(each).boundingBox()));
   assert.ok(Math.abs(state.y - button.y) < 60, 'beside the button');
