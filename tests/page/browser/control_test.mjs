@@ -206,9 +206,9 @@ demoTest('a second fault does not wait for the slow motion of the first', async 
   const second = Number(/leader=(\d)/.exec(await demo.command('wait-leader 60s'))[1]);
   await sleep(400);
   await demo.command(`pause ${second}`);
-  // The page's clock advances by one second at most, which is less than half of that election.
-  for (let frame = 0; frame < 30 && await page.locator('[data-state=paused]').count() === 0; frame++) {
-    await sleep(200);
+  // The page's clock advances by a fraction of that election. After 6 s, the page would catch up anyway.
+  for (let frame = 0; frame < 10 && await page.locator('[data-state=paused]').count() === 0; frame++) {
+    await sleep(400);
     await page.clock.runFor(33);
   }
   assert.equal(await page.locator('[data-state=paused]').count(), 1);
