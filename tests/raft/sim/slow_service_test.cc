@@ -58,6 +58,7 @@ struct SlowWorld {
     Options options;
     Sluggish machine;
     Node* node = nullptr;
+    Transport* transport = nullptr;
     std::function<Task<>()> job;  // is run in its process
   };
 
@@ -89,6 +90,7 @@ struct SlowWorld {
         net::TcpListener::listen(net::sim::Network::address_of(*server.host, 7000)));
     Node node(storage, members, transport, server.machine, server.options);
     server.node = &node;
+    server.transport = &transport;
     ClientService clients(node);
     clients.add_to(transport.server());
     transport.server().handle("do", [&](std::string text, SessionCommand once) {
@@ -371,6 +373,21 @@ TEST(SlowService, AClientIsPatientWhileItsLargeWriteMakesProgress) {
   EXPECT_EQ(at.run(write, 2), "");
   EXPECT_GT(at.world.now() - began, 4s);
   EXPECT_EQ(NodeInternals::of(*at.at(1).node).log().last().index, before + 2);
+}
+
+// The answers to its dials wait behind a large command. (H9)
+TEST(SlowService, AnyPacketOfAMachineAnswersAKnock) {
+  SlowWorld at;
+  at.start();
+  at.network.link_one_way(*at.at(1).host, *at.at(2).host, {.bytes_per_second = 250'000});
+  EXPECT_EQ(at.run([](Client& service) { return service.write("do", std::string(500'000, 'x')); }),
+            "");
+  Knock found = Knock::not_tried;
+  const auto knock = [&](Node& /*node*/) -> Task<> {
+    found = co_await at.at(2).transport->knock(1, 5ms);
+  };
+  EXPECT_EQ(at.run_on(2, knock), "");
+  EXPECT_EQ(found, Knock::answered);
 }
 
 TEST(SlowService, QuestionsAboutTheLeaderDoNotUseUpAConnection) {
