@@ -74,6 +74,7 @@ coracle_library(runtime
     uv/start_process.cc
     uv/poll.cc
     uv/uv_back_end.cc
+    uv/wake_up.cc
     uv/uv_child.cc
     uv/uv_descriptor.cc
     uv/uv_pipe_end.cc

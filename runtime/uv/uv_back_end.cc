@@ -63,8 +63,6 @@ void run_posted(Loop& loop) {
   }
 }
 
-void delete_async(uv_handle_t* closed) { delete reinterpret_cast<uv_async_t*>(closed); }
-
 }  // namespace
 
 void throw_on_error(int code, std::string_view operation, std::string_view subject) {
@@ -82,7 +80,7 @@ UvBackEnd::UvBackEnd(std::size_t blocking_threads)
   make_blocking(STDERR_FILENO);
   raise_descriptor_limit();
   throw_on_error(uv_loop_init(&uv_loop_), "create a loop");
-  open_wake_up();
+  wake_up_.open(uv_loop_, [this] { woken(); });
   open_timer();
 }
 
@@ -92,7 +90,7 @@ UvBackEnd::~UvBackEnd() {
   check_that_nothing_survives();
   file_threads_.join();
   for (WorkerThreads& pool : blocking_threads_) pool.join();
-  uv_close(reinterpret_cast<uv_handle_t*>(async_), delete_async);
+  wake_up_.close();
   uv_close(reinterpret_cast<uv_handle_t*>(&timer_), nullptr);
   polls_.report_closed();
   uv_run(&uv_loop_, UV_RUN_DEFAULT);  // until all is closed, and each child is gone
@@ -118,19 +116,11 @@ void UvBackEnd::check_that_nothing_survives() {
   uv_walk(&uv_loop_, check, &polls_);
 }
 
-void UvBackEnd::open_wake_up() {
-  async_ = new uv_async_t;
-  async_->data = this;
-  throw_on_error(uv_async_init(&uv_loop_, async_,
-                               [](uv_async_t* async) {
-                                 auto* self = static_cast<UvBackEnd*>(async->data);
-                                 run_posted(*self->loop_);
-                                 self->file_threads_.report_ended();
-                                 for (WorkerThreads& pool : self->blocking_threads_)
-                                   pool.report_ended();
-                                 self->loop_->run_ready();
-                               }),
-                 "create a loop's wake-up");
+void UvBackEnd::woken() {
+  run_posted(*loop_);
+  file_threads_.report_ended();
+  for (WorkerThreads& pool : blocking_threads_) pool.report_ended();
+  loop_->run_ready();
 }
 
 // Replaces what this process still shares with its parent, and what refers to threads.
@@ -138,9 +128,7 @@ void UvBackEnd::open_wake_up() {
 std::size_t UvBackEnd::renew_after_fork() {
   forks_ = forks();
   renew_timer();
-  // libuv would not send a wake-up if one was on its way when the program forked.
-  uv_close(reinterpret_cast<uv_handle_t*>(async_), delete_async);
-  open_wake_up();
+  wake_up_.renew();
   std::size_t lost = file_threads_.forked();
   for (WorkerThreads& pool : blocking_threads_) lost += pool.forked();
   if (ring_ != nullptr) lost += std::exchange(ring_, nullptr)->lose_all();
@@ -178,7 +166,7 @@ WallTime UvBackEnd::wall_time() { return WallTime(read_clock(CLOCK_REALTIME)); }
 
 Duration UvBackEnd::coarse_now() { return read_clock(kRoughClock); }
 
-void UvBackEnd::wake() { uv_async_send(async_); }
+void UvBackEnd::wake() { wake_up_.send(); }
 
 void UvBackEnd::perform_file(FileRequest& request) {
   const bool is_direct =

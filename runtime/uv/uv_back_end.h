@@ -14,6 +14,7 @@
 #include <coracle/runtime/core/loop.h>
 #include <coracle/runtime/uv/output_pipe.h>
 #include <coracle/runtime/uv/poll.h>
+#include <coracle/runtime/uv/wake_up.h>
 #include <coracle/runtime/uv/worker_threads.h>
 #include <coracle/runtime/uv/write_ring.h>
 
@@ -70,7 +71,7 @@ class UvBackEnd final : public BackEnd {
   void check_that_nothing_survives();
   // Returns    0 unless this is the handle of a running process whose Child still exists.
   [[nodiscard]] static int pid_of_owned_child(const uv_handle_t& any);
-  void open_wake_up();
+  void woken();
   void open_timer();
   void renew_timer();
   void set_timer(TimePoint earliest);
@@ -86,8 +87,8 @@ class UvBackEnd final : public BackEnd {
   Polls polls_{uv_loop_};
   std::unique_ptr<WriteRing> ring_;  // once it is needed
   std::string ring_obstacle_;
-  uv_async_t* async_ = nullptr;  // deletes itself when it is closed
-  unsigned forks_ = forks();     // when this loop was created, or has gone on after one
+  WakeUp wake_up_;
+  unsigned forks_ = forks();  // when this loop was created, or has gone on after one
 #if defined(__linux__)
   uv_poll_t timer_{};
   int timer_descriptor_ = -1;

@@ -83,7 +83,6 @@ void WorkerThreads::work() {
     ended_.push_back({.request = request, .ran = true});
     lock.unlock();
     performed_.notify_all();
-    const std::lock_guard whole(waking_);
     back_end_.wake();
   }
 }

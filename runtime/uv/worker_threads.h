@@ -73,8 +73,6 @@ class WorkerThreads {
   std::vector<Request*> begun_;
   std::deque<Ended> ended_;
   bool closing_ = false;
-
-  ForkSafeMutex waking_;  // after a fork() in the middle of a wake-up, libuv would wait for its end
 };
 
 }  // namespace coracle::runtime_detail::uv
