@@ -122,6 +122,8 @@ class StreamCore {
   void set_linger(Duration linger) { linger_max_ = linger; }
   // For TCP only (RFC 5482).
   virtual void set_user_timeout(Duration /*span*/) {}
+  // For TCP only: acknowledges what has arrived, without waiting for an answer to carry that.
+  virtual void acknowledge_now() {}
   [[nodiscard]] virtual SegmentCounts segment_counts() const { return {}; }
   // The core that has the socket: another one if this one encrypts.
   [[nodiscard]] virtual StreamCore& transport() { return *this; }

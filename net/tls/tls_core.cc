@@ -228,6 +228,9 @@ Task<> TlsCore::shake_hands(bool is_client, bool is_urgent, HandshakeTurns* admi
   }
   if (reason_ != TlsError{}) throw_broken(EPROTO, "encrypt");
   if (!is_up_) throw_broken(error_below_ != 0 ? error_below_ : send_error_, "encrypt");
+  // A server of TLS 1.3 without tickets does not answer the last message of the handshake. A client
+  // with Nagle's algorithm would hold back its request for the 40 ms of a delayed ACK.
+  if (!is_client && input_.empty()) transport().acknowledge_now();
 }
 
 // A client that has just connected gets as long as HTTP gives it for its first request.

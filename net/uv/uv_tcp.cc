@@ -91,6 +91,10 @@ void UvTcp::set_user_timeout(Duration span) {
   setsockopt(descriptor(), IPPROTO_TCP, TCP_USER_TIMEOUT, &value, sizeof(value));
 }
 
+void UvTcp::acknowledge_now() {
+  static_cast<void>(set_option(descriptor(), IPPROTO_TCP, TCP_QUICKACK, 1));
+}
+
 SegmentCounts UvTcp::segment_counts() const { return segment_counts_of(descriptor()); }
 
 // A socket for both families gives the addresses of an IPv4 connection in the form of IPv6.

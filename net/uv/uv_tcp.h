@@ -22,6 +22,7 @@ class UvTcp final : public UvStream, public TcpSocket {
       : UvStream(net, peer.to_string(), std::move(socket)) {}
 
   void set_user_timeout(Duration span) override;
+  void acknowledge_now() override;
   [[nodiscard]] SegmentCounts segment_counts() const override;
   [[nodiscard]] Address local_address() const override;
   [[nodiscard]] Address peer_address() const override;

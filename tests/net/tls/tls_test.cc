@@ -11,6 +11,7 @@
 #include <coracle/net/rpc.h>
 #include <coracle/net/tls/tls_core.h>
 #include <coracle/runtime/combinators.h>
+#include <coracle/runtime/run.h>
 #include "tests/net/tls/tls_world.h"
 #include "tests/net/transport.h"
 
@@ -27,6 +28,23 @@ TEST(Tls, EchoesOverAnEncryptedConnection) {
   const Outcome outcome =
       world.say(world.certificates.options(), world.certificates.options("server"));
   EXPECT_EQ(outcome.answer, "hello") << outcome.error;
+}
+
+// Or a client with Nagle's algorithm would hold back its first request for 40 ms.
+TEST(Tls, AcknowledgesTheEndOfTheHandshakeAtOnce) {
+  Certificates certificates;
+  certificates.issue_for("server", {"db.test"});
+  const auto shake_hands = [&]() -> Task<> {
+    const Tls server(certificates.options("server"));
+    const Tls client(certificates.options());
+    TcpListener listener = TcpListener::listen(Address::loopback(0));
+    TcpStream calling = co_await TcpStream::connect(listener.local_address());
+    TcpStream called = co_await listener.accept();
+    auto streams = co_await when_all(client.connect(std::move(calling), "db.test"),
+                                     server.accept(std::move(called)));
+    EXPECT_EQ(std::get<0>(streams).unacknowledged_bytes(), 0U);
+  };
+  run(shake_hands());
 }
 
 TEST(Tls, AcceptsClientsWithACertificateOfItsAuthority) {
