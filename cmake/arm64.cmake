@@ -12,7 +12,7 @@ endfunction()
 
 set(packages libuv1-dev libmsgpack-cxx-dev libspdlog-dev libxxhash-dev nlohmann-json3-dev
   libcli11-dev libgtest-dev librapidcheck-dev libsqlite3-dev libssl-dev zlib1g-dev prometheus-cpp-dev
-  libtomlplusplus-dev)
+  libtomlplusplus-dev libsimdjson-dev)
 if(EXISTS /usr/include/llhttp.h)  # otherwise it is built from this machine's sources
   list(APPEND packages libllhttp-dev)
 endif()

@@ -165,7 +165,8 @@ coracle_library(net_sim
   USES net runtime_sim)
 
 # HTTP/1.1. If possible, llhttp is compiled into this library, so that users need no copy of it.
-if(DEFINED CORACLE_DEPENDENCY_llhttp AND DEFINED CORACLE_DEPENDENCY_zlib)
+if(DEFINED CORACLE_DEPENDENCY_llhttp AND DEFINED CORACLE_DEPENDENCY_zlib
+   AND DEFINED CORACLE_DEPENDENCY_simdjson)
   coracle_library(http
     SOURCES
       http_wire/deflate.cc
@@ -207,6 +208,7 @@ if(DEFINED CORACLE_DEPENDENCY_llhttp AND DEFINED CORACLE_DEPENDENCY_zlib)
       json/json_reader.cc
       json/json_writer.cc
       json/shape.cc
+      json/syntax_error.cc
       websocket/frames.cc
       websocket/handshake.cc
       websocket/payload.cc
@@ -231,7 +233,7 @@ if(DEFINED CORACLE_DEPENDENCY_llhttp AND DEFINED CORACLE_DEPENDENCY_zlib)
       binary_string.h
       quoted_integer.h
       websocket.h
-    USES net llhttp zlib spdlog json)
+    USES net llhttp zlib simdjson spdlog json)
 endif()
 
 if(TARGET coracle_http AND DEFINED CORACLE_DEPENDENCY_nghttp2)

@@ -1,7 +1,7 @@
 // Decodes the types of fields.h. Not a template, so that each struct compiles quickly.
 #include <algorithm>
+#include <bitset>
 #include <string>
-#include <vector>
 
 #include <coracle/net/fields.h>
 #include <coracle/runtime/quote.h>
@@ -10,6 +10,8 @@ namespace coracle::net::fields_detail {
 namespace {
 
 using Names = std::span<const std::string_view>;
+
+constexpr std::size_t kFieldsMax = 128;  // more than CORACLE_FIELDS can expand
 
 bool unpack_field(Unpacker& in, std::string_view name, const Field& field) {
   return field.unpack(in, field.value) || in.fail_in("field " + quote(name));
@@ -44,7 +46,7 @@ bool unpack_by_position(Unpacker& in, Names names, const Field* fields, std::siz
 bool unpack_by_name(Unpacker& in, Names names, const Field* fields, std::size_t required) {
   std::uint32_t count = 0;
   if (!in.map(count)) return false;
-  std::vector<bool> is_present(names.size());
+  std::bitset<kFieldsMax> is_present;
   for (std::string_view name; count > 0; --count) {
     if (!in.string(name)) return in.fail_in("name of a field");
     const auto at = static_cast<std::size_t>(std::ranges::find(names, name) - names.begin());

@@ -143,7 +143,11 @@ bool Unpacker::real(double& value) {
 
 bool Unpacker::string(std::string_view& value) {
   std::span<const std::byte> payload;
-  if (!next_payload(ValueType::string, payload)) return false;
+  std::uint8_t length = 0;  // of a short string, such as the name of a field
+  const bool is_read = take_byte(0xa0, 0xbf, length)
+                           ? take_payload({.type = ValueType::string, .number = length}, payload)
+                           : next_payload(ValueType::string, payload);
+  if (!is_read) return false;
   value = {reinterpret_cast<const char*>(payload.data()), payload.size()};
   return true;
 }

@@ -40,12 +40,13 @@ fuzzed(fuzzed_raft raft ${state_sources} machine/sessions.cc disk/entry_index.cc
   node/proposal_errors.cc map/map_command.cc transport/wire.cc)
 fuzzed(fuzzed_http net http_wire/http_grammar.cc http/http_parser.cc http/http_range.cc
   http/http_reader.cc http/http_repair.cc http/http_url.cc http/http_message.cc
-  json/base64.cc json/time_text.cc json/json_reader.cc json/json_writer.cc json/shape.cc
+  json/base64.cc json/time_text.cc json/json_reader.cc json/json_writer.cc json/shape.cc json/syntax_error.cc
   http_wire/deflate.cc http/form_parser.cc http/http_compression.cc http/http_cookies.cc http_wire/http_fields.cc
   http/http_redirects.cc websocket/frames.cc websocket/handshake.cc websocket/payload.cc
   grpc/grpc_status.cc grpc/wire.cc)
 target_sources(fuzzed_http PRIVATE ${coracle_llhttp_objects})
-target_link_libraries(fuzzed_http PUBLIC fuzzed_net ${CORACLE_DEPENDENCY_llhttp} ${CORACLE_DEPENDENCY_zlib})
+target_link_libraries(fuzzed_http PUBLIC fuzzed_net ${CORACLE_DEPENDENCY_llhttp} ${CORACLE_DEPENDENCY_zlib}
+  ${CORACLE_DEPENDENCY_simdjson})
 target_link_libraries(fuzzed_net PUBLIC fuzzed_runtime)
 target_link_libraries(fuzzed_raft PUBLIC fuzzed_net)
 

@@ -111,6 +111,7 @@ if(TARGET coracle_http)
       http/http_files_test.cc
       http/http_hooks_test.cc
       http/http_json_test.cc
+      http/json_syntax_test.cc
       http/http_life_test.cc
       http/http_limits_test.cc
       http/http_memory_test.cc
