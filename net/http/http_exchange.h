@@ -57,6 +57,8 @@ class HttpExchange {
   [[nodiscard]] Task<> write_file(HttpResponse& head, File& file, std::uint64_t offset,
                                   std::uint64_t bytes);
   [[nodiscard]] Task<> write_event(HttpResponse& head, std::string fields, std::string_view data);
+  // The same for whole events that are encoded already.
+  [[nodiscard]] Task<> write_events(HttpResponseStream& response, std::string_view text);
   [[nodiscard]] virtual Task<> upgrade(HttpResponse& head, WebSocketHandler handler,
                                        WebSocketOptions options);
   [[nodiscard]] HttpHeaderList& response_trailers() { return trailers_; }
@@ -212,6 +214,7 @@ class HttpExchange {
   [[nodiscard]] Task<> send_compressed(HttpResponse& response);
   void begin_stream(HttpResponse& head, std::size_t first_bytes);
   void check_fits(std::size_t bytes) const;
+  void begin_events(HttpResponse& head);
   [[nodiscard]] Task<> send_comments();
 
   // http_expiry.cc:

@@ -18,6 +18,7 @@ using runtime_detail::ScopeGuard;
 namespace {
 
 constexpr Duration kEventPause = std::chrono::seconds(15);
+constexpr std::size_t kEventPieceBytes = std::size_t{16} << 10;
 constexpr std::string_view kEventStream = "text/event-stream";
 
 Task<> compress_body(std::string& body) {
@@ -36,9 +37,8 @@ Task<> compress_body(std::string& body) {
 // Moves the next piece of `data` to `text`. A line can end with CR LF, LF or CR. (WHATWG HTML,
 // section 9.2.6)
 void take_event_lines(std::string_view& data, std::string& text) {
-  constexpr std::size_t kPieceBytes = std::size_t{16} << 10;
-  while (!data.empty() && text.size() < kPieceBytes) {
-    std::string_view line = data.substr(0, kPieceBytes - text.size());
+  while (!data.empty() && text.size() < kEventPieceBytes) {
+    std::string_view line = data.substr(0, kEventPieceBytes - text.size());
     line = line.substr(0, line.find('\n'));
     line = line.substr(0, line.find('\r'));
     text.append(line);
@@ -191,17 +191,20 @@ Task<> HttpExchange::finish_stream() {
   co_await end_body(rest);
 }
 
+void HttpExchange::begin_events(HttpResponse& head) {
+  if (progress_ != Sending::nothing) return;
+  demand_lasting();
+  head.set_header("Content-Type", kEventStream);
+  if (!head.header("Cache-Control")) head.add_header("Cache-Control", "no-cache");
+  expect(Next::close);
+  if (!std::exchange(sends_comments_, true)) {
+    group_->spawn("comment on events", &HttpExchange::send_comments, this);
+  }
+}
+
 // In pieces, so that no stream has a copy of a large event.
 Task<> HttpExchange::write_event(HttpResponse& head, std::string fields, std::string_view data) {
-  if (progress_ == Sending::nothing) {
-    demand_lasting();
-    head.set_header("Content-Type", kEventStream);
-    if (!head.header("Cache-Control")) head.add_header("Cache-Control", "no-cache");
-    expect(Next::close);
-    if (!std::exchange(sends_comments_, true)) {
-      group_->spawn("comment on events", &HttpExchange::send_comments, this);
-    }
-  }
+  begin_events(head);
   const HeldBytes::Part room = use_reserved_room(data.size());
   is_inside_event_ = true;
   const ScopeGuard at_end([this] { is_inside_event_ = false; });
@@ -213,6 +216,15 @@ Task<> HttpExchange::write_event(HttpResponse& head, std::string fields, std::st
     text.clear();
   }
   co_await write_part(head, text.append("\n\n"));
+  free_buffer();
+}
+
+Task<> HttpExchange::write_events(HttpResponseStream& response, std::string_view text) {
+  begin_events(response.head_);
+  is_inside_event_ = true;
+  const ScopeGuard at_end([this] { is_inside_event_ = false; });
+  for (std::size_t sent = 0; sent < text.size(); sent += kEventPieceBytes)
+    co_await write_part(response.head_, text.substr(sent, kEventPieceBytes));
   free_buffer();
 }
 

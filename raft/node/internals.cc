@@ -31,6 +31,9 @@ ServerId NodeInternals::former_leader(Duration within) const {
   return now() - core_.leader_change.at < within ? core_.leader_change.from : kNobody;
 }
 
+std::string NodeInternals::reached_address_of(ServerId member) const {
+  return state().reached_address_of(member);
+}
 std::string NodeInternals::address_of(ServerId member) const { return state().address_of(member); }
 const net::Encryption* NodeInternals::member_encryption() const {
   return core_.transport.member_encryption();
@@ -53,6 +56,11 @@ TimePoint NodeInternals::waits_for_disk_since() const { return state().changes()
 
 const MachineCall& NodeInternals::machine_call() const { return *core_.applier.call(); }
 const SnapshotFolder* NodeInternals::snapshots() const { return core_.storage.snapshots(); }
+Task<WatchBatch> NodeInternals::watch(WatchPosition after, std::string prefix, Duration wait_max,
+                                      std::size_t bytes_max) {
+  return watches_.watch(after, std::move(prefix), wait_max, bytes_max);
+}
+
 const State& NodeInternals::state() const { return core_.state; }
 const Sessions& NodeInternals::sessions() const { return core_.applier.sessions(); }
 MachineCall& NodeInternals::machine_call() { return *core_.applier.call(); }

@@ -22,6 +22,7 @@ class NodeCore;   // core.h
 class Sessions;   // machine/sessions.h
 class Snapshots;  // snapshots.h
 class State;      // state/state.h
+class Watches;    // watches.h
 
 class NodeInternals {
  public:
@@ -29,7 +30,8 @@ class NodeInternals {
   [[nodiscard]] static NodeInternals& of(Node& node);
   [[nodiscard]] static const NodeInternals& of(const Node& node);
 
-  NodeInternals(NodeCore& core, Snapshots& snapshots) : core_(core), snapshots_(snapshots) {}
+  NodeInternals(NodeCore& core, Snapshots& snapshots, Watches& watches)
+      : core_(core), snapshots_(snapshots), watches_(watches) {}
 
   // ---- This server ----
   [[nodiscard]] const Identity& identity() const;
@@ -55,7 +57,9 @@ class NodeInternals {
   [[nodiscard]] ServerId leader() const;  // kNobody when none is known
   // Returns    the leader before, if it was replaced within this time; otherwise kNobody.
   [[nodiscard]] ServerId former_leader(Duration within) const;
-  // Returns    where a member has answered, or else its recorded address; empty for any other.
+  // Return     where a member has answered; empty if it has not. The second then has the address
+  //            that is recorded for a member.
+  [[nodiscard]] std::string reached_address_of(ServerId member) const;
   [[nodiscard]] std::string address_of(ServerId member) const;
   // Returns    what secures its connections to members; nullptr if nothing does.
   [[nodiscard]] const net::Encryption* member_encryption() const;
@@ -88,6 +92,9 @@ class NodeInternals {
   //   Borrows    `use` until it returns.
   using ImageUser = std::function<Task<>(const SnapshotHeader& header, StateImage& image)>;
   [[nodiscard]] Task<> lend_image(const ImageUser& use);
+  // As Node::watch(), with batches of another size. Only a single event may exceed `bytes_max`.
+  [[nodiscard]] Task<WatchBatch> watch(WatchPosition after, std::string prefix, Duration wait_max,
+                                       std::size_t bytes_max);
 
   // ---- For report/, the invariants of sim/, and tests, which include the headers of these ----
   [[nodiscard]] const State& state() const;
@@ -96,6 +103,7 @@ class NodeInternals {
  private:
   NodeCore& core_;
   Snapshots& snapshots_;
+  Watches& watches_;
 };
 
 }  // namespace coracle::raft

@@ -158,7 +158,7 @@ class Node::Server final : private MessageHandler {
   ApplyLoop apply_loop_;
   StateAge state_age_{state_};
   LocalReads local_reads_{core_, reads_, apply_loop_, state_age_};
-  NodeInternals internals_{core_, snapshots_};
+  NodeInternals internals_{core_, snapshots_, watches_};
   const bool has_database_;
 
   // As leader: the followers that get heartbeats and entries, and when each gets the next one.

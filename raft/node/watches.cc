@@ -11,7 +11,15 @@
 namespace coracle::raft {
 namespace {
 
-constexpr std::size_t kWatchBatchBytes = std::size_t{256} << 10;
+// A wait that ends without an event needs a read barrier: a round of heartbeats. So that idle
+// readers share barriers, their waits end up to an eighth early, on a grid. With a step above
+// 100 ms, so many readers would wake at once that they would hold up the loop.
+TimePoint shared_deadline_after(Duration wait_max) {
+  Duration step = std::chrono::milliseconds(100);
+  while (step > wait_max / 8 && step > Duration(1)) step /= 2;
+  const TimePoint latest = deadline_after(now(), wait_max);
+  return latest == kNever ? kNever : latest - latest.time_since_epoch() % step;
+}
 
 [[noreturn]] void expire(const WatchPosition& position, const std::string& why) {
   throw WatchExpired("from " + position.to_string() + " (" + why +
@@ -63,7 +71,8 @@ class Watches::Reader {
   const Readers::iterator place_;
 };
 
-Task<WatchBatch> Watches::watch(WatchPosition after, std::string prefix, Duration wait_max) {
+Task<WatchBatch> Watches::watch(WatchPosition after, std::string prefix, Duration wait_max,
+                                std::size_t bytes_max) {
   const State& state = node_.state;
   if (after == WatchPosition() || after.cluster != state.identity().cluster) {
     co_await reads_.confirm_read();  // this server may be new, or left over from an old cluster
@@ -72,7 +81,7 @@ Task<WatchBatch> Watches::watch(WatchPosition after, std::string prefix, Duratio
   if (after.cluster == 0 || after.cluster != state.identity().cluster) {
     expire(after, "the position is from another cluster, or from before a restore");
   }
-  const TimePoint deadline = deadline_after(now(), wait_max);
+  const TimePoint deadline = shared_deadline_after(wait_max);
   WatchPosition seen{.index = after.index, .offset = after.offset};
   const std::size_t reports = reports_;
   bool is_confirmed = false;  // by a read barrier: this server has all events up to now
@@ -80,7 +89,7 @@ Task<WatchBatch> Watches::watch(WatchPosition after, std::string prefix, Duratio
     if (node_.ended || node_.stops) throw NotLeader("watch", state.leader());
     if (seen < history_.begin()) expire(after, "this server no longer has the next events");
     if (is_confirmed && seen > history_.end()) expire(after, "the log is not that long");
-    WatchBatch batch = history_.read(seen, prefix, kWatchBatchBytes);
+    WatchBatch batch = history_.read(seen, prefix, bytes_max);
     if (!batch.events.empty() || is_confirmed) co_return with_cluster(std::move(batch));
     Reader reader(*this, prefix, seen);
     const bool is_woken = co_await reader.woken.wait_until(reports == reports_ ? deadline : now());

@@ -20,8 +20,9 @@ class Watches {
  public:
   Watches(NodeCore& node, Reads& reads) : node_(node), reads_(reads) {}
 
-  // See Node::watch().
-  [[nodiscard]] Task<WatchBatch> watch(WatchPosition after, std::string prefix, Duration wait_max);
+  // See Node::watch(). Only a single event may exceed `bytes_max`.
+  [[nodiscard]] Task<WatchBatch> watch(WatchPosition after, std::string prefix, Duration wait_max,
+                                       std::size_t bytes_max = std::size_t{256} << 10);
   // Returns    the position after the last entry that was applied.
   [[nodiscard]] WatchPosition position() const;
   [[nodiscard]] const EventHistory& history() const { return history_; }

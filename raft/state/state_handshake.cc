@@ -66,9 +66,13 @@ Meeting State::handle(const Hello& request, const HelloReply& reply, TimePoint n
   return meeting;
 }
 
-std::string State::address_of(ServerId member) const {
+std::string State::reached_address_of(ServerId member) const {
   const Peer* const peer = peers_.find(member);
-  if (peer != nullptr && !peer->address.empty()) return peer->address;
+  return peer == nullptr ? "" : peer->address;
+}
+
+std::string State::address_of(ServerId member) const {
+  if (std::string reached = reached_address_of(member); !reached.empty()) return reached;
   const Member* const recorded = members().find(member);
   return recorded == nullptr ? "" : recorded->address;
 }

@@ -2,13 +2,13 @@
 // streams of a kind, and a stream holds little more than its position.
 #include <algorithm>
 #include <deque>
-#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
 #include <utility>
 
 #include <coracle/net/http/http_exchange.h>
+#include <coracle/raft/node/internals.h>
 #include <coracle/raft/service/server/access_control.h>
 #include <coracle/raft/service/server/interfaces.h>
 #include <coracle/raft/service/server/read_options.h>
@@ -30,11 +30,19 @@ class EncodedEvents {
 
   EncodedEvents(const Shape& shape, Encode encode) : shape_(shape), encode_(encode) {}
 
+  // Returns    nullptr unless the event is encoded already.
+  [[nodiscard]] std::shared_ptr<const Message> find(const WatchPosition& position) const {
+    const auto known = slots_.find(position);
+    const std::shared_ptr<Slot> slot = known == slots_.end() ? nullptr : known->second.lock();
+    return slot && slot->message ? std::shared_ptr<const Message>(slot, &*slot->message) : nullptr;
+  }
+
   // The first stream that asks for an event encodes it. It does not wait for memory, or slow
   // streams would hold up all others.
-  Task<std::shared_ptr<const Message>> message_for(WatchEvent event, HeldBytes::Share& memory) {
+  Task<std::shared_ptr<const Message>> message_for(const WatchEvent& event,
+                                                   HeldBytes::Share& memory) {
     const std::shared_ptr<Slot> slot = slot_for(event.position);
-    if (!slot->message) co_await fill(slot, event, memory);
+    co_await fill(slot, event, memory);
     co_return std::shared_ptr<const Message>(slot, &*slot->message);
   }
 
@@ -78,8 +86,9 @@ class EncodedEvents {
   std::size_t latest_bytes_ = 0;
 };
 
-std::string as_event_data(const std::string& /*id*/, const std::string& fields) {
-  return "{" + fields + "}";
+// The JSON has no line break, so it is one line of data.
+std::string as_server_sent_event(const std::string& id, const std::string& fields) {
+  return "id: " + id + "\ndata: {" + fields + "}\n\n";
 }
 
 net::WebSocketBroadcast as_message(const std::string& id, const std::string& fields) {
@@ -110,40 +119,75 @@ std::optional<Duration> heartbeat_asked_in(const net::HttpRequest& request) {
   return std::clamp(*interval, kShortest, client_detail::kLongestPoll);
 }
 
-// A slow stream would keep the events of its batch after the history has dropped them.
-void shorten_batch(WatchBatch& batch) {
-  std::size_t bytes = 0;
-  for (std::size_t count = 0; count < batch.events.size(); ++count) {
-    const WatchEvent& event = batch.events[count];
-    bytes += sizeof(event) + event.key.size() + event.data.size();
-    if (count == 0 || bytes <= HeldBytes::kFreeBytes) continue;
-    batch.events.resize(count);
-    batch.events.shrink_to_fit();
-    batch.position = batch.events.back().position;
-  }
-}
+// Joins small events, so that they share a write.
+class EventStreamWriter {
+ public:
+  EventStreamWriter(net::HttpExchange& exchange, net::HttpResponseStream& stream)
+      : exchange_(exchange), stream_(stream) {}
 
-// Calls `send(id, message)` for each event, and with nullptr for only the position.
+  // A large event is not copied: all streams share it.
+  Task<> send(const std::string& event) {
+    constexpr std::size_t kJoinedBytesMax = std::size_t{16} << 10;
+    if (joined_.size() + event.size() > kJoinedBytesMax) co_await flush();
+    if (event.size() <= kJoinedBytesMax) {
+      joined_ += event;
+      co_return;
+    }
+    HeldBytes::Share& memory = exchange_.memory().sending;
+    if (memory.refuses(event.size(), &event))
+      exchange_.throw_overloaded("the server has no memory for the event");
+    HeldBytes::Part room;
+    if (event.size() > HeldBytes::kFreeBytes) room = HeldBytes::Part(memory, event.size(), &event);
+    co_await exchange_.write_events(stream_, event);
+  }
+
+  Task<> flush() {
+    const std::string text = std::exchange(joined_, {});
+    if (!text.empty()) co_await exchange_.write_events(stream_, text);
+  }
+
+  Task<> send_position(std::string id) { co_await stream_.send_event("{}", "position", id); }
+
+ private:
+  net::HttpExchange& exchange_;
+  net::HttpResponseStream& stream_;
+  std::string joined_;
+};
+
+// A WebSocket joins small messages by itself.
+struct WebSocketWriter {
+  Task<> send(const net::WebSocketBroadcast& event) { return socket.send(event); }
+  static Task<> flush() { co_return; }
+  Task<> send_position(std::string id) {
+    const net::WebSocketBroadcast message = as_message(id, "");
+    co_await socket.send(message);
+  }
+
+  net::WebSocket& socket;
+};
+
+// Batches are small, because a slow stream keeps its batch after the history has dropped it.
 //   Throws     WatchExpired; NotLeader; HttpError.
-template <class Message>
+template <class Message, class Writer>
 Task<> follow_events(EncodedEvents<Message>& encoded, Node& node, net::HttpRequest& request,
-                     WatchPosition position,
-                     const std::function<Task<>(std::string id, const Message* message)>& send) {
+                     WatchPosition position, Writer& writer) {
   const std::string prefix = request.query("prefix").value_or("");
   HeldBytes::Share& memory = net::HttpExchange::of(request).memory().sending;
   const std::optional<Duration> heartbeat = heartbeat_asked_in(request);
   for (bool has_begun = false;; has_begun = true) {
     const Duration wait = has_begun ? heartbeat.value_or(std::chrono::seconds(1)) : Duration();
-    WatchBatch batch = co_await node.watch(position, prefix, wait);
-    shorten_batch(batch);
+    WatchBatch batch =
+        co_await NodeInternals::of(node).watch(position, prefix, wait, HeldBytes::kFreeBytes);
     for (WatchEvent& event : batch.events) {
-      std::string id = event.position.to_string();
-      const auto message = co_await encoded.message_for(std::move(event), memory);
-      co_await send(std::move(id), message.get());
+      std::shared_ptr<const Message> message = encoded.find(event.position);
+      if (message == nullptr) message = co_await encoded.message_for(event, memory);
+      static_cast<void>(WatchEvent(std::move(event)));  // a slow stream keeps no copy of it
+      co_await writer.send(*message);
     }
+    co_await writer.flush();
     const bool has_moved = std::exchange(position, batch.position) != batch.position;
     if (batch.events.empty() && (has_moved || heartbeat || !has_begun))
-      co_await send(position.to_string(), nullptr);
+      co_await writer.send_position(position.to_string());
   }
 }
 
@@ -160,18 +204,10 @@ Task<> stream_events(EncodedEvents<std::string>& encoded, Node& node, net::HttpR
                      net::HttpResponseStream& stream) {
   net::HttpExchange& exchange = net::HttpExchange::of(request);
   const WatchPosition position = position_asked_in(request);
-  const std::function send = [&](std::string id, const std::string* data) -> Task<> {
-    if (data == nullptr) co_return co_await stream.send_event("{}", "position", id);
-    if (exchange.memory().sending.refuses(data->size(), data))
-      exchange.throw_overloaded("the server has no memory for the event");
-    HeldBytes::Part room;
-    if (data->size() > HeldBytes::kFreeBytes)
-      room = HeldBytes::Part(exchange.memory().sending, data->size(), data);
-    co_await stream.send_event(*data, {}, id);
-  };
+  EventStreamWriter writer(exchange, stream);
   try {
     exchange.demand_lasting();
-    co_await follow_events(encoded, node, request, position, send);
+    co_await follow_events(encoded, node, request, position, writer);
   } catch (const WatchExpired&) {
     if (!exchange.has_begun_response()) throw;  // else the client connects again, and hears why
   } catch (const net::HttpError& refusal) {
@@ -198,12 +234,9 @@ Task<> send_events_as_messages(EncodedEvents<net::WebSocketBroadcast>& encoded,
   constexpr int kGone = 4410;
   const WatchPosition position = position_asked_in(request);
   const auto handler = [&](net::WebSocket& socket) -> Task<> {
-    const std::function send = [&](std::string id, const net::WebSocketBroadcast* event) -> Task<> {
-      const net::WebSocketBroadcast message = event != nullptr ? *event : as_message(id, "");
-      co_await socket.send(message);
-    };
+    WebSocketWriter writer{socket};
     try {
-      co_await when_any(follow_events(encoded, server.node(), request, position, send),
+      co_await when_any(follow_events(encoded, server.node(), request, position, writer),
                         ignore_messages(socket));
     } catch (const WatchExpired&) {
       socket.close(kGone, kWatchExpired);
@@ -217,7 +250,7 @@ Task<> send_events_as_messages(EncodedEvents<net::WebSocketBroadcast>& encoded,
 }  // namespace
 
 void add_event_streams(const Shape& event, ServiceServer& server) {
-  const auto texts = std::make_shared<EncodedEvents<std::string>>(event, as_event_data);
+  const auto texts = std::make_shared<EncodedEvents<std::string>>(event, as_server_sent_event);
   const auto messages = std::make_shared<EncodedEvents<net::WebSocketBroadcast>>(event, as_message);
   server.api().get("/events", [&server, texts, messages](net::HttpRequest& request,
                                                          net::HttpResponseStream& stream) {

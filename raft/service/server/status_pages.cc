@@ -127,17 +127,22 @@ Task<> StatusPages::announce_end() {
   });
 }
 
-std::string StatusPages::address_of(ServerId server) const {
-  return NodeInternals::of(node_).address_of(server);
+std::string StatusPages::reached_address_of(ServerId server) const {
+  return NodeInternals::of(node_).reached_address_of(server);
 }
 
-// --members may name a server that has been removed since, or has moved.
+// --members may name a server that has been removed since, or has moved. A member is asked where it
+// has answered, or else where --members says, or else at its recorded address.
 void StatusPages::follow_members(LiveView& view) const {
   const NodeInternals& internals = NodeInternals::of(node_);
   std::vector<MemberInfo> members = members_of(internals.members());
   for (const auto& [id, address] : setup_.members) {
     const bool is_member = std::ranges::count(members, id, &MemberInfo::id) > 0;
     if (is_member || members.empty() || id == internals.identity().self) view.follow(id, address);
+  }
+  for (const MemberInfo& member : members) {
+    const auto reached = net::HostPort::parse(reached_address_of(member.id));
+    if (reached && member.id != internals.identity().self) view.follow(member.id, *reached);
   }
   view.follow_members(members);
 }
@@ -151,7 +156,7 @@ Task<> StatusPages::show_cluster(net::HttpResponseStream& browser) {
                  .links = kOthers,
                  .encryption = setup_.encryption,
                  .on_answer = std::bind_front(&AccountFeed::take, &accounts),
-                 .address_of = std::bind_front(&StatusPages::address_of, this),
+                 .address_of = std::bind_front(&StatusPages::reached_address_of, this),
                  .cluster = [this] { return NodeInternals::of(node_).identity().cluster; }});
   follow_members(view);
   co_await task_group([&](TaskGroup& group) -> Task<> {
@@ -178,11 +183,6 @@ Task<HttpResponse> StatusPages::show_tasks(HttpRequest& request) {
   co_await turn_for_tasks();
   LiveView view({.encryption = setup_.encryption});
   follow_members(view);
-  for (const MemberInfo& member : members_of(NodeInternals::of(node_).members())) {
-    const auto address = net::HostPort::parse(address_of(member.id));
-    const bool is_self = member.id == NodeInternals::of(node_).identity().self;
-    if (address && !is_self) view.follow(member.id, *address);
-  }
   co_return co_await view.answer_tasks(request);
 }
 

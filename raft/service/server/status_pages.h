@@ -57,7 +57,7 @@ class StatusPages {
   Task<> turn_for_tasks();
   Task<net::HttpResponse> show_own_tasks();
   Task<net::HttpResponse> show_tasks(net::HttpRequest& request);
-  [[nodiscard]] std::string address_of(ServerId server) const;
+  [[nodiscard]] std::string reached_address_of(ServerId server) const;
   void follow_members(LiveView& view) const;
 
   Node& node_;

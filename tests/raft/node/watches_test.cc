@@ -60,6 +60,28 @@ TEST(Watch, FailsOnAServerThatIsCutOff) {
   }
 }
 
+// Each time at which waits end costs a read barrier.
+TEST(Watch, OfIdleReadersEndsTogetherAndHardlyEarly) {
+  for (const Duration wait : {50ms, 777ms, 1000ms, 9000ms}) {
+    ServiceWorld service;
+    const WatchPosition position = service.watch(2).position;
+    std::set<TimePoint> ends;
+    for (int reader = 0; reader < 200; ++reader) {
+      service.spawn(2, [&](Node& node) -> Task<> {
+        const TimePoint began = now();
+        co_await node.watch(position, "quiet", wait);
+        EXPECT_GE(now() - began, wait * 7 / 8);
+        EXPECT_LE(now() - began, wait + 10ms);
+        ends.insert(now());
+      });
+      service.world.run_for(std::min<Duration>(wait, 1s) / 200);
+    }
+    service.world.run_for(wait + 1s);
+    EXPECT_GE(ends.size(), 2U);
+    EXPECT_LE(ends.size(), 17U);
+  }
+}
+
 TEST(Watch, ExpiresOnlyIfItsReaderIsTooFarBehind) {
   ServiceWorld service({.watch_history_bytes = 1000});
   const WatchPosition begin = service.watch(2).position;

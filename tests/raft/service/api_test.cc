@@ -339,6 +339,23 @@ TEST_F(ServiceApi, ContinuesEventsOnAnotherServer) {
   EXPECT_HAS(ask(2, "GET /events?after=x"), "400 ");
 }
 
+TEST_F(ServiceApi, JoinsSmallEventsAndKeepsTheirOrderAroundLargeOnes) {
+  ask(1, "GET /tasks?key=a");
+  const std::string after = word_after("Watch-Position: ");
+  std::vector<std::string> expected;
+  for (int each = 0; each < 40; ++each) {
+    const Note note{"key" + std::to_string(each), std::string(each == 20 ? 40'000 : 1, 'x') + "\n"};
+    ask(1, "POST /note", net::print_json(note));
+    expected.push_back(
+        fmt::format("data: {{\"key\":\"{}\",\"value\":{}}}\n\n", note.key, net::print_json(note)));
+  }
+  const std::string stream = ask(1, "GET /events?after=" + after);
+  std::size_t at = 0;
+  for (const std::string& event : expected) ASSERT_NE(at = stream.find(event, at), stream.npos);
+  EXPECT_HAS(raw_, expected[0] + "id: ");  // in the same chunk as the next event
+  EXPECT_HAS(raw_, expected[38] + "id: ");
+}
+
 TEST_F(ServiceApi, OffersEventsOverAWebSocket) {
   int code = 0;
   const auto watch = [&](ServerId id, const std::string& after) {
