@@ -121,5 +121,5 @@ def main() -> None:
                f"the same round; medians of {rounds} rounds", headings, rows, targets="required 1")
     table.save(os.path.join(chosen.out, "websocket.csv"), headings, rows)
     rows = [[who, idle_kilobytes(chosen.binaries, command)] for who, command in servers.items()]
-    table.show("Memory of an idle WebSocket", ["server", "KB"], rows, targets="required 7.5")
+    table.show("Memory of an idle WebSocket", ["server", "KB"], rows, targets="required 6.5")
     table.save(os.path.join(chosen.out, "websocket_idle.csv"), ["server", "KB"], rows)

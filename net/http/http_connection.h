@@ -8,15 +8,8 @@ namespace coracle::net {
 
 class HttpConnection final : public HttpExchange {
  public:
-  HttpConnection(HttpServer& server, Stream& stream, Event& stopping);
-  ~HttpConnection();
-
-  // See HttpServer::serve(). The first ends at once if is_http2(); the second follows it.
-  [[nodiscard]] Task<> run();
-  [[nodiscard]] Task<> close();
-  // Return     whether the connection is one for HTTP/2 to answer, and all that has arrived then.
-  [[nodiscard]] bool is_http2() const { return may_be_http2_ && reader_.is_other_protocol(); }
-  [[nodiscard]] std::string take_input();
+  // See HttpServer::serve().
+  [[nodiscard]] static Task<> serve(HttpServer& server, Stream stream, Event& stopping);
 
   [[nodiscard]] std::string_view version() const override {
     return head_.is_http_1_0 ? "1.0" : "1.1";
@@ -28,12 +21,18 @@ class HttpConnection final : public HttpExchange {
  private:
   class SlowReader;
 
-  [[nodiscard]] Task<> answer_requests(TaskGroup& group);
+  HttpConnection(HttpServer& server, Stream& stream, Event& stopping);
+  ~HttpConnection();
+
+  // Returns    whether the connection is one for HTTP/2 to answer.
+  [[nodiscard]] bool is_http2() const { return may_be_http2_ && reader_.is_other_protocol(); }
+  [[nodiscard]] Task<> serve_http2();
   [[nodiscard]] Task<bool> read_head();
   [[nodiscard]] Task<> receive_body();
   [[nodiscard]] bool has_client_finished() const override { return client_finished_.is_set(); }
 
   // http_connection_end.cc:
+  [[nodiscard]] Task<> close();
   [[nodiscard]] Task<> watch_server();  // once it is stopping
   [[nodiscard]] Task<> watch_client();  // once it has finished
   [[nodiscard]] Task<bool> may_still_read(std::uint64_t quiet_looks);

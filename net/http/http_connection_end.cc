@@ -21,26 +21,16 @@ constexpr Duration kDropTimeMax = std::chrono::minutes(10);
 
 }  // namespace
 
-Task<> HttpConnection::run() {
-  stream_.report_end_to(&client_finished_);
-  return task_group([this](TaskGroup& group) { return answer_requests(group); });
-}
-
 HttpConnection::~HttpConnection() {
   stream_.report_end_to(nullptr);
   release_memory();
   const bool would_look_whole =
       step_ == Step::answers && progress_ == Sending::until_close && !may_end_anywhere();
   if (next_ == Next::reset || would_look_whole) stream_.reset();
-}
-
-std::string HttpConnection::take_input() {
-  stream_.report_end_to(nullptr);
-  return reader_.take_all();
+  if (server_.passing_.erase(&stream_) == 0) --server_.lasting_;
 }
 
 Task<> HttpConnection::close() {
-  group_ = nullptr;
   if (next_ >= Next::gone) co_return;
   if (step_ == Step::answers) {  // watch_server() has ended an event stream
     const bool is_sent = co_await try_for(options_.after_stopping_max, [this]() -> Task<> {

@@ -6,13 +6,9 @@
 #include <coracle/net/http/http_connection.h>
 #include <coracle/net/http/http_date.h>
 #include <coracle/net/http/http_routes.h>
-#include <coracle/net/http_version.h>
-#include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/wall_time.h>
 
 namespace coracle::net {
-
-using runtime_detail::ScopeGuard;
 
 HttpServer::HttpServer(const HttpServerOptions& options)
     : options_(options),
@@ -51,15 +47,7 @@ bool HttpServer::lets_last(const Stream& stream) {
 }
 
 Task<> HttpServer::serve(Stream stream, Event& stopping) {
-  passing_.insert(&stream);
-  const ScopeGuard at_end([&] {
-    if (passing_.erase(&stream) == 0) --lasting_;
-  });
-  HttpConnection connection(*this, stream, stopping);
-  co_await connection.run();
-  co_await connection.close();
-  if (connection.is_http2())
-    co_await options_.http2->serve(*this, stream, connection.take_input(), stopping);
+  return HttpConnection::serve(*this, std::move(stream), stopping);
 }
 
 std::string_view HttpServer::date() {

@@ -22,12 +22,17 @@ namespace coracle::net {
 
 class WebSocketCore final : private runtime_detail::TimerNode {
  public:
-  // `early`: what has arrived after the handshake. `held` and `reserved`: for a server; the second
-  // is what HttpRequest::reserve_response() gets.
-  //   Borrows    `stream`, `held` and `reserved` for its lifetime.
+  // What a server's HTTP connection provides.
+  struct FromServer {
+    HeldShares* held;
+    HeldBytes::Part* reserved;  // what HttpRequest::reserve_response() gets
+    std::span<char> spare;      // memory that is of no other use
+  };
+
+  // `early`: what has arrived after the handshake.
+  //   Borrows    `stream`, `options` and all of `server` for its lifetime.
   WebSocketCore(Stream& stream, std::string early, WebSocketTerms terms,
-                const WebSocketOptions& options, HeldShares* held = nullptr,
-                HeldBytes::Part* reserved = nullptr);
+                const WebSocketOptions& options, const FromServer& server = {});
   ~WebSocketCore();
 
   // Runs the handler, and closes the WebSocket.
@@ -59,6 +64,14 @@ class WebSocketCore final : private runtime_detail::TimerNode {
     std::size_t in_backlog = 0;  // what it counts there
   };
 
+  // Senders that wait queue here for `advanced_`, so that a write wakes only the first.
+  struct Queues {
+    Mutex for_write;
+    Mutex for_memory;
+  };
+
+  static constexpr std::size_t kIdleBufferBytes = 128;
+
   // websocket_core.cc: the life of the connection
   [[nodiscard]] Task<> end_reading(FrameReader::Found found, std::exception_ptr failure);
   [[nodiscard]] Task<> answer_end(bool is_closed);
@@ -76,7 +89,10 @@ class WebSocketCore final : private runtime_detail::TimerNode {
   [[nodiscard]] FrameReader::Found read_frame();
   [[nodiscard]] WebSocketMessage take_from_inbox();
   [[nodiscard]] bool prepare_buffer();
-  [[nodiscard]] std::span<std::byte> room() { return std::as_writable_bytes(std::span(buffer_)); }
+  [[nodiscard]] std::span<std::byte> room() { return std::as_writable_bytes(buffer()); }
+  [[nodiscard]] std::span<char> buffer() {
+    return buffer_.empty() ? lent_buffer_ : std::span<char>(buffer_);
+  }
   [[nodiscard]] Task<> read_while_busy();
   void accept_input(std::size_t bytes);
   [[nodiscard]] Task<> await_room();
@@ -89,6 +105,7 @@ class WebSocketCore final : private runtime_detail::TimerNode {
   void enqueue(Frame frame, bool is_awaited = false);
   [[nodiscard]] Task<> send_in_turn(Frame frame);
   [[nodiscard]] Task<HeldBytes::Part> await_memory(std::string_view payload);
+  [[nodiscard]] Queues& queues();
   [[nodiscard]] Task<> await_closing();
   [[nodiscard]] Task<> await_written(std::uint64_t frame);
   [[nodiscard]] const std::string& bytes_for(const WebSocketBroadcast& message) const;
@@ -108,15 +125,15 @@ class WebSocketCore final : private runtime_detail::TimerNode {
 
   HeldShares* const held_;
   HeldBytes::Part* const reservation_;
-  const WebSocketOptions options_;  // without its texts
+  const WebSocketOptions& options_;
   runtime_detail::TimerHeap& timers_ = Loop::current().timers();
 
   FrameReader reader_;
-  std::string buffer_;
-  std::span<char> input_;  // its unread part
-  std::size_t work_ = 0;   // since other tasks had a turn: a few bytes can inflate to many
+  const std::span<char> lent_buffer_;  // of kIdleBufferBytes, or empty
+  std::string buffer_;                 // if there is no lent buffer, or that is too small
+  std::span<char> input_;              // the unread part of either
+  std::size_t work_ = 0;  // since other tasks had a turn: a few bytes can inflate to many
   std::list<WebSocketMessage> inbox_;
-  std::list<WebSocketMessage> spare_;  // one node for it
   std::size_t inbox_bytes_ = 0;
   std::size_t handled_bytes_ = 0;  // of the last message, until the handler asks for the next
   std::size_t reserved_ = 0;       // of the memory of the server, for the message that is arriving
@@ -135,8 +152,7 @@ class WebSocketCore final : private runtime_detail::TimerNode {
   std::uint64_t last_kept_ = UINT64_MAX;  // later ones were dropped
   int senders_ = 0;
   Condition advanced_;
-  Mutex await_write_;  // senders queue for `advanced_`, so that a write wakes only the first
-  Mutex await_memory_;
+  std::unique_ptr<Queues> queues_;  // once a sender has waited
 
   // Since the timer has last looked:
   std::size_t unacknowledged_ = 0;

@@ -17,7 +17,6 @@ namespace {
 
 constexpr std::size_t kInboxBytesMax = std::size_t{64} << 10;
 constexpr std::size_t kBytesPerMessage = 64;  // even an empty one takes memory
-constexpr std::size_t kIdleBufferBytes = 256;
 constexpr std::size_t kBusyBufferBytes = std::size_t{64} << 10;
 
 }  // namespace
@@ -46,8 +45,7 @@ Task<std::optional<WebSocketMessage>> WebSocketCore::receive() {
 
 WebSocketMessage WebSocketCore::take_from_inbox() {
   WebSocketMessage message = std::move(inbox_.front());
-  spare_.clear();
-  spare_.splice(spare_.end(), inbox_, inbox_.begin());
+  inbox_.pop_front();
   inbox_bytes_ -= kBytesPerMessage + message.data().size();
   handled_bytes_ = message.data().size();
   count_held();
@@ -96,9 +94,7 @@ FrameReader::Found WebSocketCore::read_frame() {
     found = Found::fault;
   }
   if ((found == Found::text || found == Found::binary) && !has_handler_ended_) {
-    if (spare_.empty()) spare_.push_back({{}, false});
-    inbox_.splice(inbox_.end(), spare_);
-    inbox_.back() = {reader_.take_message(), found == Found::text};
+    inbox_.push_back({reader_.take_message(), found == Found::text});
     inbox_bytes_ += kBytesPerMessage + inbox_.back().data().size();
     arrived_.notify_one();
   } else if (found != Found::nothing && found != Found::ping && found != Found::pong) {
@@ -138,8 +134,8 @@ Task<> WebSocketCore::await_room() {
 // The buffer grows while it is filled.
 //   Returns    whether it is larger than that of an idle connection.
 bool WebSocketCore::prepare_buffer() {
-  if (was_full_ || buffer_.size() < kIdleBufferBytes)
-    buffer_.resize(std::clamp(8 * buffer_.size(), kIdleBufferBytes, kBusyBufferBytes));
+  if (was_full_ || buffer().size() < kIdleBufferBytes)
+    buffer_.resize(std::clamp(8 * buffer().size(), kIdleBufferBytes, kBusyBufferBytes));
   if (held_ != nullptr) held_->receiving.set_receiving(reader_.is_inside_message());
   return buffer_.size() > kIdleBufferBytes;
 }
@@ -149,7 +145,7 @@ Task<> WebSocketCore::read_while_busy() {
   const std::optional<std::size_t> bytes =
       co_await try_for(std::chrono::seconds(1), stream_.read(room()));
   if (bytes) co_return accept_input(*bytes);
-  std::string(kIdleBufferBytes, '\0').swap(buffer_);
+  std::string(kIdleBufferBytes - lent_buffer_.size(), '\0').swap(buffer_);
 }
 
 void WebSocketCore::accept_input(std::size_t bytes) {
@@ -159,9 +155,9 @@ void WebSocketCore::accept_input(std::size_t bytes) {
     throw Error(ECONNRESET, "receive from",
                 stream_.peer_name() + " (it has left without a close frame)");
   has_heard_ = true;
-  was_full_ = bytes == buffer_.size();
+  was_full_ = bytes == buffer().size();
   work_ = 0;
-  input_ = std::span(buffer_).first(bytes);
+  input_ = buffer().first(bytes);
 }
 
 }  // namespace coracle::net

@@ -114,8 +114,13 @@ Task<HeldBytes::Part> WebSocketCore::await_memory(std::string_view payload) {
   co_return *std::move(std::get<0>(first.results));
 }
 
+WebSocketCore::Queues& WebSocketCore::queues() {
+  if (queues_ == nullptr) queues_ = std::make_unique<Queues>();
+  return *queues_;
+}
+
 Task<> WebSocketCore::await_closing() {
-  const SendersTurn turn(co_await await_memory_.lock());
+  const SendersTurn turn(co_await queues().for_memory.lock());
   while (!is_closing_) co_await advanced_.wait();
 }
 
@@ -137,7 +142,7 @@ Task<> WebSocketCore::send_in_turn(Frame frame) {
 // Senders come here in the order of their frames.
 Task<> WebSocketCore::await_written(std::uint64_t frame) {
   if (finished_ >= frame || !writes_backlog_) co_return;
-  const SendersTurn turn(co_await await_write_.lock());
+  const SendersTurn turn(co_await queues().for_write.lock());
   while (finished_ < frame && writes_backlog_) co_await advanced_.wait();
 }
 

@@ -27,13 +27,17 @@ constinit thread_local FramePool::Lists FramePool::lists_ = {};
 void* FramePool::allocate_anew(std::size_t bytes) {
   if (!kPlain && bytes <= kPooledBytes) {
     const std::size_t needed = (size_class(bytes) + 1) * kGranule;
-    if (lists_.slabs == nullptr || kSlabBytes - lists_.slabs->used < needed + kAlignmentMax)
+    if (lists_.slabs == nullptr || lists_.slabs->high - lists_.slabs->low < needed + kAlignmentMax)
       add_slab();
     lists_.cut += needed;
     Slab& slab = *lists_.slabs;
+    auto* const base = reinterpret_cast<std::byte*>(&slab);
+    // Frames that need alignment come from the other end, or each would leave a gap before it.
     const std::size_t alignment = std::size_t{1} << std::countr_zero(needed | kAlignmentMax);
-    slab.used = (slab.used + alignment - 1) / alignment * alignment;
-    return reinterpret_cast<std::byte*>(&slab) + std::exchange(slab.used, slab.used + needed);
+    if (alignment == kGranule)
+      return base + std::exchange(slab.low, static_cast<std::uint32_t>(slab.low + needed));
+    slab.high = static_cast<std::uint32_t>((slab.high - needed) / alignment * alignment);
+    return base + slab.high;
   }
   auto* block = static_cast<std::byte*>(::operator new(bytes + kHeaderBytes));
   if constexpr (kDebugChecks) {
@@ -49,16 +53,17 @@ void FramePool::release_for_good(void* frame, std::size_t bytes) noexcept {
 }
 
 // Huge pages make a program with many fibers faster, because its memory takes fewer page faults and
-// fewer entries of the processor's tables. A program with few fibers would only need more memory.
+// fewer entries of the processor's tables. But the unused rest of a huge page takes memory, too, so
+// they begin where that rest is at most an eighth.
 void FramePool::add_slab() {
-  constexpr std::size_t kSmallSlabs = 4;
+  constexpr std::size_t kSmallSlabs = 8;
   void* memory = ::operator new(kSlabBytes, std::align_val_t(kSlabBytes));
 #if defined(__linux__)
   if (lists_.slab_count >= kSmallSlabs) ::madvise(memory, kSlabBytes, MADV_HUGEPAGE);
 #endif
   static_assert(sizeof(Slab) % kGranule == 0 && kGranule % __STDCPP_DEFAULT_NEW_ALIGNMENT__ == 0);
   ++lists_.slab_count;
-  lists_.slabs = ::new (memory) Slab{lists_.slabs, sizeof(Slab)};
+  lists_.slabs = ::new (memory) Slab{lists_.slabs, sizeof(Slab), kSlabBytes};
 }
 
 bool FramePool::all_free() {

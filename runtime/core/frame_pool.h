@@ -3,6 +3,7 @@
 
 #include <array>
 #include <cstddef>
+#include <cstdint>
 #include <new>
 
 #include <coracle/runtime/core/build_mode.h>
@@ -76,7 +77,8 @@ class FramePool {
   // Frames are cut from large blocks, which begin with this.
   struct Slab {
     Slab* next;
-    std::size_t used;  // bytes
+    std::uint32_t low;  // the bytes from `low` to `high` are not cut yet
+    std::uint32_t high;
   };
 
   struct Lists {
