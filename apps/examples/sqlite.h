@@ -4,6 +4,7 @@
 #include <sqlite3.h>
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <stdexcept>
 #include <string>
@@ -11,8 +12,10 @@
 
 namespace coracle::app {
 
-// For one thread at a time.
+// For one thread at a time, together with its Rows.
 class Sqlite {
+  using Statement = std::shared_ptr<sqlite3_stmt>;
+
  public:
   class Rows {
    public:
@@ -34,35 +37,40 @@ class Sqlite {
 
    private:
     friend class Sqlite;
-    explicit Rows(sqlite3_stmt* statement) : statement_(statement, sqlite3_finalize) {}
+    explicit Rows(const Statement& prepared) : statement_(prepared.get(), Rewind{prepared}) {}
 
-    std::unique_ptr<sqlite3_stmt, int (*)(sqlite3_stmt*)> statement_;
+    // A statement that is not reset would keep its transaction open.
+    struct Rewind {
+      void operator()(sqlite3_stmt* statement) const {
+        sqlite3_reset(statement);
+        sqlite3_clear_bindings(statement);
+      }
+      Statement owner;
+    };
+    std::unique_ptr<sqlite3_stmt, Rewind> statement_;
   };
 
   explicit Sqlite(const std::string& path) {
     sqlite3* opened = nullptr;
-    const int status = sqlite3_open(path.c_str(), &opened);
+    constexpr int kFlags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX;
+    const int status = sqlite3_open_v2(path.c_str(), &opened, kFlags, nullptr);
     database_.reset(opened);
     if (status != SQLITE_OK) fail(opened);
     sqlite3_busy_timeout(opened, 10'000);
   }
 
-  // Each `?` stands for the next value: a number, or bytes.
+  // Each `?` stands for the next value: a number, or bytes. The same SQL is compiled only once.
   template <class... Value>
-  [[nodiscard]] Rows query(const char* sql, const Value&... values) {
-    sqlite3_stmt* prepared = nullptr;
-    const int status = sqlite3_prepare_v2(database_.get(), sql, -1, &prepared, nullptr);
-    Rows rows(prepared);
+  [[nodiscard]] Rows query(std::string_view sql, const Value&... values) {
+    Rows rows(prepare(sql));
     [[maybe_unused]] int place = 0;
-    if (status != SQLITE_OK || ((bind(prepared, ++place, values) != SQLITE_OK) || ...)) {
-      fail(database_.get());
-    }
+    if (((bind(rows.statement_.get(), ++place, values) != SQLITE_OK) || ...)) fail(database_.get());
     return rows;
   }
 
   // Returns    the first number of the last row; 0 if there is no row.
   template <class... Value>
-  std::int64_t run(const char* sql, const Value&... values) {
+  std::int64_t run(std::string_view sql, const Value&... values) {
     std::int64_t number = 0;
     for (Rows rows = query(sql, values...); rows.next();) number = rows.number(0);
     return number;
@@ -91,6 +99,19 @@ class Sqlite {
   }
 
  private:
+  // A statement whose Rows still exist is not used again.
+  Statement prepare(std::string_view sql) {
+    constexpr std::size_t kPreparedMax = 256;  // for programs that put values into their SQL
+    const auto known = prepared_.find(sql);
+    if (known != prepared_.end() && known->second.use_count() == 1) return known->second;
+    sqlite3_stmt* statement = nullptr;
+    if (sqlite3_prepare_v2(database_.get(), sql.data(), static_cast<int>(sql.size()), &statement,
+                           nullptr) != SQLITE_OK)
+      fail(database_.get());
+    if (prepared_.size() >= kPreparedMax) prepared_.clear();
+    return prepared_[std::string(sql)] = Statement(statement, sqlite3_finalize);
+  }
+
   static int bind(sqlite3_stmt* statement, int place, std::int64_t value) {
     return sqlite3_bind_int64(statement, place, value);
   }
@@ -103,6 +124,7 @@ class Sqlite {
   }
 
   std::unique_ptr<sqlite3, int (*)(sqlite3*)> database_{nullptr, sqlite3_close_v2};
+  std::map<std::string, Statement, std::less<>> prepared_;  // by their SQL
 };
 
 }  // namespace coracle::app

@@ -55,7 +55,7 @@ coracle_test(examples_tests PART long:examples
 add_dependencies(examples_tests chat_server echo_server proxy udp_ask udp_time)
 
 coracle_test(documents_test PART long:examples
-  SOURCES ${PROJECT_SOURCE_DIR}/apps/examples/documents.cc documents_test.cc
+  SOURCES ${PROJECT_SOURCE_DIR}/apps/examples/documents.cc documents_test.cc sqlite_test.cc
   USES raft net_sim sqlite)
 add_dependencies(documents_test sqlite_documents)
 
