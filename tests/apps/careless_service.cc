@@ -3,6 +3,7 @@
 #include <cassert>
 #include <cstdlib>
 #include <ctime>
+#include <fstream>
 #include <iostream>
 #include <random>
 #include <unordered_set>
@@ -13,9 +14,6 @@ using namespace coracle;
 
 const std::string kMistake = std::getenv("MISTAKE");
 const std::uint64_t kHashSeed = std::random_device()();
-
-bool is_other_process = false;
-std::uint64_t ticks = 0;
 
 struct Pick {
   std::uint64_t from = 0;
@@ -31,10 +29,8 @@ std::uint64_t descend(const volatile std::uint64_t& depth) {
 
 void fail_fatally() {
   assert(kMistake != "assertion");
-  if (kMistake == "recursion") descend(ticks);
+  if (kMistake == "recursion") descend(0);
   if (kMistake == "exit") std::exit(0);
-  if (kMistake == "rare abort" && is_other_process) std::abort();
-  if (kMistake == "rare end" && is_other_process) std::_Exit(4);
   while (kMistake == "loop" && goes_on) continue;
 }
 
@@ -43,9 +39,8 @@ struct Picker {
 
   std::uint64_t apply(Pick pick, raft::Step& /*step*/) {
     std::cerr << "some output for debugging\n";
-    if (picks == 2 || kMistake.starts_with("rare")) fail_fatally();
+    if (picks == 2) fail_fatally();
     if (kMistake == "refusal") throw raft::Refused("never");
-    if (kMistake.starts_with("rare")) return is_other_process ? ++ticks : 0;
     if (kMistake == "seconds") return static_cast<std::uint64_t>(std::time(nullptr));
     if (kMistake != "order") return ++picks;
     const auto hash = [](std::uint64_t value) { return Random(kHashSeed ^ value).next(); };
@@ -57,8 +52,8 @@ struct Picker {
 CORACLE_FIELDS(Picker, picks)
 
 int main(int argc, char** argv) {
-  is_other_process = std::string_view(argv[argc - 1]).starts_with("--save-baseline");
-  if (is_other_process && kMistake == "rare exit") return 3;
+  if (const char* const starts = std::getenv("STARTS"))
+    std::ofstream(starts, std::ios::app) << argv[1] << "\n";
   raft::Service<Picker> picker("picker");
   picker.command<Pick>("pick");
   if (kMistake == "assertion") picker.run_on_thread();

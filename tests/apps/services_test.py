@@ -373,14 +373,15 @@ class Careless(WithService):
     def test_finds_what_is_the_same_within_one_process(self):
         for mistake in ("order", "seconds"):
             self.assertRegex(self.simulate(mistake), r"entry \d+ \(pick")
-
-    def test_reports_what_fails_only_in_the_other_process(self):
-        self.assertRegex(self.simulate("rare tick"),
-                         r"(?s)one of two runs: seed 1: .*entry \d+ \(pick.*\n1 passed, 1 failed")
-        self.assertIn("has ended with status 3", self.simulate("rare exit"))
-        self.assertRegex(self.simulate("rare abort"), r"two runs: seed 1: apply.* has aborted")
-        self.assertIn("status 4 while recording seed 1", self.simulate("rare end"))
         self.assertIn("# seed 1: apply() is not deterministic", self.simulate("order"))
+
+    def test_plays_each_seed_once(self):
+        for seeds in (1, 3, 5):
+            starts = self.folder / f"starts{seeds}"
+            with unittest.mock.patch.dict("os.environ", STARTS=str(starts)):
+                said = self.simulate("refusal", seeds=seeds, status=0)
+            self.assertIn(f"{seeds} passed, 0 failed", said)
+            self.assertEqual(starts.read_text("utf-8").split(), ["simulate"] + ["scenario"] * seeds)
 
     def test_names_the_command_that_ends_the_process(self):
         history = self.folder / "history"

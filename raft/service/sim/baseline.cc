@@ -189,6 +189,17 @@ std::string make_baseline(const Definition& service, RunLogs runs) {
   return std::string(pack(baseline).text());
 }
 
+std::string join_baselines(const std::vector<std::string>& contents) {
+  Baseline joined;
+  RunLogs runs;
+  for (const std::string& content : contents) {
+    joined = unpacked<Baseline>(std::as_bytes(std::span(content)));
+    std::ranges::move(joined.runs, std::back_inserter(runs));
+  }
+  joined.runs = std::move(runs);
+  return std::string(pack(joined).text());
+}
+
 std::string check_baseline(const Definition& service, std::string_view content, Author author,
                            std::uint64_t seed) {
   const std::optional<Baseline> baseline =

@@ -17,6 +17,10 @@ using RunLogs = std::vector<std::vector<Logged>>;
 // Returns    the content of a baseline's file.
 [[nodiscard]] std::string make_baseline(const Definition& service, RunLogs runs);
 
+// Returns    one baseline with the runs of all these.
+//   Requires   at least one, and all from this program.
+[[nodiscard]] std::string join_baselines(const std::vector<std::string>& contents);
+
 // Who has made a baseline.
 enum class Author : std::uint8_t { release, same_program };
 

@@ -13,9 +13,11 @@
 #include <coracle/raft/service/commands/commands.h>
 #include <coracle/raft/service/commands/whole_file.h>
 #include <coracle/raft/service/recorder/recorder.h>
+#include <coracle/raft/service/sim/baseline_files.h>
 #include <coracle/raft/service/sim/crash_report.h>
 #include <coracle/raft/service/sim/scenario_pages.h>
 #include <coracle/raft/service/sim/simulated_program.h>
+#include <coracle/raft/service/sim/simulated_service.h>
 #include <coracle/raft/sim/script/condition.h>
 #include <coracle/raft/sim/script/narrator.h>
 #include <coracle/raft/sim/script/scenario.h>
@@ -37,6 +39,7 @@ struct ScenarioFlags {
   std::string history;
   std::string html;
   bool records = false;
+  std::string run_record;
 };
 
 std::string trace_of(const sim::ScenarioRun& run, const std::string& path) {
@@ -111,15 +114,24 @@ bool play_scenario(const ScenarioFlags& flags, const std::string& path, const st
   };
   sim::Scenario::Outcome outcome = scenario.run(stage, before_line);
   // A script need not ask for a service's mistakes, and they may be why it has failed.
-  if (!flags.service->make_workload && !clients->verdict().empty())
+  const auto* const service = dynamic_cast<const SimulatedService*>(clients.get());
+  std::string verdict = service == nullptr ? "" : service->verdict();
+  std::string record;
+  try {
+    if (service != nullptr && outcome.passed && verdict.empty() && !flags.run_record.empty())
+      record = record_of(*flags.service, *service);
+  } catch (const Mistake& mistake) {
+    verdict = std::string(kMistakeMark) + mistake.what();
+  }
+  if (!verdict.empty())
     outcome = {.passed = false,
-               .failure = scenario.name() +
-                          ": expected a correct service\n  found: " + clients->verdict()};
+               .failure = scenario.name() + ": expected a correct service\n  found: " + verdict};
   if (report) report->stop_ticks();
   narrator.settle();
   if (flags.records) recorder.end(outcome.failure);
   if (stage.begun()) stage.cluster().world().trace().observe({});
   try {
+    if (!record.empty()) run_command(write_whole_file(flags.run_record, record));
     if (writes_trace && stage.begun()) {
       const std::string trace = trace_of(stage, flags.trace);
       run_command(write_whole_file(flags.trace, trace));
@@ -179,6 +191,7 @@ void add_scenario(Flags& program, const Definition& service) {
       .excludes("--trace")
       .excludes("--history");
   command.add("--records", flags->records, "Prints what the page shows as JSON lines").hidden();
+  command.add("--save-run", flags->run_record, "Writes what `simulate` compares").hidden();
   command.on_chosen([flags] { return run_scenarios(*flags); });
   command.explain("Statements of a script:\n" + sim::statement_usage() +
                   "\n\nCONDITION is one of:\n" + std::string(sim::condition_usage()));

@@ -4,11 +4,9 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <iterator>
 #include <memory>
 #include <optional>
 #include <set>
-#include <sstream>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -24,9 +22,12 @@
 #include <coracle/raft/service/sim/script_process.h>
 #include <coracle/raft/service/sim/simulated_program.h>
 #include <coracle/raft/sim/random_script.h>
+#include <coracle/runtime/core/boot_clock.h>
 #include <coracle/runtime/duration_text.h>
 #include <coracle/runtime/file.h>
 #include <coracle/runtime/run_on_threads.h>
+#include <coracle/runtime/shielded.h>
+#include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task_group.h>
 
 namespace coracle::raft::service_detail {
@@ -172,8 +173,11 @@ Outcome outcome_of(const PlayedScript& played) {
           .is_mistake = failure != failure_of(played) || !crash_report_in(played.errors).empty()};
 }
 
-Task<Outcome> play(const SimulateFlags& flags, std::uint64_t seed, std::string script) {
+// `record`: the file for the record of the run (baseline_files.h), if one is wanted.
+Task<Outcome> play(const SimulateFlags& flags, std::uint64_t seed, std::string script,
+                   std::string record = {}) {
   std::vector<std::string> arguments;
+  if (!record.empty()) arguments.insert(arguments.end(), {"--save-run", record});
   if (!flags.trace.empty()) arguments.insert(arguments.end(), {"--trace", "-"});
   if (!flags.history.empty()) arguments.insert(arguments.end(), {"--history", flags.history});
   std::optional<Recording> recording;
@@ -301,16 +305,8 @@ class Tally {
     const double share_left =
         static_cast<double>(flags_.seeds - done_) / static_cast<double>(done_);
     fmt::print(stderr, "\r{} of {} seeds, {} failed, about {} left\033[K", done_, flags_.seeds,
-               failed_, roughly((now() - began_) * share_left));
+               failed_, roughly((runtime_detail::read_boot_clock() - began_) * share_left));
     std::fflush(stderr);
-  }
-
-  // Counts as a failure of the first seed, unless a seed has failed, which tells more.
-  void suspect(const std::string& line) {
-    if (line.empty() || failed_ > 0) return;
-    ++failed_;
-    clear_line();
-    fmt::print("{}\n", line);
   }
 
   // Clears the progress line and prints the totals: of the seeds that have ended, if others have
@@ -328,14 +324,14 @@ class Tally {
   // Shrinking takes many runs, and further seeds mostly show the same mistake.
   [[nodiscard]] bool take_turn_to_shrink() { return !std::exchange(has_shrunk_, true); }
 
- private:
   void clear_line() const {
     if (shows_progress_) fmt::print(stderr, "\r\033[K");
   }
 
+ private:
   const SimulateFlags& flags_;
   const bool shows_progress_;
-  const TimePoint began_ = now();
+  const TimePoint began_ = runtime_detail::read_boot_clock();
   std::uint64_t done_ = 0;
   std::uint64_t failed_ = 0;
   bool has_shrunk_ = false;
@@ -361,15 +357,28 @@ Task<std::string> write_shrunk_script(SimulateFlags flags, std::uint64_t seed,
   co_return path;
 }
 
-Task<> run_seeds(const SimulateFlags& flags, Tally& tally, std::uint64_t& next) {
+// The seeds that have not been started yet.
+struct Seeds {
+  std::uint64_t next;
+  std::uint64_t left;
+  std::uint64_t for_later = 0;  // of those that are left
+  std::string records{};        // the folder for the records of their runs, if those are wanted
+
+  [[nodiscard]] std::string record_of(std::uint64_t seed) const {
+    return records.empty() ? "" : records + "/" + std::to_string(seed);
+  }
+};
+
+Task<> run_seeds(const SimulateFlags& flags, Tally& tally, Seeds& seeds) {
   SimulateFlags plain = flags;
   if (flags.has_folder_of_pages()) plain.html.clear();
-  while (next - flags.seed < flags.seeds) {
-    const std::uint64_t seed = next++;
-    Outcome outcome = co_await play(plain, seed, flags.drawn(seed).text());
+  while (seeds.left > seeds.for_later) {
+    --seeds.left;
+    const std::uint64_t seed = seeds.next++;
+    Outcome outcome = co_await play(plain, seed, flags.drawn(seed).text(), seeds.record_of(seed));
     const bool hangs =
         outcome.failure.ends_with(LastWords::kHangs);  // each further run would take as long
-    if (hangs) next = flags.seed + flags.seeds;
+    if (hangs) seeds.left = 0;
     const bool has_page = !outcome.failure.empty() && !flags.html.empty();
     try {
       co_await write_files(plain, outcome);
@@ -388,33 +397,57 @@ Task<> run_seeds(const SimulateFlags& flags, Tally& tally, std::uint64_t& next) 
   }
 }
 
-Task<> run_jobs(const SimulateFlags& flags, Tally& tally) {
+Task<> run_jobs(const SimulateFlags& flags, Tally& tally, Seeds& seeds) {
   co_await demand_folders(flags);
   const std::uint64_t jobs = flags.jobs == 0 ? available_processors() : flags.jobs;
-  std::uint64_t next = flags.seed;
   co_await task_group([&](TaskGroup& group) -> Task<> {
     for (std::uint64_t job = 0; job < jobs; ++job) {
-      group.spawn("seeds", run_seeds, std::cref(flags), std::ref(tally), std::ref(next));
+      group.spawn("seeds", run_seeds, std::cref(flags), std::ref(tally), std::ref(seeds));
     }
     co_return;
   });
 }
 
-//   Returns    the exit code.
-Task<int> run_all(const SimulateFlags& flags, std::string suspicion = {}) {
-  Tally tally(flags);
-  try {
-    co_await run_jobs(flags, tally);
-  } catch (...) {  // also when it is interrupted
-    tally.close();
-    throw;
-  }
-  tally.suspect(suspicion);
+// Prints the totals if the task fails, or is interrupted.
+Task<> with_totals_on_failure(Task<> task, Tally& tally) try {
+  co_await std::move(task);
+} catch (...) {
   tally.close();
-  co_return tally.failed() == 0 ? 0 : 1;
+  throw;
 }
 
 // ---- A service ----
+
+// Unless a seed fails, reads the records, and waits a second, so that a clock has moved on.
+Task<> record_seeds(const SimulateFlags& flags, Tally& tally, Seeds& seeds,
+                    std::vector<std::string>& records) {
+  seeds.records = co_await make_temporary_directory(program_name() + "-simulate-");
+  const auto play_and_read = [&]() -> Task<> {
+    co_await run_jobs(flags, tally, seeds);
+    if (tally.failed() > 0) co_return;
+    for (std::uint64_t seed = flags.seed; seed != seeds.next; ++seed)
+      records.push_back(co_await read_file(seeds.record_of(seed), kAnySize));
+    co_await sleep_for(std::chrono::seconds(1));
+  };
+  co_await with_cleanup(play_and_read(), remove_tree(seeds.records));
+}
+
+// Plays the first seeds, and repeats their commands in this process.
+//   Returns    false if the two processes differ, which it has printed.
+bool compare_first_seeds(const SimulateFlags& flags, Tally& tally, Seeds& seeds) {
+  constexpr std::uint64_t kFirstSeeds = 3;
+  seeds.for_later = seeds.left - std::min(seeds.left, kFirstSeeds);
+  std::vector<std::string> records;
+  run_command(with_totals_on_failure(record_seeds(flags, tally, seeds, records), tally));
+  seeds = {.next = seeds.next, .left = seeds.left};
+  if (records.empty()) return true;
+  tally.clear_line();
+  const std::string difference = compare_with_records(*flags.service, flags.seed, records);
+  if (difference.empty()) return true;
+  fmt::print("{} --seeds {}   # {}\n0 passed, 1 failed\n", flags.command_for(flags.seed),
+             records.size(), difference);
+  return false;
+}
 
 // Returns    the exit code, unless there is nothing special to do for a service.
 std::optional<int> check_service(const SimulateFlags& flags) {
@@ -428,19 +461,9 @@ std::optional<int> check_service(const SimulateFlags& flags) {
       scripts.push_back(flags.drawn(flags.seed + scripts.size()).text());
     return save_baseline(service, flags.seed, scripts, flags.new_baseline);
   }
-  if (flags.prints || flags.shrinks) return std::nullopt;
-  if (!service.on_start.empty() && !service.simulates_on_start)
+  if (!flags.prints && !flags.shrinks && !service.on_start.empty() && !service.simulates_on_start)
     fmt::print(stderr, "{}: on_start() is left out: see simulate_on_start()\n", program_name());
-  const std::string command = fmt::format("{} --seeds {}", flags.command_for(flags.seed),
-                                          std::min<std::uint64_t>(flags.seeds, 3));
-  std::istringstream words(command.substr(program_name().size()));
-  const auto [difference, failure] = compare_with_another_process(
-      service, flags.seed, {std::istream_iterator<std::string>(words), {}});
-  // A clock that has ticked during that run may not tick during these.
-  if (!failure.empty()) return run_command(run_all(flags, command + "   # " + failure));
-  if (difference.empty()) return std::nullopt;
-  fmt::print("{}   # {}\n0 passed, 1 failed\n", command, difference);
-  return 1;
+  return std::nullopt;
 }
 
 int simulate(const SimulateFlags& flags) {
@@ -450,7 +473,13 @@ int simulate(const SimulateFlags& flags) {
     fmt::print("{}", flags.drawn(flags.seed).text());
     return 0;
   }
-  return run_command(flags.shrinks ? shrink(flags) : run_all(flags));
+  if (flags.shrinks) return run_command(shrink(flags));
+  Tally tally(flags);
+  Seeds seeds{.next = flags.seed, .left = flags.seeds};
+  if (!flags.service->make_workload && !compare_first_seeds(flags, tally, seeds)) return 1;
+  run_command(with_totals_on_failure(run_jobs(flags, tally, seeds), tally));
+  tally.close();
+  return tally.failed() == 0 ? 0 : 1;
 }
 
 }  // namespace
