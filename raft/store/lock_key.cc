@@ -152,33 +152,36 @@ Task<bool> LockKey::take() {
   }
 }
 
-// The position comes before the read, so no removal is missed. Contenders who have lost races
-// pause at random and read first, so that a crowd does not write at once.
+// The position comes before the read, so no removal is missed; after that, the events say who has
+// the lock. Contenders who have lost races pause at random and look again, so that a crowd does not
+// write at once.
 Task<> LockKey::await_free() try {
-  const WatchBatch first = co_await client_.watch({}, name_);
-  WatchPosition position = first.position;
-  const store::Get get{.key = name_};
-  for (;;) {
-    using Value = std::optional<std::string>;
-    const Value holder = co_await client_.read<Value>("get", get);
+  if (position_ == WatchPosition()) {
+    const WatchBatch first = co_await client_.watch({}, name_);
+    const store::Get get{.key = name_};
+    const auto holder = co_await client_.read<std::optional<std::string>>("get", get);
+    position_ = first.position;
     if (!holder || holder == value_) co_return;
-    co_await await_removal(position);
-    if (spread_ == 0s) co_return;
+  }
+  // Its server may fail together with the holder, and that must be noticed before the lock expires.
+  const Duration wait_max = std::clamp<Duration>(options_.ttl / 4, 50ms, 1s);
+  for (bool is_free = false; !is_free;) {
+    co_await follow_key(is_free, wait_max);
+    if (!is_free || spread_ == 0s) continue;
     co_await sleep_for(rng().between(Duration::zero(), spread_));
+    co_await follow_key(is_free, Duration::zero());
   }
 } catch (const WatchExpired&) {
-  co_return;
+  position_ = {};
 }
 
-// Its server may fail together with the holder, and that must be noticed before the lock expires.
-Task<> LockKey::await_removal(WatchPosition& position) {
-  const Duration wait_max = std::clamp<Duration>(options_.ttl / 4, 50ms, 1s);
-  for (bool is_removed = false; !is_removed;) {
-    const WatchBatch batch = co_await client_.watch(position, name_, wait_max);
-    position = batch.position;
-    for (const WatchEvent& event : batch.events) {
-      if (event.key == name_) is_removed = !decode_map_event(event.data).value_or(MapEvent()).value;
-    }
+Task<> LockKey::follow_key(bool& is_free, Duration wait_max) {
+  const WatchBatch batch = co_await client_.watch(position_, name_, wait_max);
+  position_ = batch.position;
+  for (const WatchEvent& event : batch.events) {
+    if (event.key != name_) continue;
+    const MapEvent change = decode_map_event(event.data).value_or(MapEvent());
+    is_free = !change.value || change.value == value_;
   }
 }
 

@@ -45,7 +45,7 @@ class LockKey {
   [[nodiscard]] Task<bool> take();
   [[nodiscard]] Task<bool> renew();
   [[nodiscard]] Task<> await_free();
-  [[nodiscard]] Task<> await_removal(WatchPosition& position);
+  [[nodiscard]] Task<> follow_key(bool& is_free, Duration wait_max);
   void granted(TimePoint sent, Duration ttl);
   [[nodiscard]] bool is_fresh() const;
   void report_outage(const Error& error);
@@ -61,7 +61,8 @@ class LockKey {
   TimePoint deadline_{};
   TimePoint held_until_{};  // at least
   std::string other_holder_;
-  Duration spread_{};  // of the pause before a race for the free lock
+  WatchPosition position_{};  // of a waiter: before its last attempt
+  Duration spread_{};         // of the pause before a race for the free lock
   LogThrottle outages_;
 };
 
