@@ -27,6 +27,7 @@ HEADINGS = {  # other pages link to some of them
     "simulator": "Speed of the simulator",
     "snapshot": "Snapshots and restarts",
     "service": "Timers, watches and databases of a service",
+    "features": "Single features",
     "strangers": "Abusive clients and connection storms",
     "overload": "An overloaded service",
     "failover": "Failover",

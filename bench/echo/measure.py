@@ -12,7 +12,7 @@ import statistics
 import subprocess
 import tempfile
 
-from bench import chart, options, record, table
+from bench import chart, options, record, table, tls_group
 from bench.echo.server import Server, load, per_request
 from bench.rounds import ratios, take_turns
 
@@ -75,6 +75,8 @@ def measure_setting(chosen, servers, tls, size, connections):
 
     def measure(who):
         with Server(servers[who], arguments=tls) as server:
+            if tls:
+                tls_group.note(f"127.0.0.1:{server.port}", tls[1])
             return load(generator, server.port, arguments, connections=connections, bytes=size,
                         seconds=chosen.seconds, warmup=0.15, server_pid=server.process.pid)
 

@@ -24,6 +24,7 @@ const (
 	connections = 12 // a multiple of three, so that all servers get the same load
 	watchers    = 10_000
 	keys        = 100_000
+	leases      = 10_240 // a multiple of the clients
 
 	pauseInterval = 2 * time.Millisecond   // between the starts of two puts
 	pauseTimeout  = 500 * time.Millisecond // of each put
@@ -31,7 +32,7 @@ const (
 )
 
 var (
-	load     = flag.String("load", "put", "put, read, watch, keep-alive or pause")
+	load     = flag.String("load", "put", "put, read, watch, keep-alive, leases or pause")
 	duration = flag.Duration("duration", 2*time.Second, "to measure, after a warm-up")
 	pids     = flag.String("pids", "", "the servers whose CPU time is measured, with commas")
 
@@ -44,7 +45,8 @@ type figures map[string]float64
 func main() {
 	flag.Parse()
 	run := map[string]func() figures{
-		"put": put, "read": read, "watch": watch, "keep-alive": keepAlive, "pause": pause}[*load]
+		"put": put, "read": read, "watch": watch, "keep-alive": keepAlive, "leases": manyLeases,
+		"pause": pause}[*load]
 	require(run != nil && flag.NArg() > 0, "usage: etcd_client [OPTION...] HOST:PORT...; see -help")
 	time.AfterFunc(2**duration+time.Minute, func() { log.Fatal("answers or events are missing") })
 	fmt.Println(string(must(json.Marshal(run()))))
@@ -96,6 +98,23 @@ func keepAlive() figures {
 	lease := must(client.Grant(ctx, 60)).ID
 	return measure(1, 1, func(int) {
 		require(must(client.KeepAliveOnce(ctx, lease)).TTL > 0, "the lease must be renewed")
+	})
+}
+
+// Each client renews its share of the leases, one after the other.
+func manyLeases() figures {
+	pool := connectToEach()
+	own := make([][]etcd.LeaseID, clients)
+	inParallel(clients, func(i int) {
+		for len(own[i]) < leases/clients {
+			own[i] = append(own[i], must(pool[i%connections].Grant(ctx, 600)).ID)
+		}
+	})
+	turns := make([]int, clients)
+	return measure(clients, 1, func(i int) {
+		turns[i]++
+		renewed := must(pool[i%connections].KeepAliveOnce(ctx, own[i][turns[i]%len(own[i])]))
+		require(renewed.TTL > 0, "each lease must be renewed")
 	})
 }
 

@@ -18,6 +18,7 @@ LOADS = {  # with the target for the CPU ratio
     "read": ("linearizable read, 256 clients", 0.7),
     "watch": ("event, 10,000 watchers", 1.0),
     "keep-alive": ("lease keep-alive, one client", None),
+    "leases": ("keep-alive of 10,240 leases, 256 clients", None),
 }
 FAULTS = {"kill": ("kill -9", signal.SIGKILL), "stop": ("SIGSTOP", signal.SIGSTOP)}
 LOAD_HEADINGS = ["operation", "system", "operations/s", "CPU us/operation", "rate ratio",

@@ -21,7 +21,7 @@ import tempfile
 import time
 from collections.abc import Iterator
 
-from bench import chart, options, record, table
+from bench import chart, options, record, table, tls_group
 from bench.election.statistics import summarize
 from bench.failover import clusters, network
 
@@ -170,7 +170,12 @@ def cluster_of(chosen, system, servers, faults, earlier_trials):
         cluster.state_mib, cluster.environment = chosen.state, ENVIRONMENTS.get(system, {})
         if stalls:
             cluster.hold_syncs = os.path.join(chosen.binaries, "hold_syncs")
-        yield cleanup.enter_context(cluster)
+        cleanup.enter_context(cluster)
+        if system == "coracle tls":
+            cluster.await_whole()
+            tls_group.note(cluster.addresses[0], os.path.join(directory, "tls", "load"),
+                           cluster.outside)
+        yield cluster
 
 
 def turns(chosen: argparse.Namespace) -> Iterator[tuple[str, int, list[str], int]]:

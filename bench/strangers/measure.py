@@ -14,7 +14,7 @@ import sys
 import tempfile
 import time
 
-from bench import options, processes, table
+from bench import options, processes, table, tls_group
 from bench.servers import Cluster
 
 STORM = ["clients", "all served after s", "elections", "required s", "required elections"]
@@ -81,6 +81,8 @@ def storm(chosen, count):
     with tempfile.TemporaryDirectory(prefix="coracle-storm-") as directory, \
             Cluster(program, directory, tls=True) as cluster:
         leader = cluster.ports.index(cluster.await_leader())
+        tls_group.note(f"127.0.0.1:{cluster.ports[leader]}",
+                       os.path.join(cluster.certificates, "client"))
         first = cluster.ports[leader:] + cluster.ports[:leader]
         command = ["nice", "-n", "19", os.path.join(chosen.binaries, "strangers_storm"),
                    os.path.join(cluster.certificates, "client"), str(count),

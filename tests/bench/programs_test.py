@@ -7,7 +7,7 @@ import tempfile
 import unittest
 import unittest.mock
 
-from bench import debian
+from bench import debian, tls_group
 from bench.timeouts import measure as timeouts
 
 STORY = "1 ms  asks B: put\n3 ms  client: done\n10 ms  asks B: put\n50 ms  client: done\n"
@@ -48,3 +48,10 @@ class Programs(unittest.TestCase):
     def test_any_other_failure_of_a_trial_ends_the_benchmark(self):
         with self.assertRaises(subprocess.CalledProcessError):
             self.row_of_timeouts(2, "two leaders")
+
+    def test_the_group_of_tls_is_read_from_each_version_of_openssl(self):
+        for printed, group in (("Server Temp Key: X25519, 253 bits", "X25519"),
+                               ("Peer Temp Key: ECDH, secp384r1, 384 bits", "secp384r1"),
+                               ("Negotiated TLS1.3 group: X25519MLKEM768", "X25519MLKEM768"),
+                               ("no peer certificate available", None)):
+            self.assertEqual(tls_group.group_in(printed), group)
