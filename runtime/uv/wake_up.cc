@@ -41,6 +41,7 @@ void WakeUp::send() {
 // The descriptor is emptied before the flag is cleared, or the write of a later send() could be
 // lost. An exchange, unlike a store, also sees what senders that found the flag set have done.
 void WakeUp::receive() {
+  if (forks() != forks_) return;  // a task has forked in this poll: the wake-up is the parent's
   eventfd_t ignored = 0;
   ::eventfd_read(descriptor_, &ignored);
   is_pending_.exchange(false);
@@ -53,6 +54,7 @@ void WakeUp::renew() {
   ::dup3(own, descriptor_, O_CLOEXEC);
   ::close(own);
   is_pending_ = false;
+  forks_ = forks();
 }
 
 void WakeUp::close() {

@@ -7,6 +7,8 @@
 #include <atomic>
 #include <functional>
 
+#include <coracle/runtime/core/forks.h>
+
 namespace coracle::runtime_detail::uv {
 
 class WakeUp {
@@ -28,6 +30,7 @@ class WakeUp {
 
   uv_poll_t poll_{};
   int descriptor_ = -1;
+  unsigned forks_ = forks();  // when the descriptor was made
   std::atomic<bool> is_pending_ = false;
   std::function<void()> woken_;
 };

@@ -12,8 +12,11 @@
 #include <vector>
 
 #include <coracle/runtime/combinators.h>
+#include <coracle/runtime/descriptor.h>
 #include <coracle/runtime/error.h>
+#include <coracle/runtime/event.h>
 #include <coracle/runtime/file.h>
+#include <coracle/runtime/post.h>
 #include <coracle/runtime/process.h>
 #include <coracle/runtime/random.h>
 #include <coracle/runtime/run.h>
@@ -65,6 +68,37 @@ TEST(Fork, LeavesALoopThatCanDoEverything) {
     EXPECT_NE(of_child, of_parent) << "both processes draw the same random numbers";
   };
   run(read_both(directory / "file"));
+}
+
+// A task forks while its loop has yet to handle a wake-up of the same poll. The child handles that
+// wake-up only when the parent has the next one waiting.
+TEST(Fork, LeavesTheParentItsWakeUps) {
+  std::array<int, 2> input{};
+  std::array<int, 2> go{};
+  ASSERT_EQ(pipe(input.data()) + pipe(go.data()), 0);
+  const auto wake_twice = [&]() -> Task<> {
+    co_await sleep_for(1ms);
+    EXPECT_EQ(write(input[1], "x", 1), 1);
+    current_loop_ref().post([] {});
+  };
+  const auto fork_and_wait = [&]() -> Task<> {
+    Descriptor readable = Descriptor::borrow(input[0]);
+    co_await readable.readable();
+    const pid_t child = fork();
+    char byte = 0;
+    if (child == 0 && read(go[0], &byte, 1) != 1) _exit(1);
+    co_await sleep_for(1ms);
+    if (child == 0) _exit(0);
+    Event posted;
+    current_loop_ref().post([&posted] { posted.set(); });
+    EXPECT_EQ(write(go[1], "x", 1), 1);
+    EXPECT_EQ(waitpid(child, nullptr, 0), child);
+    const bool has_run = co_await posted.wait_until(now() + 10s);
+    EXPECT_TRUE(has_run);
+  };
+  const auto both = [&]() -> Task<> { co_await when_all(fork_and_wait(), wake_twice()); };
+  run(both());
+  for (const int each : {input[0], input[1], go[0], go[1]}) close(each);
 }
 
 TEST(Fork, MayBeFollowedAtOnceByTheFirstBlockingCall) {
