@@ -108,8 +108,10 @@ class Sqlite {
     if (sqlite3_prepare_v2(database_.get(), sql.data(), static_cast<int>(sql.size()), &statement,
                            nullptr) != SQLITE_OK)
       fail(database_.get());
+    Statement owner(statement, sqlite3_finalize);
+    if (sqlite3_stmt_isexplain(statement) != 0) return owner;  // it would miss a new schema
     if (prepared_.size() >= kPreparedMax) prepared_.clear();
-    return prepared_[std::string(sql)] = Statement(statement, sqlite3_finalize);
+    return prepared_[std::string(sql)] = owner;
   }
 
   static int bind(sqlite3_stmt* statement, int place, std::int64_t value) {

@@ -29,7 +29,7 @@ std::uint64_t descend(const volatile std::uint64_t& depth) {
 
 void fail_fatally() {
   assert(kMistake != "assertion");
-  if (kMistake == "recursion") descend(0);
+  if (kMistake == "recursion") descend(kHashSeed);
   if (kMistake == "exit") std::exit(0);
   while (kMistake == "loop" && goes_on) continue;
 }

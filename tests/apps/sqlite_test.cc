@@ -38,6 +38,17 @@ TEST_F(PreparedSql, KeepsNothingOfItsLastUse) {
   EXPECT_THROW(database->run(kAbove, 0), std::runtime_error);
 }
 
+TEST_F(PreparedSql, ExplainsTheCurrentSchema) {
+  const auto uses_index = [&] {
+    Sqlite::Rows plan = database->query("EXPLAIN QUERY PLAN SELECT * FROM numbers WHERE -n = 1");
+    return plan.next() && plan.bytes(3).find("negated") != std::string_view::npos;
+  };
+  database->run("CREATE INDEX negated ON numbers (-n)");
+  EXPECT_TRUE(uses_index());
+  database->run("DROP INDEX negated");
+  EXPECT_FALSE(uses_index());
+}
+
 TEST_F(PreparedSql, OutlivesItsPlaceAndItsConnection) {
   Sqlite::Rows rows = database->query(kAbove, 1);
   for (int number = 0; number < 1000; ++number)

@@ -115,23 +115,18 @@ bool play_scenario(const ScenarioFlags& flags, const std::string& path, const st
   sim::Scenario::Outcome outcome = scenario.run(stage, before_line);
   // A script need not ask for a service's mistakes, and they may be why it has failed.
   const auto* const service = dynamic_cast<const SimulatedService*>(clients.get());
-  std::string verdict = service == nullptr ? "" : service->verdict();
-  std::string record;
-  try {
-    if (service != nullptr && outcome.passed && verdict.empty() && !flags.run_record.empty())
-      record = record_of(*flags.service, *service);
-  } catch (const Mistake& mistake) {
-    verdict = std::string(kMistakeMark) + mistake.what();
-  }
-  if (!verdict.empty())
+  if (service != nullptr && !service->verdict().empty())
     outcome = {.passed = false,
-               .failure = scenario.name() + ": expected a correct service\n  found: " + verdict};
+               .failure = scenario.name() +
+                          ": expected a correct service\n  found: " + service->verdict()};
+  const bool is_recorded = service != nullptr && outcome.passed && !flags.run_record.empty();
+  const std::string record = is_recorded ? record_of(*flags.service, *service) : "";
   if (report) report->stop_ticks();
   narrator.settle();
   if (flags.records) recorder.end(outcome.failure);
   if (stage.begun()) stage.cluster().world().trace().observe({});
   try {
-    if (!record.empty()) run_command(write_whole_file(flags.run_record, record));
+    if (is_recorded) run_command(write_whole_file(flags.run_record, record));
     if (writes_trace && stage.begun()) {
       const std::string trace = trace_of(stage, flags.trace);
       run_command(write_whole_file(flags.trace, trace));

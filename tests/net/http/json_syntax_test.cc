@@ -98,8 +98,9 @@ TEST(JsonSyntax, IsThatOfTheLibraryThatWordsTheErrors) {
   for (int round = 0; round < 5000; ++round) {
     std::string text = whole;
     for (std::uint64_t edits = 1 + random.below(2); edits > 0; --edits) {
-      text.replace(random.below(text.size()), random.below(3), random.below(2),
-                   letters[random.below(letters.size())]);
+      const std::size_t at = random.below(text.size());
+      text.erase(at, random.below(3));
+      if (random.below(2) == 0) text.insert(at, 1, letters[random.below(letters.size())]);
     }
     const bool is_accepted = bytes_of(text).find(' ') == std::string::npos;
     ASSERT_EQ(is_accepted, !json_detail::first_syntax_error(text)) << text;

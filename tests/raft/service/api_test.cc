@@ -110,8 +110,8 @@ class ServiceApi : public testing::Test {
   // Returns the status and the body, or what has come of it within two seconds.
   std::string ask(ServerId id, const std::string& line, const std::string& body = {},
                   const std::string& header = "X: y") {
-    const std::string request = fmt::format("{} HTTP/1.0\r\n{}\r\nContent-Length: {}\r\n\r\n{}",
-                                            line, header, body.size(), body);
+    const std::string request = fmt::format("{} HTTP/{}\r\n{}\r\nContent-Length: {}\r\n\r\n{}",
+                                            line, version_, header, body.size(), body);
     raw_.clear();
     const auto exchange = [&]() -> Task<> {
       net::TcpStream stream = co_await net::TcpStream::connect(api(id));
@@ -133,6 +133,7 @@ class ServiceApi : public testing::Test {
   const Service<Notes> first_ = notes_service(1);
   const Service<Notes> second_ = notes_service(2);
   const std::string note_ = R"({"key":"a","text":"x"})";
+  std::string version_ = "1.0";  // of HTTP
   std::string logged_;
   std::string raw_;
   coracle::sim::Simulation world_{1};
@@ -349,9 +350,11 @@ TEST_F(ServiceApi, JoinsSmallEventsAndKeepsTheirOrderAroundLargeOnes) {
     expected.push_back(
         fmt::format("data: {{\"key\":\"{}\",\"value\":{}}}\n\n", note.key, net::print_json(note)));
   }
-  const std::string stream = ask(1, "GET /events?after=" + after);
+  const std::string stream = ask(1, "GET /events?after=" + after) + "\n";
   std::size_t at = 0;
   for (const std::string& event : expected) ASSERT_NE(at = stream.find(event, at), stream.npos);
+  version_ = "1.1";
+  EXPECT_HAS(ask(1, "GET /events?after=" + after, "", "Host: localhost"), "\n\n\r\n");
   EXPECT_HAS(raw_, expected[0] + "id: ");  // in the same chunk as the next event
   EXPECT_HAS(raw_, expected[38] + "id: ");
 }
