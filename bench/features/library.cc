@@ -69,12 +69,12 @@ std::vector<Order> orders(std::size_t count) {
   Random random(1);
   std::vector<Order> all;
   while (all.size() < count) {
-    all.push_back({.id = "order-" + std::to_string(random.next()),
-                   .customer = "Zoë " + std::string(random.below(30), 'x'),
-                   .cents = random.below(1'000'000),
-                   .is_paid = random.below(2) == 0,
-                   .items = std::vector<std::string>(random.below(4), "a \"large\" cup of coffee"),
-                   .note = {}});
+    Order& order = all.emplace_back();
+    order.id = "order-" + std::to_string(random.next());
+    order.customer = "Zoë " + std::string(random.below(30), 'x');
+    order.cents = random.below(1'000'000);
+    order.is_paid = random.below(2) == 0;
+    order.items.assign(random.below(4), "a \"large\" cup of coffee");
   }
   return all;
 }

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { until } from './servers.mjs';
-import { choose, demoTest, see, seeLeader, seeNo } from './visit.mjs';
+import { choose, demoTest, pauseClock, see, seeLeader, seeNo } from './visit.mjs';
 
 // What Linux says about a server's process: `T` is stopped.
 async function stateOfProcess(demo, id) {
@@ -202,7 +202,7 @@ demoTest('a second fault does not wait for the slow motion of the first', async 
   await page.clock.install();
   await demo.command(`kill ${first.id}`);
   await see(page, '#slow:not([hidden])');
-  await page.clock.pauseAt(await page.evaluate(() => Date.now() + 100));
+  await pauseClock(page);
   const second = Number(/leader=(\d)/.exec(await demo.command('wait-leader 60s'))[1]);
   await sleep(400);
   await demo.command(`pause ${second}`);

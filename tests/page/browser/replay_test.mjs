@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 
 import { Demo, coracle } from './demo.mjs';
-import { see, seeLeader, visit } from './visit.mjs';
+import { pauseClock, see, seeLeader, visit } from './visit.mjs';
 
 const folder = mkdtempSync(join(tmpdir(), 'coracle-page-'));
 after(() => rmSync(folder, { recursive: true }));
@@ -63,7 +63,7 @@ test('a lesson leads to its index, and a higher speed shortens the current wait'
       await page.clock.install();
       await page.reload();
       await see(page, '#explanation', 'Two candidates');
-      await page.clock.pauseAt(await page.evaluate(() => Date.now() + 100));
+      await pauseClock(page);
       await page.selectOption('#player select', { label: '3× faster' });
       await page.clock.runFor(3500);  // its first paragraph takes 7 s at normal speed
       assert.ok(await timeOf(page) > 0);

@@ -97,3 +97,14 @@ export async function seeLeader(page, term = 0) {
   }, term);
   return found.jsonValue();
 }
+
+// Stops the page's clock a moment from now. On a busy machine, that moment may pass before the call.
+export async function pauseClock(page) {
+  for (;;) {
+    try {
+      return await page.clock.pauseAt(await page.evaluate(() => Date.now() + 100));
+    } catch (error) {
+      if (!/fast-forward to the past/.test(error.message)) throw error;
+    }
+  }
+}

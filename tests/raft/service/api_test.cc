@@ -341,6 +341,7 @@ TEST_F(ServiceApi, ContinuesEventsOnAnotherServer) {
 }
 
 TEST_F(ServiceApi, JoinsSmallEventsAndKeepsTheirOrderAroundLargeOnes) {
+  ask(1, "POST /note", note_);
   ask(1, "GET /tasks?key=a");
   const std::string after = word_after("Watch-Position: ");
   std::vector<std::string> expected;
@@ -352,7 +353,8 @@ TEST_F(ServiceApi, JoinsSmallEventsAndKeepsTheirOrderAroundLargeOnes) {
   }
   const std::string stream = ask(1, "GET /events?after=" + after) + "\n";
   std::size_t at = 0;
-  for (const std::string& event : expected) ASSERT_NE(at = stream.find(event, at), stream.npos);
+  for (const std::string& event : expected)
+    ASSERT_NE(at = stream.find(event, at), stream.npos) << stream.substr(0, 300);
   version_ = "1.1";
   EXPECT_HAS(ask(1, "GET /events?after=" + after, "", "Host: localhost"), "\n\n\r\n");
   EXPECT_HAS(raw_, expected[0] + "id: ");  // in the same chunk as the next event
