@@ -299,7 +299,8 @@ class Rules:
             time.sleep(max(0, sent + 3.6 - time.monotonic()))
             self.assertFalse(lease.holds())
             self.mocks[0].answers = [reply({"done": True})]
-        self.assertEqual(self.asked()[-1].path, "/compare_and_delete")
+        # A renewal that was under way may come later.
+        self.assertIn("/compare_and_delete", [each.path for each in self.asked()])
 
     def test_a_lock_finds_its_own_value_after_an_unknown_outcome(self):
         def own():
