@@ -16,7 +16,6 @@
 #include <coracle/raft/client.h>
 #include <coracle/raft/lock.h>
 #include <coracle/raft/store.h>
-#include <coracle/runtime/check.h>
 #include <coracle/runtime/pipe_reader.h>
 #include <coracle/runtime/random.h>
 #include <coracle/runtime/run.h>
@@ -42,8 +41,7 @@ Task<> hold(Load& load, raft::Client& client, std::string name) {
   raft::LockOptions options{.ttl = kLease};
   options.on_deadline = [&load](TimePoint /*deadline*/) { ++load.operations; };
   raft::Lock lock(client, name, options);
-  co_await lock.run_once([](raft::Lease /*lease*/) -> Task<> { co_await sleep_for(1h); });
-  CORACLE_CHECK(false, "no holder must lose its lock");
+  co_await lock.while_holding([](raft::Lease /*lease*/) -> Task<> { co_await sleep_for(1h); });
 }
 
 Task<> write(Load& load, raft::Client& client, std::string name) {
