@@ -333,6 +333,10 @@ class RandomScript::Planner {
     }
   }
 
+  [[nodiscard]] Duration stopping_time() const {
+    return kGracefulStop + (setup_.is_service ? kApiDrain : 0s);
+  }
+
   [[nodiscard]] bool may_stop_soon(ServerId server, const std::vector<Fault>& faults) const {
     if (stopped_.contains(server) || replaced_.contains(server)) return true;
     return std::ranges::any_of(faults, [&](const Fault& fault) {
@@ -340,8 +344,7 @@ class RandomScript::Planner {
           fault.pauses == server || std::ranges::count(fault.lines, server, &Line::starts) > 0;
       if (!stops) return false;
       const auto [first, last] = std::ranges::minmax_element(fault.lines, {}, &Line::at);
-      const Duration stopping = 2s + (setup_.is_service ? kApiDrain : 0s);
-      return first->at < begin_ + 1s && begin_ < last->at + stopping + 1s;
+      return first->at < begin_ + 1s && begin_ < last->at + stopping_time() + 1s;
     });
   }
 
@@ -351,11 +354,14 @@ class RandomScript::Planner {
            stopped_.size() + replaced_.size() < (setup_.servers - 1) / 2;
   }
 
-  // A command without a session is in progress: it must not be applied twice.
+  // A command without a session is in progress: it must not be applied twice. `start` does nothing
+  // while the server is still stopping, so an early one is repeated.
   void draw_orderly_stop() {
     at_begin(fmt::format("try propose {} once+={};", server_, random_.below(1'000'000'000)));
     at_begin(fmt::format("try stop {}", server_));
     start_at(end_);
+    const Duration stopped = begin_ + stopping_time();
+    if (end_ < stopped) start_at(stopped);
   }
 
   // It gets a newer program; or it goes back, if another member has not got one yet: then the

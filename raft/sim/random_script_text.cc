@@ -23,7 +23,6 @@ constexpr Duration kSlowestWrite = 3ms;  // of a healthy simulated disk
 // How long connections take to recover: TCP retransmits after roughly as long as the link was cut;
 // or the transport gives the connection up after 2 s, and dials again within 2 s.
 constexpr Duration kReconnection = 4s;
-constexpr Duration kGracefulStop = 2s;  // at most, as with a client that does not read (node.h)
 
 // `operator renew A auto` leaves the work to the server.
 bool has_operator(const std::string& script) {

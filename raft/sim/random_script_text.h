@@ -13,6 +13,8 @@ namespace coracle::raft::sim {
 // A program of this release, whose service has another behaviour than before.
 inline constexpr std::string_view kNewestProgram = " behaviour=2";
 
+// At most, as with a client that does not read (node.h).
+inline constexpr Duration kGracefulStop = std::chrono::seconds(2);
 // The server of a service takes up to this much longer to stop.
 inline constexpr Duration kApiDrain = std::chrono::seconds(3);
 

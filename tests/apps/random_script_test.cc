@@ -6,8 +6,10 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdio>
 #include <filesystem>
 #include <map>
+#include <sstream>
 #include <string>
 #include <variant>
 
@@ -87,6 +89,29 @@ TEST(RandomScripts, NeverStopMoreThanAMinorityForGood) {
     }
     EXPECT_LE(stopped, (setup.servers - 1) / 2);
   }
+}
+
+// A service drains its API for three seconds, and meanwhile `start` does nothing.
+TEST(RandomScripts, StartAServerAgainOnceItHasStopped) {
+  int stops = 0;
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    RandomSetup setup = setup_of(seed, 60s, {FaultKind::stop});
+    setup.is_service = true;
+    std::map<int, int> stopping_until;  // in ms, by server
+    std::istringstream lines(RandomScript(setup).text());
+    for (std::string line; std::getline(lines, line);) {
+      int at = 0;
+      int id = 0;
+      if (std::sscanf(line.c_str(), "at %dms try stop %d", &at, &id) == 2 && at < 50'000) {
+        stopping_until.try_emplace(id, at + 5000);
+        ++stops;
+      } else if (std::sscanf(line.c_str(), "at %dms start %d", &at, &id) == 2) {
+        if (stopping_until.contains(id) && at >= stopping_until[id]) stopping_until.erase(id);
+      }
+    }
+    EXPECT_TRUE(stopping_until.empty()) << "seed " << seed;
+  }
+  EXPECT_GT(stops, 20);
 }
 
 // What is left out is gone, and the rest stays the same.
