@@ -133,7 +133,8 @@ bool unpack_value(Unpacker& in, T& value) {
   }
 }
 
-// One value of any type, stored as its bytes: to forward it, or to decode it later.
+// One value of any type, stored as its bytes: to forward it, or to decode it later. In a
+// std::optional, nil is the empty optional.
 struct Packed {
   std::vector<std::byte> bytes = {std::byte{0xc0}};  // must be one well-formed value; initially nil
   friend bool operator==(const Packed&, const Packed&) = default;
@@ -275,7 +276,10 @@ struct Codec<T> {
     value = static_cast<T>(wide);
     const bool is_finite =
         value >= std::numeric_limits<T>::lowest() && value <= std::numeric_limits<T>::max();
-    return is_finite || !in.refuses_odd_numbers() || in.fail("expected a finite number");
+    const bool was_finite =
+        wide >= std::numeric_limits<double>::lowest() && wide <= std::numeric_limits<double>::max();
+    return is_finite || (!was_finite && !in.refuses_odd_numbers()) ||
+           in.fail("expected a finite number");
   }
 };
 

@@ -127,6 +127,16 @@ TEST(ExactValues, NoNumberIsRoundedToAnInteger) {
             (std::vector<std::int64_t>{0, 0, 25, -1200, 1'000'000'000'000'000'000}));
 }
 
+TEST(ExactValues, NoFiniteNumberBecomesInfinite) {
+  for (const double wide : {1e300, -1e300, std::numeric_limits<double>::infinity()}) {
+    std::vector<std::byte> bytes;
+    Packer(bytes).real(wide);
+    Unpacker in(bytes);
+    float narrow = 0;
+    EXPECT_EQ(unpack_value(in, narrow), wide > 1e300) << wide;
+  }
+}
+
 TEST(ExactValues, BinaryStringsAreMarked) {
   EXPECT_EQ(print_json(std::pair(BinaryString("é"), BinaryString("\xff"))),
             R"(["é",{"base64":"/w=="}])");
