@@ -304,6 +304,7 @@ TEST(Coracle, ListsWhatIsAllowed) {
     EXPECT_NE(help.printed().find(word), std::string::npos) << word;
   }
   const std::string serve = coracle({"serve", "--help"}).printed;
+  EXPECT_EQ(coracle({"help", "serve"}).printed, serve);
   EXPECT_NE(serve.find("(debug, info, warn, warning or error)"), std::string::npos) << serve;
   Program wrong(
       {coracle_path(), "serve", "--id", "4", "--members", "1=127.0.0.1:7101", "--data", "unused"});

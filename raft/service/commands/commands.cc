@@ -72,7 +72,12 @@ int parse_and_run(const Program& whole, int argc, char** argv, AddCommands add_s
       "shell\n"
       "reports as 130 or 143; `serve` and `demo` then end with 0.");
   renamed_words() = program.renamed();
-  return program.parse(argc, argv).value_or(0);
+  std::vector<const char*> words(argv, argv + argc);
+  if (argc > 1 && words[1] == std::string_view("help") && !own.has("help")) {
+    words.erase(words.begin() + 1);
+    words.push_back("--help");
+  }
+  return program.parse(static_cast<int>(words.size()), words.data()).value_or(0);
 } catch (const MustNotRun& error) {
   report_last_error("cannot " + std::string(error.operation()) + ' ' + error.subject());
   return EX_CONFIG;  // tells a supervisor not to restart it
