@@ -18,7 +18,9 @@ def text(value):
     if value is None:
         return ""
     if isinstance(value, float):
-        if value == 0 or abs(value) >= 100:
+        if abs(value) < 0.0005:
+            return "0"
+        if abs(value) >= 100:
             return f"{value:,.0f}"
         return f"{value:.{3 if abs(value) < 0.1 else 2 if abs(value) < 10 else 1}f}"
     if isinstance(value, int):
