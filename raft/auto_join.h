@@ -19,7 +19,7 @@ enum class JoinAs : std::uint8_t { voter, learner };
 
 // Asks the other servers in `members` to add this server, until they do, and logs what it waits
 // for. If its id belongs to a silent member at the same address, it replaces that member, and gets
-// that member's role. A member at another address needs an operator. (M15)
+// that member's role. A member at another address needs an operator.
 //   Returns    once the server belongs to a cluster; at once if its directory has data.
 //   Canceled   throws; the server may still be added.
 //   Borrows    `node` and `encryption`, that of its transport, until it returns.

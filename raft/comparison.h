@@ -1,4 +1,4 @@
-// What servers have found out about whether their replicas agree (docs/operate/bugs.md). (R16)
+// What servers have found out about whether their replicas agree (docs/operate/bugs.md).
 #pragma once
 
 #include <cstdint>
@@ -33,7 +33,7 @@ struct ReplicaComparison {
 };
 
 // Hashes of the replicated state. They leave out stored results and the commands of timers, which
-// an earlier version of the service may have encoded.
+// an earlier binary of the service may have encoded.
 struct StateDigest {
   std::uint64_t state = 0;  // the records of StateMachine::image(), in any order
   std::uint64_t timers = 0;

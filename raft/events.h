@@ -57,65 +57,65 @@ enum class EventKind : std::uint8_t {
   restored_snapshot,    // into the state machine -> the same
   installed_snapshot,   // from the leader: the log begins after it -> peer; position
   found_other_timing,   // -> peer: whose times differ from the server's own
-  changed_release,      // the cluster version has changed -> release (U2)
+  changed_release,      // the cluster version has changed -> release
   found_other_data,     // a server cannot bootstrap its cluster with another one -> peer;
-                        // obstacle (M13)
-  objection_raised,     // one member refuses this server -> peer; fault; advice (D8)
+                        // obstacle
+  objection_raised,     // one member refuses this server -> peer; fault; advice
   objection_withdrawn,  // it accepts this server after all -> peer
-  results_differ,  // from a peer's -> peer; position: of the first entry that may; count: how many
-                   // may (R16)
-  states_differ,   // -> peer; position: of the entry `verify`
-  lost_machine,  // the leader's machine answers no knock, so an election begins early -> peer (H9)
+  results_differ,   // from a peer's -> peer; position: of the first entry that may; count: how many
+                    // may
+  states_differ,    // -> peer; position: of the entry `verify`
+  lost_machine,     // the leader's machine answers no knock, so an election begins early -> peer
   reached_machine,  // the leader has been silent for the timeout, but its machine has answered ->
                     // peer
-  false_alarm,      // a machine that seemed lost is back: no knocks for a while -> peer (H10)
+  false_alarm,      // a machine that seemed lost is back: no knocks for a while -> peer
 };
 inline constexpr std::size_t kEventKinds = static_cast<std::size_t>(EventKind::false_alarm) + 1;
 
 // Why a server is no longer candidate or leader.
 enum class StepDown : std::uint8_t {
   none,
-  higher_term,    // in a request or a reply (T1)
-  leader_exists,  // a candidate heard the leader of its own term (K1)
-  no_quorum,      // a leader heard no majority for the maximum election timeout (L5)
-  stalled_disk,   // a leader's own disk stored nothing for 10 s, and it could not hand over (L6)
+  higher_term,    // in a request or a reply
+  leader_exists,  // a candidate heard the leader of its own term
+  no_quorum,      // a leader heard no majority for the maximum election timeout
+  stalled_disk,   // a leader's own disk stored nothing for 10 s, and it could not hand over
   stopping,       // a candidate was told to stop
-  round_failed,   // a candidate's time is up; it goes back to asking for pre-votes (P6)
-  unreadable,     // a majority lacks the cluster version that a leader's entries need (U4)
-  refused,        // a member has proof that this server must not take part (D8)
+  round_failed,   // a candidate's time is up; it goes back to asking for pre-votes
+  unreadable,     // a majority lacks the cluster version that a leader's entries need
+  refused,        // a member has proof that this server must not take part
 };
 inline constexpr std::size_t kStepDowns = static_cast<std::size_t>(StepDown::refused) + 1;
 
-// Why a message is ignored: its header is wrong (N1), or no correct leader sends it.
+// Why a message is ignored: its header is wrong, or no correct leader sends it.
 enum class MessageFault : std::uint8_t {
   none,
-  no_configuration,     // the receiver does not belong to a cluster yet (M9)
+  no_configuration,     // the receiver does not belong to a cluster yet
   wrong_cluster,        // of another cluster
   wrong_addressee,      // meant for another server
   own_id,               // the sender uses the receiver's id, or 0
-  earlier_incarnation,  // the sender has been restarted since (N2)
-  lost_directory,       // the sender runs on another data directory than it should (D8)
-  old_copy,             // the sender runs on an old copy of its data directory (D8)
-  removed,              // the sender is no longer a member (M11)
-  other_members,        // the server was started with other members than its cluster has (M9)
+  earlier_incarnation,  // the sender has been restarted since
+  lost_directory,       // the sender runs on another data directory than it should
+  old_copy,             // the sender runs on an old copy of its data directory
+  removed,              // the sender is no longer a member
+  other_members,        // the server was started with other members than its cluster has
   wrong_request,        // a reply to another request
-  second_leader,        // AppendEntries of a term that another server leads (L3, B12)
-  deletes_committed,    // AppendEntries that would replace committed entries (A2)
-  outdated,             // the sender's binary does not know the cluster version (U3)
-  other_state_machine,  // the server has another state machine than its cluster (U6)
-  too_old,              // no rolling upgrade starts from the sender's binary (U7)
+  second_leader,        // AppendEntries of a term that another server leads
+  deletes_committed,    // AppendEntries that would replace committed entries
+  outdated,             // the sender's binary does not know the cluster version
+  other_state_machine,  // the server has another state machine than its cluster
+  too_old,              // no rolling upgrade starts from the sender's binary
 };
 inline constexpr std::size_t kMessageFaults = static_cast<std::size_t>(MessageFault::too_old) + 1;
 
-// Why a server cannot bootstrap a cluster together with another one. (M9, M13)
+// Why a server cannot bootstrap a cluster together with another one.
 enum class Obstacle : std::uint8_t {
   none,
   is_missing,           // it has not been met yet, or has gone again
   other_members,        // it was started with other members
   other_data,           // both were restored, but from different sources
   other_cluster,        // this one was restored, and it still belongs to another cluster
-  is_too_old,           // its binary is too old for this server's binary (U7), or its restored data
-  other_state_machine,  // its state machine has another name or kind (U6)
+  is_too_old,           // its binary is too old for this server's binary, or its restored data
+  other_state_machine,  // its state machine has another name or kind
 };
 
 struct Event {

@@ -1,5 +1,4 @@
 // Who belongs to a cluster, as recorded in its log, and how a restarted server is recognized.
-// (D8, M8, M9)
 #pragma once
 
 #include <cstddef>
@@ -30,9 +29,9 @@ struct Member {
   std::uint64_t directory = 0;  // the number of the only data directory that it may run on
   std::string address{};        // host:port, for the other members
   bool votes = true;            // else it is a learner
-  bool joins = false;           // a learner that becomes a voter once it has caught up (M4)
+  bool joins = false;           // a learner that becomes a voter once it has caught up
 
-  // Returns    whether it is a learner that stays one. (M14)
+  // Returns    whether it is a learner that stays one.
   [[nodiscard]] bool is_read_replica() const { return !votes && !joins; }
 
   friend bool operator==(const Member&, const Member&) = default;
@@ -40,7 +39,7 @@ struct Member {
 
 // A configuration of the cluster with everything that is recorded about its members. Data that was
 // restored has one with cluster 0 until its new cluster is bootstrapped: that names the cluster
-// version, and the members that are to bootstrap the cluster, but not their directories. (M13)
+// version, and the members that are to bootstrap the cluster, but not their directories.
 struct Membership {
   ClusterId cluster = 0;  // a random number, drawn when the cluster was bootstrapped
   // How many changes came before it: 0 for the first configuration. In restored data, the number of
@@ -48,7 +47,7 @@ struct Membership {
   std::uint64_t version = 0;
   std::vector<Member> members{};  // by ascending id; empty if there is no configuration
   Release release{};              // the cluster version after this configuration's entry
-  // Its name, which may be empty; nothing if none is recorded yet, as before release 3. (U6)
+  // Its name, which may be empty; nothing if none is recorded yet, as before release 3.
   std::optional<std::string> state_machine{};
   StateMachineKind state_machine_kind{};  // unknown without a name, and before release 4
   DataLayout layout{};                    // of the state machine's data; none before release 5

@@ -28,7 +28,7 @@ class ClusterOverloaded : public Error {
 };
 
 // Leadership was lost, or the server ended, while the command was in progress: it may be applied
-// later, or never. Do not treat this as a failure (R4): to find out, propose the command again in
+// later, or never. Do not treat this as a failure: to find out, propose the command again in
 // its session.
 class OutcomeUnknown : public Error {
  public:
@@ -37,7 +37,7 @@ class OutcomeUnknown : public Error {
   OutcomeUnknown(std::string_view operation, std::string_view subject);
 };
 
-// The command was not applied: its session is unknown, expired or closed (R3), or the client no
+// The command was not applied: its session is unknown, expired or closed, or the client no
 // longer waits for the result of this `sequence`. Open a new session. An earlier attempt under the
 // same sequence number may have been applied.
 class SessionExpired : public Error {

@@ -19,7 +19,7 @@ namespace coracle::raft {
 // because old data must open.
 inline constexpr std::uint64_t kNewestRelease = 5;
 
-// The cluster version (`number`), and the state machine version of the service (`behaviour`).
+// The cluster version (`number`), and the service version (`behaviour`).
 struct Release {
   std::uint64_t number = kNewestRelease;
   std::uint64_t behaviour = 1;  // of the state machine: see StateMachine::newest_behaviour()

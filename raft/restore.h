@@ -6,7 +6,6 @@
 // them from copies of the same backup or directory: otherwise they refuse to bootstrap a cluster
 // together. All members must be there for that. The new cluster gets a cluster id of its own, so
 // its servers never talk to those of the old one, and never repeat the numbers of old sessions.
-// (M13)
 #pragma once
 
 #include <cstddef>
@@ -48,7 +47,7 @@ class NewServer {
 
   // Leaves out the command of an entry, and its other attempts with the same session or key. Each
   // keeps its index, and counts as refused: a timer is used up, and a retry gets CommandSkipped.
-  // Data of cluster version 3 gets version 4 after its last entry. (R17)
+  // Data of cluster version 3 gets version 4 after its last entry.
   void skip(LogIndex entry) { skipped_.push_back(entry); }
   [[nodiscard]] const std::vector<LogIndex>& skipped() const { return skipped_; }
   // Leaves out all entries after this one. Both reach back to the oldest snapshot of a directory,

@@ -36,7 +36,7 @@ struct Truncation {
 };
 
 // The log begins here from now on: entries up to this position are forgotten. The first one comes
-// before all entries. The log records this, so that no loss of a file can change it. (M9, S4)
+// before all entries. The log records this, so that no loss of a file can change it.
 struct Beginning {
   LogPosition position{};
   SharedBytes configuration{};  // as of this position, encoded by encode() of membership.h
@@ -56,7 +56,7 @@ struct Change {
   friend bool operator==(const Change&, const Change&) = default;
 };
 
-// What a server recovers at its start, already rewritten and synced (D10).
+// What a server recovers at its start, already rewritten and synced.
 struct Recovered {
   HardState hard_state{};
   ChangeNumber change = 0;          // the last change that is included
@@ -64,7 +64,7 @@ struct Recovered {
   Configurations configurations{};  // empty before the cluster is bootstrapped
   Starts starts{};
   LogPosition snapshot{};  // the last entry of the newest snapshot; {0, 0} if there is none
-  LogIndex committed = 0;  // the last entry that is known to be committed (D11)
+  LogIndex committed = 0;  // the last entry that is known to be committed
   // The directory comes from the first release, which stored no configuration: the id that its
   // cluster had there. Nothing once there is a configuration.
   std::optional<ClusterId> first_release_cluster{};
@@ -101,7 +101,6 @@ class Storage {
   //   Returns    when all of them would survive any crash.
   //   Throws     Error when it fails. Nobody knows then what is stored, and a second try might
   //              report success for changes that are lost: so every later call fails, too.
-  //              (D3, B56)
   //   Canceled   throws. All of the changes may be stored, or only the first few or none; every
   //              later call fails, as after a failure.
   //   Borrows    `changes` until it returns.
@@ -120,7 +119,7 @@ class Storage {
   //   Returns    the entries from `first` to `last`, or only the first few of them: at least one,
   //              and as many as fit into about `bytes_max` bytes. Nothing if the log has begun
   //              after `first` in the meantime: look again at what is needed.
-  //   Throws     Error when it fails, or when entries are lost: it never skips one. (B33)
+  //   Throws     Error when it fails, or when entries are lost: it never skips one.
   //   Canceled   throws.
   //   Requires   1 <= first <= last; that all of these entries have been written, once.
   [[nodiscard]] virtual Task<std::vector<Entry>> read(LogIndex first, LogIndex last,

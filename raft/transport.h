@@ -58,10 +58,10 @@ class MessageHandler {
   // its process has probably ended.
   virtual void connection_ended(ServerId /*peer*/) {}
   virtual void connection_refused(ServerId /*peer*/) {}
-  // The binary of a peer has refused a message with entries, because it cannot read it. (U4)
+  // The binary of a peer has refused a message with entries, because it cannot read it.
   virtual void entries_unreadable(ServerId /*peer*/) {}
   // A part of a large message has crossed a connection to or from a peer. Without these calls, a
-  // message that takes longer than the election timeout causes an election. (N6)
+  // message that takes longer than the election timeout causes an election.
   virtual void transfer_progresses(ServerId /*peer*/) {}
 
   // Returns what is wrong with a request's header, in a word or two; an empty string if nothing is.
@@ -130,14 +130,14 @@ class Transport {
 
   static constexpr int kKnocks = 3;
   // Finds out whether the machine of a peer still answers, even if the peer's process does not. It
-  // tries kKnocks times, at least `step` apart. (H9)
+  // tries kKnocks times, at least `step` apart.
   //   Returns    as soon as the machine has answered.
   //   Canceled   throws.
   [[nodiscard]] virtual Task<Knock> knock(ServerId /*peer*/, Duration /*step*/) {
     co_return Knock::not_tried;
   }
 
-  // Counts the packets on each link. (L12)
+  // Counts the packets on each link.
   //   Returns    the counts of each connected peer; none if this transport cannot count.
   [[nodiscard]] virtual std::vector<LinkCount> count_segments(LinkQuestion /*question*/) {
     return {};

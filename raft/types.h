@@ -11,7 +11,7 @@ namespace coracle::raft {
 
 using Term = std::uint64_t;       // 0 before the first election
 using LogIndex = std::uint64_t;   // the first entry has index 1; 0 is before it
-using ServerId = std::uint64_t;   // never 0; only a replacement reuses an id (M8)
+using ServerId = std::uint64_t;   // never 0; only a replacement reuses an id
 using ClusterId = std::uint64_t;  // a random number, chosen at bootstrap; 0 before
 using RequestId = std::uint64_t;  // unique among the requests of one incarnation
 
@@ -39,7 +39,7 @@ enum class Role : std::uint8_t { follower, candidate, leader };
 // One incarnation of a server, from a start to its end: `directory` is a random number, drawn when
 // the data directory is made, and `start` counts the starts on that directory. So a later
 // incarnation has a higher `start`, and if a server lost its directory, its `directory` differs
-// from the one in its cluster's configuration. (D8, N1)
+// from the one in its cluster's configuration.
 struct Incarnation {
   std::uint64_t directory = 0;
   std::uint64_t start = 0;
@@ -48,7 +48,7 @@ struct Incarnation {
   friend bool operator==(const Incarnation&, const Incarnation&) = default;
 };
 
-// The latest known start of a server. (D8)
+// The latest known start of a server.
 struct KnownStart {
   ServerId server = kNobody;
   std::uint64_t directory = 0;   // which one it started on; not sent: the server knows its own
@@ -74,7 +74,7 @@ struct LogPosition {
   friend auto operator<=>(const LogPosition&, const LogPosition&) = default;
 };
 
-// What the data of a server was restored from, until its new cluster is bootstrapped. (M13)
+// What the data of a server was restored from, until its new cluster is bootstrapped.
 struct Origin {
   std::uint64_t source = 0;  // a number of that backup or directory, which its copies share
   LogPosition last{};        // the index of the last entry, with the term that the servers begin in
@@ -83,7 +83,7 @@ struct Origin {
   friend bool operator==(const Origin&, const Origin&) = default;
 };
 
-// Who a server is: its messages carry this, and it checks incoming messages against it. (N1)
+// Who a server is: its messages carry this, and it checks incoming messages against it.
 struct Identity {
   ClusterId cluster = 0;
   ServerId self = kNobody;
@@ -92,7 +92,7 @@ struct Identity {
   friend bool operator==(const Identity&, const Identity&) = default;
 };
 
-// What a server must never forget: its term, and its vote in that term. (§5.1, V2)
+// What a server must never forget: its term, and its vote in that term. (§5.1)
 struct HardState {
   Term term = 0;
   ServerId vote = kNobody;

@@ -98,6 +98,11 @@ class Structure(unittest.TestCase):
         public = set(load_public().headers())
         self.assertEqual(set(installed_headers()), public | reached_from(public))
 
+    def test_public_headers_cite_no_rule_ids(self):
+        for path in load_public().headers():
+            cited = re.findall(r"[(;] ?[A-Z]\d\d?[,)]", (ROOT / path).read_text("utf-8"))
+            self.assertEqual(cited, [], path)
+
     def test_few_internal_headers_are_installed(self):
         internal = set(installed_headers()) - set(load_public().headers())
         self.assertLessEqual(len(internal), INSTALLED_INTERNAL_MAX)

@@ -252,10 +252,9 @@ void add_serve(Flags& program, const Program& service) {
            "servers can still be downgraded (docs/operate/upgrade.md). One server with this "
            "option is enough")
       .between(1, kNewestRelease);
-  command.add(
-      "--keep-behaviour", flags->keep_behaviour,
-      "As --keep-release, for the version of the service, which `status` shows as behaviour. With "
-      "0, it is not pinned");
+  command.add("--keep-behaviour", flags->keep_behaviour,
+              "As --keep-release, for the service version, which `status` shows as behaviour. With "
+              "0, it is not pinned");
   flags->tls.add_to(command);
   command
       .add("--insecure", flags->server.insecure,

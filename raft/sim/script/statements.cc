@@ -255,7 +255,7 @@ constexpr std::array<Statement, 13> kBasicStatements = {{
     {"program",
      "program A,B [release=4] [keep=3] [behaviour=1] [name=map|none]   (from their next start on, "
      "they know no newer release of Coracle, pin the cluster version as --keep-release does, and "
-     "know no later behaviour of its service; and their state machine "
+     "know no later service version; and their state machine "
      "has this name)",
      parse_program},
     {"priority", "priority A,B 2   (from their next start on)", parse_priority},
