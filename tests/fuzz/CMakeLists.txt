@@ -29,15 +29,17 @@ function(fuzzed name folder)
 endfunction()
 
 fuzzed(fuzzed_runtime runtime basics/error.cc core/frame_pool.cc core/home.cc basics/quote.cc basics/random.cc
-  basics/written_date.cc ../tests/fuzz/failed_check.cc)
+  basics/plain_text.cc basics/duration_text.cc basics/written_date.cc ../tests/fuzz/failed_check.cc)
 fuzzed(fuzzed_net net core/address.cc msgpack/describe_value.cc core/host_port.cc rpc/message_decoder.cc
   rpc/message_frame.cc msgpack/packer.cc rpc/read_buffer.cc rpc/rpc_fault.cc rpc/rpc_message.cc msgpack/unpacker.cc
   msgpack/codec.cc msgpack/stack_room.cc msgpack/value_header.cc msgpack/value_scanner.cc msgpack/named_fields.cc)
 file(GLOB state_sources RELATIVE ${root}/raft CONFIGURE_DEPENDS ${root}/raft/state/*.cc
-  ${root}/raft/identity/*.cc ${root}/raft/log/*.cc ${root}/raft/peers/*.cc ${root}/raft/policy/*.cc)
-fuzzed(fuzzed_raft raft ${state_sources} machine/sessions.cc disk/entry_index.cc node/events.cc disk/hard_state.cc
+  ${root}/raft/identity/*.cc ${root}/raft/log/*.cc ${root}/raft/peers/*.cc ${root}/raft/policy/*.cc
+  ${root}/raft/advice/*.cc ${root}/raft/delays/*.cc)
+list(FILTER state_sources EXCLUDE REGEX wall_clocks)  # it reads the clocks of a loop
+fuzzed(fuzzed_raft raft ${state_sources} machine/sessions.cc disk/entry_index.cc report/events.cc disk/hard_state.cc
   disk/log_record.cc disk/log_scan.cc disk/log_segment.cc disk/release_0_0.cc
-  node/proposal_errors.cc map/map_command.cc transport/wire.cc)
+  report/proposal_errors.cc map/map_command.cc transport/wire.cc)
 fuzzed(fuzzed_http net http_wire/http_grammar.cc http/http_parser.cc http/http_range.cc
   http/http_reader.cc http/http_repair.cc http/http_url.cc http/http_message.cc
   json/base64.cc json/time_text.cc json/json_reader.cc json/json_writer.cc json/shape.cc json/syntax_error.cc
