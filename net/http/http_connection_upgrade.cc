@@ -53,11 +53,8 @@ std::unique_ptr<WebSocketCore> HttpConnection::switch_protocols(HttpResponse& he
   std::string().swap(out_);
   static_cast<void>(std::exchange(head.headers_, {}));
   stream_.report_end_to(nullptr);
-  std::string early = reader_.take_rest();
-  const WebSocketCore::FromServer lent{
-      .held = &memory_, .reserved = &response_room_, .spare = reader_.spare()};
-  return std::make_unique<WebSocketCore>(stream_, std::move(early), std::move(terms), options,
-                                         lent);
+  return std::make_unique<WebSocketCore>(stream_, reader_.take_rest(), std::move(terms), options,
+                                         &memory_, &response_room_);
 }
 
 }  // namespace coracle::net

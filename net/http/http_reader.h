@@ -67,11 +67,6 @@ class HttpReader {
   // Another protocol follows this head, which stays valid.
   //   Returns    what has arrived of it.
   [[nodiscard]] std::string take_rest();
-  // Returns    the part of its buffer that it never uses again.
-  //   Requires   take_rest().
-  [[nodiscard]] std::span<char> spare() {
-    return std::span(buffer_.get(), capacity_).subspan(begin_ + head_bytes_);
-  }
   // Returns    whether a request was refused because its first line is not one of HTTP/1.
   [[nodiscard]] bool is_other_protocol() const { return is_other_protocol_; }
   [[nodiscard]] std::string take_all() {

@@ -18,19 +18,18 @@ constexpr int kLooks = 4;
 }  // namespace
 
 WebSocketCore::WebSocketCore(Stream& stream, std::string early, WebSocketTerms terms,
-                             const WebSocketOptions& options, const FromServer& server)
+                             const WebSocketOptions& options, HeldShares* held,
+                             HeldBytes::Part* reserved)
     : stream_(stream),
       terms_(std::move(terms)),
-      held_(server.held),
-      reservation_(server.reserved),
+      held_(held),
+      reservation_(reserved),
       options_(options),
       reader_({.is_masked = !terms_.is_client,
                .may_be_compressed = terms_.window_bits != 0,
                .keeps_window = terms_.peer_keeps_window,
                .message_bytes_max = options.message_bytes_max,
                .fragments_max = options.fragments_max}),
-      lent_buffer_(
-          server.spare.first(server.spare.size() < kIdleBufferBytes ? 0 : kIdleBufferBytes)),
       buffer_(std::move(early)) {}
 
 WebSocketCore::~WebSocketCore() { timers_.disarm(*this); }

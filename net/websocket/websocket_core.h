@@ -22,17 +22,12 @@ namespace coracle::net {
 
 class WebSocketCore final : private runtime_detail::TimerNode {
  public:
-  // What a server's HTTP connection provides.
-  struct FromServer {
-    HeldShares* held;
-    HeldBytes::Part* reserved;  // what HttpRequest::reserve_response() gets
-    std::span<char> spare;      // memory that is of no other use
-  };
-
-  // `early`: what has arrived after the handshake.
-  //   Borrows    `stream`, `options` and all of `server` for its lifetime.
+  // `early`: what has arrived after the handshake. `held` and `reserved`: for a server; the second
+  // is what HttpRequest::reserve_response() gets.
+  //   Borrows    `stream`, `options`, `held` and `reserved` for its lifetime.
   WebSocketCore(Stream& stream, std::string early, WebSocketTerms terms,
-                const WebSocketOptions& options, const FromServer& server = {});
+                const WebSocketOptions& options, HeldShares* held = nullptr,
+                HeldBytes::Part* reserved = nullptr);
   ~WebSocketCore();
 
   // Runs the handler, and closes the WebSocket.
@@ -70,8 +65,6 @@ class WebSocketCore final : private runtime_detail::TimerNode {
     Mutex for_memory;
   };
 
-  static constexpr std::size_t kIdleBufferBytes = 128;
-
   // websocket_core.cc: the life of the connection
   [[nodiscard]] Task<> end_reading(FrameReader::Found found, std::exception_ptr failure);
   [[nodiscard]] Task<> answer_end(bool is_closed);
@@ -89,10 +82,7 @@ class WebSocketCore final : private runtime_detail::TimerNode {
   [[nodiscard]] FrameReader::Found read_frame();
   [[nodiscard]] WebSocketMessage take_from_inbox();
   [[nodiscard]] bool prepare_buffer();
-  [[nodiscard]] std::span<std::byte> room() { return std::as_writable_bytes(buffer()); }
-  [[nodiscard]] std::span<char> buffer() {
-    return buffer_.empty() ? lent_buffer_ : std::span<char>(buffer_);
-  }
+  [[nodiscard]] std::span<std::byte> room() { return std::as_writable_bytes(std::span(buffer_)); }
   [[nodiscard]] Task<> read_while_busy();
   void accept_input(std::size_t bytes);
   [[nodiscard]] Task<> await_room();
@@ -129,10 +119,9 @@ class WebSocketCore final : private runtime_detail::TimerNode {
   runtime_detail::TimerHeap& timers_ = Loop::current().timers();
 
   FrameReader reader_;
-  const std::span<char> lent_buffer_;  // of kIdleBufferBytes, or empty
-  std::string buffer_;                 // if there is no lent buffer, or that is too small
-  std::span<char> input_;              // the unread part of either
-  std::size_t work_ = 0;  // since other tasks had a turn: a few bytes can inflate to many
+  std::string buffer_;
+  std::span<char> input_;  // its unread part
+  std::size_t work_ = 0;   // since other tasks had a turn: a few bytes can inflate to many
   std::list<WebSocketMessage> inbox_;
   std::size_t inbox_bytes_ = 0;
   std::size_t handled_bytes_ = 0;  // of the last message, until the handler asks for the next

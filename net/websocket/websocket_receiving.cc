@@ -17,6 +17,7 @@ namespace {
 
 constexpr std::size_t kInboxBytesMax = std::size_t{64} << 10;
 constexpr std::size_t kBytesPerMessage = 64;  // even an empty one takes memory
+constexpr std::size_t kIdleBufferBytes = 128;
 constexpr std::size_t kBusyBufferBytes = std::size_t{64} << 10;
 
 }  // namespace
@@ -134,8 +135,8 @@ Task<> WebSocketCore::await_room() {
 // The buffer grows while it is filled.
 //   Returns    whether it is larger than that of an idle connection.
 bool WebSocketCore::prepare_buffer() {
-  if (was_full_ || buffer().size() < kIdleBufferBytes)
-    buffer_.resize(std::clamp(8 * buffer().size(), kIdleBufferBytes, kBusyBufferBytes));
+  if (was_full_ || buffer_.size() < kIdleBufferBytes)
+    buffer_.resize(std::clamp(8 * buffer_.size(), kIdleBufferBytes, kBusyBufferBytes));
   if (held_ != nullptr) held_->receiving.set_receiving(reader_.is_inside_message());
   return buffer_.size() > kIdleBufferBytes;
 }
@@ -145,7 +146,7 @@ Task<> WebSocketCore::read_while_busy() {
   const std::optional<std::size_t> bytes =
       co_await try_for(std::chrono::seconds(1), stream_.read(room()));
   if (bytes) co_return accept_input(*bytes);
-  std::string(kIdleBufferBytes - lent_buffer_.size(), '\0').swap(buffer_);
+  std::string(kIdleBufferBytes, '\0').swap(buffer_);
 }
 
 void WebSocketCore::accept_input(std::size_t bytes) {
@@ -155,9 +156,9 @@ void WebSocketCore::accept_input(std::size_t bytes) {
     throw Error(ECONNRESET, "receive from",
                 stream_.peer_name() + " (it has left without a close frame)");
   has_heard_ = true;
-  was_full_ = bytes == buffer().size();
+  was_full_ = bytes == buffer_.size();
   work_ = 0;
-  input_ = buffer().first(bytes);
+  input_ = std::span(buffer_).first(bytes);
 }
 
 }  // namespace coracle::net

@@ -47,31 +47,6 @@ TEST(WebSockets, PassFiltersAndHooksAndKeepTheirRequest) {
   EXPECT_EQ(statuses, (std::vector{101, 401}));
 }
 
-// An idle WebSocket reads into the rest of the buffer that has its request, if that is enough.
-TEST(WebSockets, KeepTheirRequestWhateverItsSize) {
-  for (std::size_t size = 1; size < 1000; size += 9) {
-    const std::string padding(size, 'p');
-    HttpWorld world([&](HttpServer& server) {
-      server.websocket("/ws", [&](HttpRequest& request, WebSocket& socket) -> Task<> {
-        co_await echo_messages(socket);
-        EXPECT_EQ(request.header("Padding"), padding);
-      });
-    });
-    const auto talk = [](WebSocket& socket) -> Task<> {
-      for (const std::size_t bytes : {1U, 122U, 123U, 5000U, 7U}) {
-        const std::string text(bytes, 'm');
-        co_await socket.send(text);
-        const std::optional<WebSocketMessage> echo = co_await socket.receive();
-        EXPECT_EQ(echo.value().data(), text);
-        co_await sleep_for(2s);  // the buffer shrinks
-      }
-    };
-    HttpClientRequest request("GET", world.url("/ws"));
-    request.set_header("Padding", padding);
-    world.run_client([&](HttpClient& client) { return client.websocket(request, talk); });
-  }
-}
-
 TEST(WebSockets, NeedNoCodeForPingsAndClosing) {
   WebSocketWorld world({}, only_wait);
   EXPECT_EQ(world.reply_to(frame(0x81, "unread") + frame(0x89, "p")), "8a:p 1000");
