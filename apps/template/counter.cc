@@ -25,6 +25,6 @@ int main(int argc, char** argv) {
     if (random.chance(0.5)) return Get{};
     return Add{static_cast<int>(random.below(10))};
   });
-  counter.simulate_on_start();  // the routes and tasks that you add
+  counter.simulate_on_start();  // also simulates what you add with on_start()
   return counter.main(argc, argv);
 }
