@@ -131,6 +131,19 @@ std::string check_migrations(const Definition& service, const Baseline& baseline
   return mistake.empty() ? Judge(service, run).verdict() : mistake;
 }
 
+// Servers refuse such data on purpose. The baseline of a release with a migration has runs that
+// begin before that migration.
+bool predates_retired_migration(const Definition& service, const std::vector<Logged>& log) {
+  if (service.retired <= 1 || service.migrations_in == nullptr || log.empty()) return false;
+  bool needs_it = false;
+  static_cast<void>(mistake_found_by([&]() -> Task<> {  // check_run() finds the same mistake
+    Replica replica = co_await Replica::open(service);
+    if (log.front().method == kFirstVersionCommand) co_await replica.apply_one(log.front());
+    needs_it = !replica.migrations().value().has_finished(service.retired);
+  }));
+  return needs_it;
+}
+
 // A struct is compared as this program writes it, because it may have got new fields.
 Task<> check_run(const Definition& service, const Baseline& baseline,
                  const std::vector<Logged>& log, Author author) {
@@ -221,7 +234,12 @@ std::string check_baseline(const Definition& service, std::string_view content, 
     if (const std::string why = unreadable_choice(service, baseline->layout); !why.empty())
       throw Mistake(why);
   });
+  std::size_t left_out = 0;
   for (std::size_t run = 0; run < baseline->runs.size() && mistake.empty(); ++run) {
+    if (author == Author::release && predates_retired_migration(service, baseline->runs[run])) {
+      ++left_out;
+      continue;
+    }
     const std::string prefix = author == Author::release ? "" : seed_prefix(seed + run);
     const CrashReport report(prefix);
     mistake = mistake_found_by(
@@ -229,7 +247,11 @@ std::string check_baseline(const Definition& service, std::string_view content, 
     if (mistake.empty()) mistake = check_migrations(service, *baseline, baseline->runs[run]);
     if (!mistake.empty()) mistake.insert(0, prefix);
   }
-  return mistake;
+  if (left_out == 0 || left_out < baseline->runs.size()) return mistake;
+  return fmt::format(
+      "all its data is from before the migration to version {}, which this binary has retired: "
+      "use the baseline of a later release",
+      service.retired);
 }
 
 std::set<std::string> commands_without_success(const Definition& service,

@@ -336,6 +336,15 @@ std::string baseline_of(const Program& service, std::string_view script) {
   return make_baseline(service.definition(), {load.log()});
 }
 
+TEST_F(RetiredMigration, LeavesOutTheRunsOfABaselineThatNeedIt) {
+  constexpr std::string_view kScript = "cluster 3\nclients 2\nrun 1s\n";
+  const std::string before = baseline_of(v1_, kScript);
+  const std::string both = service_detail::join_baselines({before, baseline_of(v2_, kScript)});
+  EXPECT_EQ(check_baseline(retired_.definition(), both), "");
+  EXPECT_PRED_FORMAT2(IsSubstring, "use the baseline of a later release",
+                      check_baseline(retired_.definition(), before));
+}
+
 TEST_F(Migration, RunsInTheSimulator) {
   Service<Current> watched = current(2, {2});
   int commands_meanwhile = 0;
