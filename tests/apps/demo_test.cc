@@ -305,6 +305,7 @@ TEST(Coracle, ListsWhatIsAllowed) {
   }
   const std::string serve = coracle({"serve", "--help"}).printed;
   EXPECT_EQ(coracle({"help", "serve"}).printed, serve);
+  EXPECT_EQ(coracle({"help", "serve", "--", "word"}).printed, serve);
   EXPECT_NE(serve.find("(debug, info, warn, warning or error)"), std::string::npos) << serve;
   Program wrong(
       {coracle_path(), "serve", "--id", "4", "--members", "1=127.0.0.1:7101", "--data", "unused"});

@@ -74,8 +74,8 @@ int parse_and_run(const Program& whole, int argc, char** argv, AddCommands add_s
   renamed_words() = program.renamed();
   std::vector<const char*> words(argv, argv + argc);
   if (argc > 1 && words[1] == std::string_view("help") && !own.has("help")) {
-    words.erase(words.begin() + 1);
-    words.push_back("--help");
+    words = {argv[0], "--help"};  // nothing else, so that no command can run
+    if (argc > 2 && argv[2][0] != '-') words.insert(words.begin() + 1, argv[2]);
   }
   return program.parse(static_cast<int>(words.size()), words.data()).value_or(0);
 } catch (const MustNotRun& error) {
