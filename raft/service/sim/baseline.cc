@@ -234,12 +234,14 @@ std::string check_baseline(const Definition& service, std::string_view content, 
     if (const std::string why = unreadable_choice(service, baseline->layout); !why.empty())
       throw Mistake(why);
   });
-  std::size_t left_out = 0;
+  bool has_left_out = false;
+  bool has_checked = false;
   for (std::size_t run = 0; run < baseline->runs.size() && mistake.empty(); ++run) {
     if (author == Author::release && predates_retired_migration(service, baseline->runs[run])) {
-      ++left_out;
+      has_left_out = true;
       continue;
     }
+    has_checked = has_checked || !baseline->runs[run].empty();
     const std::string prefix = author == Author::release ? "" : seed_prefix(seed + run);
     const CrashReport report(prefix);
     mistake = mistake_found_by(
@@ -247,7 +249,7 @@ std::string check_baseline(const Definition& service, std::string_view content, 
     if (mistake.empty()) mistake = check_migrations(service, *baseline, baseline->runs[run]);
     if (!mistake.empty()) mistake.insert(0, prefix);
   }
-  if (left_out == 0 || left_out < baseline->runs.size()) return mistake;
+  if (has_checked || !has_left_out) return mistake;
   return fmt::format(
       "all its data is from before the migration to version {}, which this binary has retired: "
       "use the baseline of a later release",
