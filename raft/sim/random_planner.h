@@ -354,14 +354,18 @@ class RandomScript::Planner {
            stopped_.size() + replaced_.size() < (setup_.servers - 1) / 2;
   }
 
-  // A command without a session is in progress: it must not be applied twice. `start` does nothing
-  // while the server is still stopping, so an early one is repeated.
-  void draw_orderly_stop() {
-    at_begin(fmt::format("try propose {} once+={};", server_, random_.below(1'000'000'000)));
-    at_begin(fmt::format("try stop {}", server_));
+  // `start` does nothing while the server is still stopping, so an early one is repeated.
+  void start_after_stop() {
     start_at(end_);
     const Duration stopped = begin_ + stopping_time();
     if (end_ < stopped) start_at(stopped);
+  }
+
+  // A command without a session is in progress: it must not be applied twice.
+  void draw_orderly_stop() {
+    at_begin(fmt::format("try propose {} once+={};", server_, random_.below(1'000'000'000)));
+    at_begin(fmt::format("try stop {}", server_));
+    start_after_stop();
   }
 
   // It gets a newer program; or it goes back, if another member has not got one yet: then the
@@ -381,7 +385,7 @@ class RandomScript::Planner {
     const std::string older =
         fmt::format(" release={} keep={}", std::max(release_, kOldestPeerRelease), release_);
     at_begin(fmt::format("program {}{}", server_, is_newer ? kNewestProgram : older));
-    start_at(end_);
+    is_orderly ? start_after_stop() : start_at(end_);
   }
 
   // All servers that lack the newest program get it, so that further faults hit the migration.
