@@ -94,8 +94,8 @@ TEST(RandomScripts, NeverStopMoreThanAMinorityForGood) {
 // A service drains its API for three seconds, and meanwhile `start` does nothing.
 TEST(RandomScripts, StartAServerAgainOnceItHasStopped) {
   int stops = 0;
-  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
-    RandomSetup setup = setup_of(seed, 60s, {FaultKind::stop});
+  for (std::uint64_t seed = 1; seed <= 200; ++seed) {
+    RandomSetup setup = setup_of(seed, 60s, {seed <= 20 ? FaultKind::stop : FaultKind::upgrade});
     setup.is_service = true;
     std::map<int, int> stopping_until;  // in ms, by server
     std::istringstream lines(RandomScript(setup).text());

@@ -343,6 +343,10 @@ TEST_F(RetiredMigration, LeavesOutTheRunsOfABaselineThatNeedIt) {
   EXPECT_EQ(check_baseline(retired_.definition(), both), "");
   EXPECT_PRED_FORMAT2(IsSubstring, "use the baseline of a later release",
                       check_baseline(retired_.definition(), before));
+  const std::string empty_run = make_baseline(v1_.definition(), service_detail::RunLogs(1));
+  EXPECT_PRED_FORMAT2(
+      IsSubstring, "use the baseline of a later release",
+      check_baseline(retired_.definition(), service_detail::join_baselines({before, empty_run})));
 }
 
 TEST_F(Migration, RunsInTheSimulator) {
