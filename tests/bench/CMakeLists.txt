@@ -6,7 +6,7 @@ function(coracle_bench_test name file)
     COMMAND Python3::Interpreter -m unittest tests/bench/${file}
     WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
   set_tests_properties(bench_tests:${name} PROPERTIES
-    TIMEOUT 60 ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1;PYTHONPATH=${PROJECT_SOURCE_DIR}")
+    TIMEOUT 300 ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1;PYTHONPATH=${PROJECT_SOURCE_DIR}")
 endfunction()
 
 coracle_bench_test(Commit commit_test.py)

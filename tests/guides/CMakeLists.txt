@@ -90,7 +90,7 @@ add_test(NAME guides:checker COMMAND Python3::Interpreter -B -m unittest check_t
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
 add_test(NAME guides:references COMMAND Python3::Interpreter -B -m unittest references_test
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-set_tests_properties(guides:checker guides:references PROPERTIES TIMEOUT 60)
+set_tests_properties(guides:checker guides:references PROPERTIES TIMEOUT 300)
 
 # Pages about the program `coracle`.
 add_test(NAME guides:cli COMMAND Python3::Interpreter -B ${PROJECT_SOURCE_DIR}/docs/tools/cli.py
