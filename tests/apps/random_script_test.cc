@@ -93,9 +93,10 @@ TEST(RandomScripts, NeverStopMoreThanAMinorityForGood) {
 
 // A service drains its API for three seconds, and meanwhile `start` does nothing.
 TEST(RandomScripts, StartAServerAgainOnceItHasStopped) {
-  int stops = 0;
+  std::map<FaultKind, int> stops;
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {
-    RandomSetup setup = setup_of(seed, 60s, {seed <= 20 ? FaultKind::stop : FaultKind::upgrade});
+    const FaultKind kind = seed <= 20 ? FaultKind::stop : FaultKind::upgrade;
+    RandomSetup setup = setup_of(seed, 60s, {kind});
     setup.is_service = true;
     std::map<int, int> stopping_until;  // in ms, by server
     std::istringstream lines(RandomScript(setup).text());
@@ -104,14 +105,15 @@ TEST(RandomScripts, StartAServerAgainOnceItHasStopped) {
       int id = 0;
       if (std::sscanf(line.c_str(), "at %dms try stop %d", &at, &id) == 2 && at < 50'000) {
         stopping_until.try_emplace(id, at + 5000);
-        ++stops;
+        ++stops[kind];
       } else if (std::sscanf(line.c_str(), "at %dms start %d", &at, &id) == 2) {
         if (stopping_until.contains(id) && at >= stopping_until[id]) stopping_until.erase(id);
       }
     }
     EXPECT_TRUE(stopping_until.empty()) << "seed " << seed;
   }
-  EXPECT_GT(stops, 20);
+  EXPECT_GT(stops[FaultKind::stop], 20);
+  EXPECT_GT(stops[FaultKind::upgrade], 20);
 }
 
 // What is left out is gone, and the rest stays the same.
