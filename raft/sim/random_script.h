@@ -68,6 +68,7 @@ class RandomScript {
   [[nodiscard]] std::string text(const std::set<std::size_t>& without = {}) const;
 
  private:
+  class FaultDrawer;
   class Planner;
 
   struct Line {
