@@ -274,12 +274,14 @@ struct Codec<T> {
     double wide = 0;
     if (!in.real(wide)) return false;
     value = static_cast<T>(wide);
-    const bool is_finite =
-        value >= std::numeric_limits<T>::lowest() && value <= std::numeric_limits<T>::max();
-    const bool was_finite =
-        wide >= std::numeric_limits<double>::lowest() && wide <= std::numeric_limits<double>::max();
-    return is_finite || (!was_finite && !in.refuses_odd_numbers()) ||
+    return is_finite(value) || (!is_finite(wide) && !in.refuses_odd_numbers()) ||
            in.fail("expected a finite number");
+  }
+
+ private:
+  static bool is_finite(double real) {
+    return real >= std::numeric_limits<double>::lowest() &&
+           real <= std::numeric_limits<double>::max();
   }
 };
 

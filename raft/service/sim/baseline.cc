@@ -39,6 +39,10 @@ std::map<std::string, std::uint64_t> commands_of(const Definition& service) {
   return commands;
 }
 
+bool has_commands(const Baseline& baseline) {
+  return !std::ranges::all_of(baseline.runs, &std::vector<Logged>::empty);
+}
+
 void check_commands(const Definition& service, const Baseline& baseline) {
   auto added = commands_of(service);
   for (const auto& [name, since] : baseline.commands) {
@@ -215,8 +219,7 @@ std::string join_baselines(const std::vector<std::string>& contents) {
 
 std::string check_baseline(const Definition& service, std::string_view content, Author author,
                            std::uint64_t seed) {
-  const std::optional<Baseline> baseline =
-      raft::unpack<Baseline>(std::as_bytes(std::span(content)));
+  std::optional<Baseline> baseline = raft::unpack<Baseline>(std::as_bytes(std::span(content)));
   if (!baseline || baseline->format != kBaselineFormat)
     return "this is not the binary file that --save-baseline writes";
   if (baseline->service != service.name)
@@ -226,22 +229,25 @@ std::string check_baseline(const Definition& service, std::string_view content, 
     const Replica own = co_await Replica::open(service);
     if (own.machine().newest_behaviour() < baseline->version)
       throw Mistake("the baseline has a newer version than this program");
-    if (author == Author::release &&
-        std::ranges::all_of(baseline->runs, &std::vector<Logged>::empty))
+    if (author == Author::release && !has_commands(*baseline))
       throw Mistake("the baseline has no commands");
     check_commands(service, *baseline);
     if (const std::string why = misfit(service, baseline->layout); !why.empty()) throw Mistake(why);
     if (const std::string why = unreadable_choice(service, baseline->layout); !why.empty())
       throw Mistake(why);
   });
-  bool has_left_out = false;
-  bool has_checked = false;
-  for (std::size_t run = 0; run < baseline->runs.size() && mistake.empty(); ++run) {
-    if (author == Author::release && predates_retired_migration(service, baseline->runs[run])) {
-      has_left_out = true;
-      continue;
+  if (author == Author::release && mistake.empty()) {
+    std::erase_if(baseline->runs, [&](const std::vector<Logged>& log) {
+      return predates_retired_migration(service, log);
+    });
+    if (!has_commands(*baseline)) {
+      return fmt::format(
+          "all its data is from before the migration to version {}, which this binary has "
+          "retired: use the baseline of a later release",
+          service.retired);
     }
-    has_checked = has_checked || !baseline->runs[run].empty();
+  }
+  for (std::size_t run = 0; run < baseline->runs.size() && mistake.empty(); ++run) {
     const std::string prefix = author == Author::release ? "" : seed_prefix(seed + run);
     const CrashReport report(prefix);
     mistake = mistake_found_by(
@@ -249,11 +255,7 @@ std::string check_baseline(const Definition& service, std::string_view content, 
     if (mistake.empty()) mistake = check_migrations(service, *baseline, baseline->runs[run]);
     if (!mistake.empty()) mistake.insert(0, prefix);
   }
-  if (has_checked || !has_left_out) return mistake;
-  return fmt::format(
-      "all its data is from before the migration to version {}, which this binary has retired: "
-      "use the baseline of a later release",
-      service.retired);
+  return mistake;
 }
 
 std::set<std::string> commands_without_success(const Definition& service,
