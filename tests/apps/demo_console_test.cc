@@ -51,6 +51,7 @@ TEST(DemoConsole, AnswersEachCommand) {
   EXPECT_EQ(answer_to("heal 1 2").text, "link=1-2 state=open\n");
   EXPECT_EQ(answer_to("heal").text, "all links work\n");
   EXPECT_EQ(answer_to("cut 1 3").text, "no server 3: choose 1 to 2\n");
+  EXPECT_EQ(answer_to("slow 2 leader 5ms").text, "leader=none (wait-leader waits for one)\n");
   EXPECT_EQ(answer_to("cut 1 1").text, "a link has two different ends\n");
   EXPECT_EQ(answer_to("timing 90-120ms").text,
             "restarted with election_timeout=90-120ms heartbeat=30ms\n");

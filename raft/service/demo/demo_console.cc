@@ -308,42 +308,33 @@ Task<> DemoConsole::stall(std::string_view which, std::optional<bool> disk,
 
 // ---- Links and timeouts ----
 
-bool DemoConsole::are_two(std::uint64_t one, std::uint64_t other) const {
-  if (find(one) == nullptr || find(other) == nullptr) return false;
-  if (one == other) answer_("a link has two different ends");
-  return one != other;
+Task<> DemoConsole::set_link(Arguments ends, LinkFault fault, std::string state) {
+  std::vector<std::uint64_t> ids;
+  for (const std::string_view end : ends.first(2)) {
+    const DemoServer* server = co_await find_or_leader(end);
+    if (server == nullptr) co_return;
+    ids.push_back(server->id());
+  }
+  if (ids[0] == ids[1]) co_return answer_("a link has two different ends");
+  co_await cluster_.break_link(ids[0], ids[1], fault);
+  answer_(fmt::format("link={}-{} state={}", ids[0], ids[1], state));
 }
 
 Task<> DemoConsole::cut(Arguments two_servers) {
-  const std::uint64_t one = number_of(two_servers[0]);
-  const std::uint64_t other = number_of(two_servers[1]);
-  if (!are_two(one, other)) co_return;
-  co_await cluster_.break_link(one, other, {.cut = true});
-  answer_(fmt::format("link={}-{} state=cut", one, other));
+  return set_link(two_servers, {.cut = true}, "cut");
 }
 
 Task<> DemoConsole::slow(Arguments two_servers_and_delay) {
-  const std::uint64_t one = number_of(two_servers_and_delay[0]);
-  const std::uint64_t other = number_of(two_servers_and_delay[1]);
   const std::optional<Duration> delay = parse_duration(two_servers_and_delay[2]);
   if (!delay || *delay > kDelayMax) throw Misused();
-  if (!are_two(one, other)) co_return;
-  co_await cluster_.break_link(one, other, {.delay = *delay});
-  answer_(fmt::format("link={}-{} state=slow delay={}", one, other, print_duration(*delay)));
+  return set_link(two_servers_and_delay, {.delay = *delay}, "slow delay=" + print_duration(*delay));
 }
 
 Task<> DemoConsole::heal(Arguments two_servers_or_none) {
   if (two_servers_or_none.size() == 1) throw Misused();
-  if (two_servers_or_none.empty()) {
-    co_await cluster_.mend_links();
-    answer_("all links work");
-    co_return;
-  }
-  const std::uint64_t one = number_of(two_servers_or_none[0]);
-  const std::uint64_t other = number_of(two_servers_or_none[1]);
-  if (!are_two(one, other)) co_return;
-  co_await cluster_.break_link(one, other, {});
-  answer_(fmt::format("link={}-{} state=open", one, other));
+  if (!two_servers_or_none.empty()) co_return co_await set_link(two_servers_or_none, {}, "open");
+  co_await cluster_.mend_links();
+  answer_("all links work");
 }
 
 Task<> DemoConsole::set_timing(Arguments election_timeout) {
@@ -459,7 +450,7 @@ std::vector<DemoConsole::Command> DemoConsole::commands(const Definition& servic
       {"add", "", "start one more server, and make it a member", &DemoConsole::add},
       {"remove", "N|leader", "remove a server from the cluster", &DemoConsole::remove},
       {"transfer", "[N]", "have another server take over from the leader", &DemoConsole::transfer},
-      {"cut", "A B", "cut the link between two servers; connections stay open, but carry nothing",
+      {"cut", "A B", "cut a link; connections stay open, but carry nothing. A or B may be `leader`",
        &DemoConsole::cut},
       {"slow", "A B DELAY", "delay every message between two servers, for example by 50ms",
        &DemoConsole::slow},

@@ -83,8 +83,8 @@ class DemoConsole {
   Task<bool> operate(Act act);
   // Prints the server's state: after a change, or because the command does not fit it.
   void show(const DemoServer& server, std::string_view note = {}) const;
-  // Returns    whether there are two such servers; if not, says so.
-  [[nodiscard]] bool are_two(std::uint64_t one, std::uint64_t other) const;
+  // Gives `fault` to the link between the first two of `ends`, and answers with its `state`.
+  [[nodiscard]] Task<> set_link(Arguments ends, LinkFault fault, std::string state);
 
   const Definition& service_;
   DemoCluster& cluster_;
