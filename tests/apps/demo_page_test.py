@@ -96,7 +96,8 @@ class DemoPage(unittest.TestCase):
     def test_an_end_of_a_link_may_be_the_leader(self):
         with Demo(self.program, 2) as demo:
             leader = int(demo.do("wait-leader")[0].split()[0].removeprefix("leader="))
-            self.assertEqual(demo.do(f"cut leader {3 - leader}"), [f"link={leader}-{3 - leader} state=cut"])
+            other = 3 - leader
+            self.assertEqual(demo.do(f"cut leader {other}"), [f"link={leader}-{other} state=cut"])
 
     def test_a_paused_server_learns_later_that_a_link_was_mended(self):
         with Demo(self.program, 2) as demo:
