@@ -51,7 +51,7 @@ def bars(path, title, unit, groups):
 
 def pairs(title: str, unit: str, rows: Sequence[tuple[str, float, str, float]]) -> str:
     """Returns SVG with two bars for each row: (what, Coracle's figure, a peer, its figure)."""
-    left, longest, bar = 290, 320, 16
+    left, longest, bar = 310, 320, 16
     largest = max(max(ours, theirs) for _, ours, _, theirs in rows)
     parts = [_label(12, 22, title, weight="bold")]
     y = 36

@@ -12,13 +12,14 @@ from bench.record import Record
 NOISE = 1.1  # figures within this factor count as equal
 PAUSE, COMMITS, CPU = "ms", "per second", "µs"
 PLOTS = {  # by the unit of the comparisons that they show
-    PAUSE: ("findings_failover.svg", "Pause in writes after a fault of the leader: less is better"),
-    COMMITS: ("findings_commits.svg", "Durable commits on three servers: more is better"),
+    PAUSE: ("findings_failover.svg", "Pause after a fault: less is better"),
+    COMMITS: ("findings_commits.svg", "Throughput of three servers: more is better"),
     CPU: ("findings_cpu.svg", "The server's CPU time: less is better"),
 }
 
 # The names under which a run records the versions of peers, if the tables have another.
-VERSION_NAMES = {"asio": "Asio", "beast": "Boost.Beast", "bun": "Bun", "go": "Go", "grpc": "gRPC"}
+VERSION_NAMES = {"asio": "Asio", "beast": "Boost.Beast", "bun": "Bun", "etcdctl": "etcd",
+                 "go": "Go", "grpc": "gRPC"}
 # Where the two systems do different work, by benchmark.
 DIFFERENCES = {
     "failover": "etcd's clients use its HTTP interface, and turn to the next server after 30 ms; "
@@ -27,8 +28,10 @@ DIFFERENCES = {
     "commit": "libraft begins each write on the thread of its event loop. Coracle hands it to "
               "another thread, so that a stalled disk cannot stop the loop. Neither applies "
               "anything.",
+    "lock": "Coracle's lease has 500 ms, and etcd's has 1 s, its shortest.",
     "etcd": "etcd also maintains a database on disk. Coracle's example keeps its history in "
-            "memory, and writes only its log.",
+            "memory, and writes only its log. It commits each renewal of a lease, and etcd does "
+            "not.",
     "compile": "Coracle's server has an idle timeout, and uses a library that is already compiled. "
                "Asio consists of headers.",
 }
@@ -47,9 +50,11 @@ class Comparison:
     ours: str = "coracle"
 
 
-def pause(what: str, rows: Mapping[str, str]) -> Comparison:
-    return Comparison(f"pause in writes {what}", PAUSE, "failover", "median ms",
-                      {"servers": "3", **rows}, "etcd.*", "system")
+def pauses(what: str, rows: Mapping[str, str], tuned: str = "coracle quick") -> list[Comparison]:
+    """Default with default, and tuned with tuned."""
+    return [Comparison(f"pause in writes {what}{label}", PAUSE, "failover", "median ms",
+                       {"servers": "3", **rows}, peer, "system", ours)
+            for label, ours, peer in (("", "coracle", "etcd"), (", tuned", tuned, "etcd 50 ms"))]
 
 
 def commits(in_flight: int) -> Comparison:
@@ -58,14 +63,20 @@ def commits(in_flight: int) -> Comparison:
 
 
 COMPARISONS = [
-    pause("after kill -9, small state", {"fault": "kill -9", "state MiB": ""}),
-    pause("after kill -9, 1 GiB of state", {"fault": "kill -9", "state MiB": "1,024"}),
-    pause("when the leader hangs", {"fault": "SIGSTOP"}),
+    *pauses("after kill -9", {"fault": "kill -9", "state MiB": ""}),
+    *pauses("after kill -9, 1 GiB", {"fault": "kill -9", "state MiB": "1,024"},
+            "coracle huge pages"),
+    *pauses("when the leader hangs", {"fault": "SIGSTOP"}),
+    *pauses("when its network is cut", {"fault": "cut network"}),
+    Comparison("takeover of a killed holder's lock, tuned", PAUSE, "lock", "median ms",
+               {"the holder": "is killed"}, "etcdctl lock", "system", "coracle lock"),
     commits(1),
     commits(64),
     # Not from `commit`, where etcd stores each value and Coracle applies nothing.
     Comparison("puts with etcd's API, 256 clients", COMMITS, "etcd", "operations/s",
                {"operation": "put, 256 clients"}, "etcd.*", "system"),
+    Comparison("lease renewals with etcd's API, one client", COMMITS, "etcd", "operations/s",
+               {"operation": "lease keep-alive, one client"}, "etcd.*", "system"),
     Comparison("CPU per TCP echo, 64 connections", CPU, "echo", "CPU us/request",
                {"bytes": "64", "connections": "64"}, "libuv|asio"),
     Comparison("CPU per new TCP connection", CPU, "echo", "CPU us/request",

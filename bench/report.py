@@ -90,9 +90,11 @@ def summary(run: Run, results: ByBenchmark, found: list[findings.Finding]) -> It
     yield "## Findings"
     yield paragraph(
         f"Medians over loopback; servers and clients share one machine (cores: "
-        f"{run.machine.get('cores', 'unknown')}). Coracle has its default timeouts, and is "
-        "compared with the best peer and setting that were measured; *etcd 50 ms* is etcd with "
-        "that election timeout. The last column divides the two figures; a verdict marked "
+        f"{run.machine.get('cores', 'unknown')}). Coracle is compared with the best peer that "
+        "was measured. Both have their default timeouts, except in the rows marked *tuned*. "
+        "There, Coracle has `--quick-failover` (with 1 GiB of state: huge pages instead), and "
+        "etcd an election timeout of 50 ms; for the lock, both have short leases. "
+        "The last column divides the two figures; a verdict marked "
         "*(paired)* uses the paired ratio instead. It calls a difference "
         f"of up to {100 * (findings.NOISE - 1):.0f} % *about equal*. Each link leads to the "
         "conditions, and to more cases.")

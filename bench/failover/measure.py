@@ -246,13 +246,13 @@ def measure(chosen: argparse.Namespace, **changes: object) -> Measurement:
 
 
 def measure_large(chosen: argparse.Namespace, states: list[int]) -> None:
-    """Only the end of a process depends on its memory. etcd gets its shorter timeouts."""
+    """Only the end of a process depends on its memory."""
     rows = []
     for state in states:
         measurement = measure(
             chosen, state=state, servers=[min(chosen.servers)],
             systems=[each for each in chosen.systems
-                     if each not in ("coracle tls", "coracle quick", "etcd")],
+                     if each not in ("coracle tls", "coracle quick")],
             faults=[each for each in chosen.faults if each in (KILL, ABORT)],
             trials=min(chosen.trials, LARGE_TRIALS_MAX),
             etcd_trials=min(chosen.etcd_trials, LARGE_TRIALS_MAX))

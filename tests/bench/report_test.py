@@ -117,7 +117,7 @@ class Page(InFolder):
 
     def test_findings_name_the_version_of_the_peer_and_how_its_work_differs(self) -> None:
         headings = ["fault", "servers", "system", "median ms"]
-        rows = [["SIGSTOP", 3, "coracle", 150], ["SIGSTOP", 3, "etcd 50 ms", 75]]
+        rows = [["SIGSTOP", 3, "coracle quick", 50], ["SIGSTOP", 3, "etcd 50 ms", 75]]
         put(report.method_path("failover"), "Its method.")
         recorded = Record(tables=[("Pauses", table.markdown(headings, rows))],
                           versions={"etcd": "3.4.23"})
@@ -130,9 +130,18 @@ class Page(InFolder):
         for theirs, text in ((1000, "| etcd (3.5): 1,000 per second | 2.0 times better |"),
                              (0, "no comparison for: puts with etcd's API, 256 clients.")):
             page = self.page_of("etcd", ["operation", "system", "operations/s"],
+                                ["lease keep-alive, one client", "coracle", 100],
+                                ["lease keep-alive, one client", "etcd (3.5)", 400],
                                 ["put, 256 clients", "coracle", 2000],
                                 ["put, 256 clients", "etcd (3.5)", theirs])
             self.assertIn(text, page.split("## All results")[0])
+            self.assertIn("| etcd (3.5): 400 per second | 4.0 times **worse** |", page)
+
+    def test_compares_the_takeover_of_a_lock_after_one_fault(self) -> None:
+        page = self.page_of("lock", ["system", "the holder", "median ms"],
+                            ["coracle lock", "is killed, and the leader is killed", 700],
+                            ["coracle lock", "is killed", 400], ["etcdctl lock", "is killed", 1200])
+        self.assertIn("| 400 ms | etcdctl lock: 1,200 ms | 3.0 times better |", page)
 
     def test_judges_by_the_paired_ratio(self) -> None:
         headings = ["server", "CPU us/request", "CPU ratio", "ratio p25", "ratio p75"]
@@ -144,15 +153,17 @@ class Page(InFolder):
                                 ["coracle", *ours])
             self.assertIn(f"| nginx: 10.0 µs | {verdict} |", page)
 
-    def test_compares_a_pause_with_the_best_setting_of_the_peer(self) -> None:
+    def test_compares_default_with_default_and_tuned_with_tuned(self) -> None:
         for ours, verdict in ((50, "2.0 times better"), (105, "about equal"),
                               (300, "3.0 times **worse**")):
             page = self.page_of("failover",
                                 ["state MiB", "system", "servers", "fault", "median ms"],
                                 *([1024, system, 3, "kill -9", pause] for system, pause in (
-                                    ("coracle huge pages", 1), ("coracle", ours), ("etcd", 1000),
+                                    ("coracle huge pages", ours), ("coracle", 250), ("etcd", 1000),
                                     ("etcd 50 ms", 100))))
-            self.assertEqual(page.count(f"| etcd 50 ms: 100 ms | {verdict} |"), 1)
+            self.assertIn("1 GiB](#failover) | 250 ms | etcd: 1,000 ms | 4.0 times better |", page)
+            self.assertIn(f"tuned](#failover) | {table.text(float(ours))} ms | etcd 50 ms: 100 ms "
+                          f"| {verdict} |", page)
 
     def test_names_coracle_and_paired_ratios(self) -> None:
         page = self.page_of("cores", ["server", "CPU ratio"], ["coracle", 1], ["ours", 2])
