@@ -72,7 +72,8 @@ async function film(page, link) {
     await sleep(60);
   }
   await page.evaluate(addPointer);
-  await page.clock.pauseAt(60_000);
+  // After a longer jump of its clock, the page would connect again, and forget the writes.
+  await page.clock.pauseAt(await page.evaluate(() => Date.now()) + 1000);
 
   const button = await page.locator('[data-action=kill]').boundingBox();
   const target = { x: button.x + button.width * 0.7, y: button.y + button.height * 0.6 };
