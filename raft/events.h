@@ -24,7 +24,7 @@ enum class EventKind : std::uint8_t {
   received_pre_vote,    // -> peer: who granted; count: how many have
   pre_vote_denied,      // -> peer: who refused; and refusal
   became_candidate,     // the election of the server's term has begun, with its own vote
-  granted_vote,         // -> peer: the candidate
+  granted_vote,         // -> peer: the candidate; is_for_transfer
   refused_vote,         // -> peer: the candidate; term: its term; and refusal
   received_vote,        // -> peer: who granted; count: how many have
   vote_denied,          // -> peer: who refused; and refusal
@@ -136,6 +136,7 @@ struct Event {
   TransferCause cause = TransferCause::requested;
   std::optional<TransferCause> told_cause{};  // the cause that the leader has named, if any
   std::vector<ServerId> learners{};
+  bool is_for_transfer = false;  // the candidate stands at the leader's request
 };
 
 using EventSink = std::function<void(const Event&)>;

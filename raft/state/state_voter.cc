@@ -16,7 +16,7 @@ Reply<RequestVoteReply> State::handle(const RequestVote& request, TimePoint now)
   const Refusal refusal = is_disruptive ? Refusal::leader_alive : refusal_of(request);
   timer_.answered_candidate(refusal);
   if (refusal == Refusal::none) {
-    grant_vote(candidate, now);
+    grant_vote(request, now);
   } else {
     emit({.kind = EventKind::refused_vote,
           .peer = candidate,
@@ -42,14 +42,17 @@ Refusal State::refusal_of(const RequestVote& request) const {
 
 // Records the vote, and waits for the outcome of that election: the voter ends its own pre-vote
 // round, and restarts its election timer. (Raft §5.2; V4)
-void State::grant_vote(ServerId candidate, TimePoint now) {
+void State::grant_vote(const RequestVote& request, TimePoint now) {
+  const ServerId candidate = request.header.from;
   CORACLE_CHECK(role() == Role::follower, "a server must be a follower to vote for another");
   CORACLE_CHECK(vote() == kNobody || vote() == candidate,
                 "a server must vote for at most one candidate per term (Raft §5.2)");
   end_pre_vote();
   if (vote() == kNobody) change_hard_state({.term = term(), .vote = candidate}, now);
   timer_.restart(ElectionTimer::Wait::for_election, now);
-  emit({.kind = EventKind::granted_vote, .peer = candidate});
+  emit({.kind = EventKind::granted_vote,
+        .peer = candidate,
+        .is_for_transfer = request.leadership_transfer});
 }
 
 // A voter says whether it would grant its vote. It changes neither its term nor its vote, and does

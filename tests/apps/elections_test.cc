@@ -142,6 +142,36 @@ TEST_F(Elections, TheOldLeaderRemembersATransferThatItsSuccessorHasForgotten) {
   EXPECT_EQ(accounts.at(1).finding.cause, Cause::requested);
 }
 
+class ElectionsWithoutPreVote : public Elections {
+ public:
+  ElectionsWithoutPreVote()
+      : Elections(3, [](raft::ServerSetup& setup) {
+          setup.options.pre_vote = false;
+          setup.options.sticky_leader = false;
+        }) {}
+};
+
+TEST_F(ElectionsWithoutPreVote, ATransferThatNeverReachedTheWinnerIsNotTheCause) {
+  const raft::ServerId next = old_id % 3 + 1;
+  wait(1s);
+  world.network.cut(*old, *world.servers.at(next - 1));
+  world.run([&]() -> Task<> {
+    raft::Client client(std::vector{world.addresses.at(old_id - 1)});
+    co_await try_for(400ms, client.transfer_leadership(next));
+  });
+  world.network.heal();
+  wait(1s);
+  ask();
+  EXPECT_EQ(accounts.at(1).finding.cause, Cause::silent) << text;
+  ASSERT_EQ(accounts.at(1).after.server, next);
+  ASSERT_NE(accounts.at(1).stretch_of(old_id)->last(raft::EventKind::began_transfer), nullptr)
+      << text;
+  world.servers.at(next - 1)->crash();
+  wait(1s);
+  ask();
+  EXPECT_EQ(accounts.at(1).finding.cause, Cause::unknown) << text;
+}
+
 TEST_F(Elections, NameASlowDiskAndItsWrite) {
   old->disk().hold();
   world.run([&] { return write_for(3s); });

@@ -77,6 +77,17 @@ class Inquiry {
            });
   }
 
+  // Its voters know. That it has won says nothing: the request may never have reached it.
+  [[nodiscard]] bool has_stood_on_request(ServerId successor) const {
+    const auto tells = [&](const ObservedEvent& vote) {
+      return vote.is_for_transfer && vote.peer == successor &&
+             vote.term == account_.before.term + 1;
+    };
+    return std::ranges::any_of(account_.stretches, [&](const Stretch& voter) {
+      return std::ranges::any_of(voter.events, tells);
+    });
+  }
+
   // The successor knows the cause, and so does the old leader. Either may have forgotten it.
   [[nodiscard]] Finding transfer() const {
     const ObservedEvent* const begun =
@@ -88,12 +99,9 @@ class Inquiry {
       if (!cause && begun != nullptr && begun->peer == successor.server()) cause = begun->cause;
       return {cause ? cause_of(*cause) : Cause::transfer, successor.server(), successor.departure};
     }
-    if (begun == nullptr || !begun->cause || !has_raised_term(begun->peer)) return {};
+    if (begun == nullptr || !begun->cause || !has_stood_on_request(begun->peer)) return {};
     const Stretch* const successor = account_.stretch_of(begun->peer);
-    const bool has_forgotten = successor == nullptr || successor->departure == nullptr;
-    const bool was_in_contact =
-        without_contact(*leader_) < leader_->incarnation->told.timing.timeout_min;
-    if (!has_forgotten || !was_in_contact) return {};
+    if (successor != nullptr && successor->departure != nullptr) return {};
     return {cause_of(*begun->cause), begun->peer, begun};
   }
 

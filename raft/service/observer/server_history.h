@@ -40,6 +40,7 @@ struct ObservedEvent {
   std::optional<std::int64_t> since{};
   std::int64_t until = 0;
   Duration ran{};  // for how long the process has run since that contact
+  bool is_for_transfer = false;
 
   [[nodiscard]] bool is(EventKind which) const { return kind == to_string(which); }
   // Return     whether the server knows the leader of its term from this event on; and whether it
@@ -51,7 +52,7 @@ struct ObservedEvent {
   static auto fields(auto& self) {
     return std::tie(self.number, self.at, self.kind, self.about, self.text, self.role, self.term,
                     self.times, self.peer, self.refusal, self.reason, self.cause, self.log_term,
-                    self.since, self.until, self.ran);
+                    self.since, self.until, self.ran, self.is_for_transfer);
   }
 };
 

@@ -79,7 +79,8 @@ void ServerObserver::take(const Event& event) {
                      .peer = event.peer,
                      .refusal = event.refusal,
                      .reason = event.reason,
-                     .cause = event.told_cause};
+                     .cause = event.told_cause,
+                     .is_for_transfer = event.is_for_transfer};
   if (event.kind == EventKind::began_transfer) seen.cause = event.cause;
   if (event.kind == EventKind::became_leader) {
     seen.log_term = event.position.term;
