@@ -140,6 +140,14 @@ TEST_F(Elections, TheOldLeaderRemembersATransferThatItsSuccessorHasForgotten) {
   wait(1s);
   EXPECT_EQ(cause(), "ended");
   EXPECT_EQ(accounts.at(1).finding.cause, Cause::requested);
+
+  // After two requests with different causes, nobody knows which one it has accepted.
+  for (auto& server : told.incarnations) {
+    auto& events = server.told.events;
+    const auto begun = std::ranges::find(events, "began_transfer", &ObservedEvent::kind);
+    if (begun != events.end()) events.insert(begun, *begun)->cause = raft::TransferCause::priority;
+  }
+  EXPECT_EQ(accounts_of(told).at(1).finding.cause, Cause::transfer);
 }
 
 class ElectionsWithoutPreVote : public Elections {

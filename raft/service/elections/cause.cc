@@ -102,7 +102,12 @@ class Inquiry {
     if (begun == nullptr || !begun->cause || !has_stood_on_request(begun->peer)) return {};
     const Stretch* const successor = account_.stretch_of(begun->peer);
     if (successor != nullptr && successor->departure != nullptr) return {};
-    return {cause_of(*begun->cause), begun->peer, begun};
+    const bool had_other_cause =  // the successor may have accepted that earlier request
+        std::ranges::any_of(leader_->incarnation->told.events, [&](const ObservedEvent& event) {
+          return event.is(EventKind::began_transfer) && event.term == begun->term &&
+                 event.peer == begun->peer && event.cause != begun->cause;
+        });
+    return {had_other_cause ? Cause::transfer : cause_of(*begun->cause), begun->peer, begun};
   }
 
   // Returns    the old leader's pause, if it explains why followers have missed that leader: it was
