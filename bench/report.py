@@ -89,11 +89,11 @@ def summary(run: Run, results: ByBenchmark, found: list[findings.Finding]) -> It
 
     yield "## Findings"
     yield paragraph(
-        f"Medians over loopback; servers and clients share one machine (cores: "
+        f"Medians; servers and clients share one machine (cores: "
         f"{run.machine.get('cores', 'unknown')}). Coracle is compared with the best peer that "
         "was measured. Both have their default timeouts, except in the rows marked *tuned*. "
-        "There, Coracle has `--quick-failover` (with 1 GiB of state: huge pages instead), and "
-        "etcd an election timeout of 50 ms; for the lock, both have short leases. "
+        "There, etcd has an election timeout of 50 ms, and Coracle has `--quick-failover`; with "
+        "1 GiB of state it has huge pages instead, and for the lock only a short lease. "
         "The last column divides the two figures; a verdict marked "
         "*(paired)* uses the paired ratio instead. It calls a difference "
         f"of up to {100 * (findings.NOISE - 1):.0f} % *about equal*. Each link leads to the "
