@@ -164,6 +164,7 @@ class Page(InFolder):
             self.assertIn("1 GiB](#failover) | 250 ms | etcd: 1,000 ms | 4.0 times better |", page)
             self.assertIn(f"tuned](#failover) | {table.text(float(ours))} ms | etcd 50 ms: 100 ms "
                           f"| {verdict} |", page)
+            self.assertEqual(page.count(f"| etcd 50 ms: 100 ms | {verdict} |"), 1)
 
     def test_names_coracle_and_paired_ratios(self) -> None:
         page = self.page_of("cores", ["server", "CPU ratio"], ["coracle", 1], ["ours", 2])
