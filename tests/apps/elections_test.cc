@@ -129,6 +129,15 @@ TEST_F(Elections, TheSuccessorRemembersAShutdown) {
   EXPECT_EQ(cause(), "shutdown");
 }
 
+// After two requests with different causes, nobody knows which one the successor has accepted.
+void add_earlier_request(auto& told) {
+  for (auto& server : told.incarnations) {
+    auto& events = server.told.events;
+    const auto begun = std::ranges::find(events, "began_transfer", &ObservedEvent::kind);
+    if (begun != events.end()) events.insert(begun, *begun)->cause = raft::TransferCause::priority;
+  }
+}
+
 TEST_F(Elections, TheOldLeaderRemembersATransferThatItsSuccessorHasForgotten) {
   world.run([&]() -> Task<> {
     raft::Client client(world.addresses);
@@ -141,12 +150,25 @@ TEST_F(Elections, TheOldLeaderRemembersATransferThatItsSuccessorHasForgotten) {
   EXPECT_EQ(cause(), "ended");
   EXPECT_EQ(accounts.at(1).finding.cause, Cause::requested);
 
-  // After two requests with different causes, nobody knows which one it has accepted.
+  add_earlier_request(told);
+  EXPECT_EQ(accounts_of(told).at(1).finding.cause, Cause::transfer);
+}
+
+TEST_F(Elections, TheOldLeaderTellsTheCauseOfARequestThatNamedNone) {
+  world.run([&]() -> Task<> {
+    raft::Client client(world.addresses);
+    co_await client.transfer_leadership();
+  });
+  wait(1s);
+  ask();
   for (auto& server : told.incarnations) {
-    auto& events = server.told.events;
-    const auto begun = std::ranges::find(events, "began_transfer", &ObservedEvent::kind);
-    if (begun != events.end()) events.insert(begun, *begun)->cause = raft::TransferCause::priority;
+    for (ObservedEvent& event : server.told.events) {
+      if (event.kind == "accepted_transfer") event.cause.reset();
+    }
   }
+  EXPECT_EQ(accounts_of(told).at(1).finding.cause, Cause::requested);
+
+  add_earlier_request(told);
   EXPECT_EQ(accounts_of(told).at(1).finding.cause, Cause::transfer);
 }
 

@@ -88,6 +88,18 @@ class Inquiry {
     });
   }
 
+  // Returns    why the old leader has asked this server to take over. After requests with different
+  //            causes that is open: the successor may have accepted an earlier one.
+  [[nodiscard]] Cause why_asked(const ObservedEvent* begun, ServerId successor) const {
+    if (begun == nullptr || begun->peer != successor || !begun->cause) return Cause::transfer;
+    const bool had_other_cause =
+        std::ranges::any_of(leader_->incarnation->told.events, [&](const ObservedEvent& event) {
+          return event.is(EventKind::began_transfer) && event.term == begun->term &&
+                 event.peer == successor && event.cause != begun->cause;
+        });
+    return had_other_cause ? Cause::transfer : cause_of(*begun->cause);
+  }
+
   // The successor knows the cause, and so does the old leader. Either may have forgotten it.
   [[nodiscard]] Finding transfer() const {
     const ObservedEvent* const begun =
@@ -95,19 +107,14 @@ class Inquiry {
     for (const Stretch& successor : account_.stretches) {
       if (!departs_by(successor, EventKind::accepted_transfer)) continue;
       if (!has_raised_term(successor.server())) continue;
-      std::optional<TransferCause> cause = successor.departure->cause;
-      if (!cause && begun != nullptr && begun->peer == successor.server()) cause = begun->cause;
-      return {cause ? cause_of(*cause) : Cause::transfer, successor.server(), successor.departure};
+      const std::optional<TransferCause> told = successor.departure->cause;
+      const Cause cause = told ? cause_of(*told) : why_asked(begun, successor.server());
+      return {cause, successor.server(), successor.departure};
     }
     if (begun == nullptr || !begun->cause || !has_stood_on_request(begun->peer)) return {};
     const Stretch* const successor = account_.stretch_of(begun->peer);
     if (successor != nullptr && successor->departure != nullptr) return {};
-    const bool had_other_cause =  // the successor may have accepted that earlier request
-        std::ranges::any_of(leader_->incarnation->told.events, [&](const ObservedEvent& event) {
-          return event.is(EventKind::began_transfer) && event.term == begun->term &&
-                 event.peer == begun->peer && event.cause != begun->cause;
-        });
-    return {had_other_cause ? Cause::transfer : cause_of(*begun->cause), begun->peer, begun};
+    return {why_asked(begun, begun->peer), begun->peer, begun};
   }
 
   // Returns    the old leader's pause, if it explains why followers have missed that leader: it was
