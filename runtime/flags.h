@@ -47,7 +47,7 @@ class Flag {
 
   // It names a file or folder. Unless that exists, a name that looks like a slip is refused: one
   // that begins with `~` or a quotation mark, or has a variable, a comment, a comma or invisible
-  // characters.
+  // characters. So is an empty name.
   Flag& path();
 
   // It cannot be combined with `other`.
@@ -97,7 +97,8 @@ class Flags {
   // Adds an option (`--queue`) or a positional argument (`address`). `value` holds the default,
   // which the help shows. A `bool` is an option without a value, which sets it to true. A
   // `std::vector` takes several values; for an option they may also be separated by commas,
-  // with or without blanks. A number may be written as `+5`, `10_000` or `0x10`.
+  // with or without blanks. A number may be written as `+5`, `10_000` or `0x10`. `--queue=` gives
+  // an empty value, and is refused for a `bool`.
   //   Borrows    `value` until parse() has returned.
   //   Requires   T is bool, int, std::uint64_t, double, std::string, Duration, DurationRange or
   //              SizeFlag; or a std::optional<std::string>, std::optional<std::uint64_t>,

@@ -287,12 +287,12 @@ bool has_second_word(const CLI::Option& list, std::span<const char* const> words
   return false;
 }
 
-// A list takes the words that follow it, so that an argument seems to be missing or wrong.
-// Returns    `error`, with that explanation if it is about an argument that a list may have taken.
-std::string with_hint_on_lists(const CLI::App& app, std::span<const char* const> words,
-                               const std::string& error) {
+// An argument seems to be missing or wrong if a list has taken it, or if it looks like an option.
+// Returns    `error`, with the explanation that fits.
+std::string with_hint(const CLI::App& app, std::span<const char* const> words,
+                      const std::string& error) {
   const std::vector<CLI::App*> chosen = app.get_subcommands();
-  if (!chosen.empty()) return with_hint_on_lists(*chosen.front(), words, error);
+  if (!chosen.empty()) return with_hint(*chosen.front(), words, error);
   const CLI::Option* list = nullptr;
   bool is_about_argument = false;
   for (const CLI::Option* option : app.get_options()) {
@@ -303,9 +303,53 @@ std::string with_hint_on_lists(const CLI::App& app, std::span<const char* const>
       list = option;
     }
   }
-  if (!is_about_argument || list == nullptr) return error;
-  return error + "\nWrite the arguments before " + list->get_name() +
-         ", which takes the words that follow it.";
+  if (!is_about_argument) return error;
+  if (list != nullptr) {
+    return error + "\nWrite the arguments before " + list->get_name() +
+           ", which takes the words that follow it.";
+  }
+  const bool has_dashes = std::ranges::count(words, std::string_view("--")) > 0;
+  for (const std::string& word : app.remaining()) {
+    if (!word.starts_with('-') || word == "--") continue;
+    return error + "\n" + revealed(word) + " is no option. If it is an argument, write it after " +
+           (has_dashes ? "a second `--`: the first one ends a list." : "`--`.");
+  }
+  return error;
+}
+
+// Returns    the command of this name; else `chosen` itself.
+const CLI::App* after_word(const CLI::App* chosen, const std::string& word) {
+  const auto named = chosen->get_subcommands(
+      [&word](const CLI::App* command) { return command->check_name(word); });
+  return named.empty() ? chosen : named.front();
+}
+
+// An unset shell variable leaves `--name=`. CLI11 would take the next word as its value, or turn a
+// switch on.
+//   Returns    the words after the program's name, with `--name` and an empty word in its place.
+//   Throws     FlagError for a switch.
+std::vector<std::string> with_empty_values(const CLI::App& program,
+                                           std::span<const char* const> words) {
+  std::vector<std::string> result;
+  const CLI::App* chosen = &program;
+  std::size_t at = 1;
+  for (; at < words.size() && words[at] != std::string_view("--"); ++at) {
+    const std::string word = words[at];
+    const std::string name = word.substr(0, word.find('='));
+    const CLI::Option* const option =
+        name.starts_with('-') ? chosen->get_option_no_throw(name) : nullptr;
+    const bool takes_value = option != nullptr && option->get_items_expected_max() > 0;
+    if (option != nullptr && word == name + "=") {
+      if (!takes_value) throw FlagError(name, "it is a switch: write it alone, or leave it out");
+      result.insert(result.end(), {name, ""});
+      continue;
+    }
+    result.push_back(word);
+    if (takes_value && word == name && at + 1 < words.size()) result.emplace_back(words[++at]);
+    chosen = after_word(chosen, word);
+  }
+  for (; at < words.size(); ++at) result.emplace_back(words[at]);
+  return result;
 }
 
 // Sets the words after `--`, if the chosen command takes them.
@@ -318,9 +362,7 @@ std::span<const char* const> without_rest(const CLI::App& program,
   const CLI::App* chosen = &program;
   bool wants_help = false;
   for (auto word = words.begin(); word != dashes; ++word) {
-    const auto named = chosen->get_subcommands(
-        [word](const CLI::App* command) { return command->check_name(*word); });
-    if (word != words.begin() && !named.empty()) chosen = named.front();
+    if (word != words.begin()) chosen = after_word(chosen, *word);
     wants_help |= *word == std::string_view("--help") || *word == std::string_view("-h");
   }
   const auto found = shared.rests.find(chosen);
@@ -378,6 +420,7 @@ Flag& Flag::one_of(const std::vector<std::string>& words) {
 
 Flag& Flag::path() {
   option_.check([](const std::string& text) {
+    if (text.empty()) return std::string("the path is empty");
     const std::string_view slip = slip_in_path(text);
     if (slip.empty() || access(text.c_str(), F_OK) == 0) return std::string();
     return fmt::format("{} has {}. Write the plain, full path; if this is its name, make it first",
@@ -493,15 +536,19 @@ std::optional<int> Flags::parse(int argc, const char* const* argv) {
   std::span words(argv, static_cast<std::size_t>(argc));
   for (const auto& [option, other] : std::exchange(shared_->exclusions, {}))
     option->excludes(other);
+  app_->name(argv[0]);  // for the errors that come before CLI11 has seen it
   try {
     words = without_rest(*app_, *shared_, words);
-    app_->parse(static_cast<int>(words.size()), argv);
+    const std::vector<std::string> given = with_empty_values(*app_, words);
+    std::vector<const char*> line{argv[0]};
+    for (const std::string& word : given) line.push_back(word.c_str());
+    app_->parse(static_cast<int>(line.size()), line.data());
     return std::nullopt;
   } catch (const CLI::RequiredError& error) {
     const bool lacks_command = app_->get_require_subcommand_min() > app_->get_subcommands().size();
     if (!lacks_command || argc < 2) {
-      return finish_output(app_->exit(CLI::RequiredError(
-          with_hint_on_lists(*app_, words, error.what()), CLI::ExitCodes::RequiredError)));
+      return finish_output(app_->exit(CLI::RequiredError(with_hint(*app_, words, error.what()),
+                                                         CLI::ExitCodes::RequiredError)));
     }
     std::string text = "There is no command " + quote(argv[1]) + ". The commands are:";
     for (const CLI::App* command : app_->get_subcommands({})) {
@@ -513,8 +560,7 @@ std::optional<int> Flags::parse(int argc, const char* const* argv) {
   } catch (const MissingFlag& missing) {
     return finish_output(app_->exit(CLI::RequiredError(missing.what())));
   } catch (const FlagError& error) {
-    return finish_output(
-        app_->exit(CLI::ValidationError(with_hint_on_lists(*app_, words, error.what()))));
+    return finish_output(app_->exit(CLI::ValidationError(with_hint(*app_, words, error.what()))));
   }
 }
 

@@ -209,6 +209,8 @@ TEST(Flags, SayWhatIsWrong) {
       {{"--log", "loud"}, "--log: must be all, some or none, not `loud`"},
       {{"--without", "1,x"}, "--without: `x` is not a whole number"},
       {{"--unknown"}, "--unknown"},
+      {{"--timeout=", "5s"}, "--timeout: `` is not a duration"},
+      {{"--plain="}, "--plain: it is a switch"},
       {{"--name", "x", "--seed", "7"}, "excludes"},
   };
   for (const auto& [arguments, message] : refused) {
@@ -219,6 +221,45 @@ TEST(Flags, SayWhatIsWrong) {
     EXPECT_NE(line.printed.find(message), std::string::npos) << line.printed;
     EXPECT_NE(line.printed.find("Usage: program"), std::string::npos) << line.printed;
   }
+}
+
+TEST(Flags, TakeNothingAfterAnEqualsSignAsAnEmptyValue) {
+  std::string holder;
+  bool waits = false;
+  std::vector<std::string> others;
+  const auto parse = [&](std::vector<const char*> words) {
+    holder = "default";
+    Flags flags("A program");
+    Flags command = flags.add_command("lock", "Locks");
+    command.add("others", others, "");
+    command.add("--holder", holder, "");
+    command.add("--wait", waits, "");
+    const CommandLine line(flags, std::move(words));
+    EXPECT_EQ(line.printed, "");
+    return holder;
+  };
+  EXPECT_EQ(parse({"lock", "--holder=", "--wait"}), "");
+  EXPECT_TRUE(waits);
+  EXPECT_EQ(parse({"lock", "--holder="}), "");
+  EXPECT_EQ(parse({"lock", "--holder=a="}), "a=");
+  EXPECT_EQ(parse({"lock", "--holder", "--wait="}), "--wait=");
+  EXPECT_EQ(parse({"lock", "--holder=", "a", "others="}), "");
+  EXPECT_EQ(others, (std::vector<std::string>{"a", "others="}));
+  EXPECT_EQ(parse({"lock", "--", "--holder="}), "default");
+  EXPECT_EQ(others, std::vector<std::string>{"--holder="});
+}
+
+TEST(Flags, SayHowToWriteAnArgumentThatBeginsWithADash) {
+  const auto said_of = [](std::vector<const char*> words) {
+    return CommandLine(AllKinds().flags, std::move(words)).printed;
+  };
+  EXPECT_PRED_FORMAT2(testing::IsSubstring,
+                      "`-x` is no option. If it is an argument, write it after `--`.",
+                      said_of({"--servers=a:1", "-x"}));
+  EXPECT_EQ(said_of({"--servers=a:1", "--plain", "--", "-x"}), "");
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "after a second `--`",
+                      said_of({"--servers=a:1", "--", "-x"}));
+  EXPECT_EQ(said_of({"--servers=a:1", "--", "--", "-x"}), "");
 }
 
 TEST(Flags, RunTheChosenCommand) {
@@ -357,12 +398,13 @@ TEST(Flags, RefuseAPathWithASlipUnlessItExists) {
     flags.add("--data", data, "").path();
     return CommandLine(flags, {"--data", path}).printed;
   };
-  for (const char* plain : {"db", "", "größe #1/a~b", "./~/db", "/a b/c$"})
+  for (const char* plain : {"db", "größe #1/a~b", "./~/db", "/a b/c$"})
     EXPECT_EQ(said_of(plain), "");
   for (const char* slip : {"~/db", "$HOME/db", "“/db”", "\"/db\"", "\u00a0/db", "/db ",
                            "/db ; fast", "db\u00a0", "db #prod", "db# c", "db/${HOST}", "a,b"})
     EXPECT_PRED_FORMAT2(testing::IsSubstring, "Write the plain, full path", said_of(slip));
   EXPECT_PRED_FORMAT2(testing::IsSubstring, "`db<U+000D>` has an invisible", said_of("db\r"));
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "--data: the path is empty", said_of(""));
   std::filesystem::create_directories("~/db");
   EXPECT_EQ(said_of("~/db"), "");
   EXPECT_NE(said_of("~/other"), "");
