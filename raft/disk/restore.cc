@@ -310,15 +310,16 @@ class Making {
     co_await add_entries(log_.terms().last_index() + 1, std::move(entries), made.committed);
   }
   Task<> publish() {
-    co_await rename_file(path(), server_.directory());
+    const std::string place = co_await real_path(server_.directory());
+    co_await rename_file(path(), place);
     std::exception_ptr failure;
     try {
-      co_await sync_directory(parent_directory(server_.directory()));
+      co_await sync_directory(parent_directory(place));
       co_return;
     } catch (const Error&) {
       failure = std::current_exception();
     }
-    co_await rename_file(server_.directory(), path());  // so it is removed as a draft
+    co_await rename_file(place, path());  // so it is removed as a draft
     std::rethrow_exception(failure);
   }
   Task<> append(std::vector<Change> changes) {
@@ -484,12 +485,18 @@ Task<> refuse_existing(const NewServer& server) {
                   server.directory() + ".old)");
 }
 
+// A link stays one: the empty directory that it leads to is replaced.
+Task<std::string> make_draft_for(const NewServer& server) {
+  co_await refuse_existing(server);
+  const std::string place = co_await real_path(server.directory());
+  co_return co_await make_draft_directory(place);
+}
+
 Task<Restored> restore_source(SnapshotSource& source, SnapshotHeader header, NewServer server) {
   CopiedImage backup(source, header);
   const Membership old = co_await backup.read_begin();
   server = complete(server, kNobody, old, server.skipped());
-  co_await refuse_existing(server);
-  const std::string draft = co_await make_draft_directory(server.directory());
+  const std::string draft = co_await make_draft_for(server);
   co_return co_await finish(draft, old, make_from_backup(backup, old, std::move(server), draft));
 }
 
@@ -530,8 +537,7 @@ Task<Restored> restore_directory(std::string old_directory, NewServer server) {
   const Membership& members =
       found.is_restored() ? found.at(old.recovered().log.beginning().index) : found.latest();
   server = complete(server, owner, members, skipped);
-  co_await refuse_existing(server);
-  const std::string draft = co_await make_draft_directory(server.directory());
+  const std::string draft = co_await make_draft_for(server);
   co_return co_await finish(draft, members, make_from_storage(old, std::move(server), draft));
 }
 

@@ -206,6 +206,13 @@ class Backups(unittest.TestCase):
         self.assertIn("below it", self.shell("cd new; $C restore . --id 1 --from ../file", 1))
         self.shell("$C restore new --id 1 --from file")
 
+    def test_restore_follows_a_link_to_an_empty_directory(self):
+        self.shell("$C backup file $S; mkdir -p volume/new; ln -s volume/new link")
+        self.shell("$C restore link --id 1 --from file")
+        self.assertTrue((self.folder / "link").is_symlink())
+        self.assertTrue((self.folder / "volume/new/hard_state").exists())
+        self.assertIn("link (it is not empty", self.shell("$C restore link --id 1 --from file", 1))
+
     READERS = "$C log 1; $C log 1 --commands; $C replay 1; $C restore new --from 1"
 
     def test_readers_change_nothing(self):
