@@ -1,5 +1,5 @@
 // The client for Node.js, whose fetch() takes no certificates.
-import { randomBytes } from 'node:crypto';
+import { X509Certificate, randomBytes } from 'node:crypto';
 import dns from 'node:dns';
 import { existsSync, readFileSync } from 'node:fs';
 import http from 'node:http';
@@ -24,8 +24,10 @@ function contextFor(folder) {
   const read = (/** @type {string} */ name) => readFileSync(join(folder, name), 'utf8');
   try {
     const ca = read('ca.crt');
+    new X509Certificate(ca); // createSecureContext() would silently trust nobody
     const crl = ca.match(/-----BEGIN X509 CRL-----[^-]*-----END X509 CRL-----/g) ?? undefined;
     const own = existsSync(join(folder, 'tls.crt')) ? { cert: read('tls.crt'), key: read('tls.key') } : {};
+    if (own.key?.includes('ENCRYPTED')) throw new Error('tls.key is encrypted with a passphrase');
     return tls.createSecureContext({ ca, crl, ...own });
   } catch (error) {
     const why = /** @type {Error} */ (error).message;

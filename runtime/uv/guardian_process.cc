@@ -33,7 +33,11 @@ constexpr int kCommandNotFound = 127;
 
 int report_failed_start(const std::string& program) {
   const int code = errno;
-  std::fprintf(stderr, "cannot start %s: %s\n", quote(program).c_str(), std::strerror(code));
+  const bool lacks_interpreter =
+      code == ENOENT && program.find('/') != program.npos && ::access(program.c_str(), F_OK) == 0;
+  std::fprintf(stderr, "cannot start %s: %s\n", quote(program).c_str(),
+               lacks_interpreter ? "its interpreter is missing, or its first line ends with CRLF"
+                                 : std::strerror(code));
   return code == ENOENT ? kCommandNotFound : kCommandCannotRun;
 }
 

@@ -93,6 +93,10 @@ class Command(WithCluster):
         self.assertEqual(status, 127)
         self.assertIn("no-such-program", errors)
         self.assertEqual(self.coracle("lock", "x", "--no-wait", "--", "/")[0], 126)
+        script = self.folder / "saved_on_windows"
+        script.write_bytes(b"#!/bin/sh\r\ntrue\r\n")
+        script.chmod(0o700)
+        self.assertIn("CRLF", self.coracle("lock", "x", "--", str(script))[2])
 
     def test_tokens_rise_and_anybody_sees_the_holder(self):
         watch = self.start("watch", "x", "--count", "2")

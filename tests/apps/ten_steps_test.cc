@@ -175,6 +175,7 @@ TEST_F(MapCommands, ListAndChangeTheMembers) {
   const Ended alive = ask({"replace", "3"});
   EXPECT_EQ(alive.status, 1);
   EXPECT_NE(alive.printed.find("and not new"), std::string::npos) << alive.printed;
+  EXPECT_NE(alive.printed.find("--join and an empty"), std::string::npos) << alive.printed;
   EXPECT_NE(alive.printed.find("nothing has been changed"), std::string::npos) << alive.printed;
   const Ended removed = ask({"remove", "3"});
   EXPECT_EQ(removed.status, 0) << removed.printed;

@@ -265,6 +265,13 @@ class WithCertificates(Servers):
         self.assertRaisesRegex(coracle.Error, "unknown ca|TLS", add, "foreign", timeout=1)
         self.assertRaisesRegex(coracle.Error, "need TLS", add, False, timeout=0.5)
         self.assertRaisesRegex(OSError, "missing", add, "missing")
+        for name, words in (("der", "x509 -in ca.crt -outform der -out der/ca.crt"),
+                            ("locked", "pkey -in app/tls.key -aes256 -passout pass:word "
+                                       "-out locked/tls.key")):
+            shutil.copytree(self.folder / "app", self.folder / name)
+            subprocess.run(["openssl", *words.split()], cwd=self.folder, check=True)
+        self.assertRaisesRegex(OSError, "cannot use the certificates", add, "der")
+        self.assertRaisesRegex(OSError, "encrypted with a passphrase", add, "locked")
 
         client = self.connect(address, tls=str(self.folder / "foreign"))
         shutil.copytree(self.folder / "app", self.folder / "foreign", dirs_exist_ok=True)

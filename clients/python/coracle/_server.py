@@ -38,13 +38,18 @@ class Request(NamedTuple):
         return self._replace(headers={**self.headers, name: value})
 
 
+def refuse_passphrase() -> str:
+    """OpenSSL would wait for it at the terminal."""
+    raise OSError("tls.key is encrypted with a passphrase")
+
+
 def context_for(folder: pathlib.Path) -> ssl.SSLContext:
     """A client with a token needs only ca.crt."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     try:
         context.load_verify_locations(folder / "ca.crt")
         if (folder / "tls.crt").exists():
-            context.load_cert_chain(folder / "tls.crt", folder / "tls.key")
+            context.load_cert_chain(folder / "tls.crt", folder / "tls.key", refuse_passphrase)
     except OSError as error:
         raise OSError(f"cannot use the certificates in {folder}: {error}") from error
     if context.cert_store_stats()["crl"] > 0:

@@ -69,7 +69,7 @@ Task<> replace_server(const MemberFlags& parsed) {
       !is_new(status)) {
     throw Error(EEXIST, "replace",
                 fmt::format("server {} (the one at {} is a member already, and not new; nothing "
-                            "has been changed)",
+                            "has been changed. Start it with --join and an empty directory first)",
                             flags.id, address));
   }
   if (is_new(status)) co_await check_program(flags, status);
