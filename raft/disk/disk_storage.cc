@@ -190,9 +190,14 @@ Task<std::vector<Entry>> DiskStorage::read(LogIndex first, LogIndex last, std::s
 
 // ---- Space ----
 
-Space DiskStorage::space() const { return std::max(files_->log.space(), beside_database_); }
+Space DiskStorage::space() const {
+  return is_gone_ ? Space::exhausted : std::max(files_->log.space(), beside_database_);
+}
 
 Task<> DiskStorage::reserve() {
+  if (!is_gone_ && (needs_reserve() || now() - looked_ >= kDiskUseInterval))
+    co_await watch_directory();
+  if (is_gone_) co_return;  // another server's files may have its name now
   co_await files_->log.reserve();
   const bool is_due = now() - looked_ >= kDiskUseInterval || has_appended_much();
   if (is_due || database_reserve_ > 0) co_await watch_disk_use();
@@ -214,8 +219,20 @@ bool DiskStorage::has_appended_much() const {
 
 // The log may need two segments before it has deleted one.
 std::uint64_t DiskStorage::spare_bytes() const {
+  if (is_gone_) return UINT64_MAX;  // to delete old files would not help
   if (space() != Space::enough) return 0;
   return free_bytes_ - std::min(free_bytes_, 2 * files_->log.segment_bytes() + database_reserve_);
+}
+
+// Writes to open files still succeed. To stop would be simpler, but this process may have the last
+// copy of the data.
+Task<> DiskStorage::watch_directory() {
+  is_gone_ = co_await files_->hard_state.is_gone();
+  if (!is_gone_) co_return;
+  log_error(
+      "node={} event=directory_is_gone directory={} advice=\"it was deleted, moved or replaced, so "
+      "this server counts its disk as full: make a backup before you stop the server\"",
+      identity().self, quote(name()));
 }
 
 Task<> DiskStorage::watch_disk_use() {

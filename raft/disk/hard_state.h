@@ -88,7 +88,7 @@ struct SlotWrite {
 
 // The contents of a file.
 struct ReadHardState {
-  HardStateRecord record;            // the newest intact one; meaningless if refused
+  HardStateRecord record;            // the newest intact one; of kNobody if it is unreadable
   std::size_t slot = 0;              // the slot that it was found in
   std::string refusal;               // why a server must not start on it; empty if it may
   std::vector<std::string> repairs;  // the damaged slots, one sentence each

@@ -129,6 +129,18 @@ Task<HardStateFile> HardStateFile::recover(DirectoryLock lock, std::string path,
 
 Task<> HardStateFile::sync_name() const { return sync_names_above(directory_); }
 
+// A save in progress may tear slots, so a damaged file proves nothing.
+Task<bool> HardStateFile::is_gone() const {
+  try {
+    const std::string file = co_await read_file(file_in(directory_));
+    const ReadHardState found = read_hard_state(std::as_bytes(std::span(file)), newest_.server);
+    co_return found.record.server != kNobody&& found.record.incarnation.directory !=
+        newest_.incarnation.directory;
+  } catch (const Error& error) {
+    co_return error.code() == std::errc::no_such_file_or_directory;
+  }
+}
+
 Task<> HardStateFile::start(LogMark log) {
   HardStateRecord record = newest_;
   ++record.incarnation.start;

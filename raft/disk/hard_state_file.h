@@ -50,6 +50,10 @@ class HardStateFile {
   //   Throws     Error when the disk fails.
   [[nodiscard]] Task<> sync_name() const;
 
+  // Returns    whether somebody has deleted or moved the file or its directory, or has put another
+  //            directory in its place. False for a copy of this one, and if the disk does not tell.
+  [[nodiscard]] Task<bool> is_gone() const;
+
   // From the next save on, binaries before 0.3 refuse the file.
   void need_release_3() { newest_.needs_release_3 = true; }
 

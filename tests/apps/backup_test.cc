@@ -88,6 +88,34 @@ TEST(Backup, ItsClusterGetsNoWriteThatBeganInTheOldOne) {
   EXPECT_EQ(world.read("log"), "old;new;");
 }
 
+// The processes have the last copy of the data, and could still write to their open files.
+TEST(Backup, SavesAClusterWhoseDirectoriesWereDeleted) {
+  MapWorld world;
+  const net::Address leader = world.address(world.elect());
+  world.run([&]() -> Task<> { co_await write_keys(world, 1, 20); });
+  const std::string data = "/data";
+  for (sim::Host* server : world.servers)
+    ASSERT_GT(server->disk().perform({.action = FileAction::remove_tree, .path = &data}, 0).value,
+              0);
+  world.world.run_for(2min);
+  for (sim::Host* server : world.servers) EXPECT_TRUE(server->running());
+  std::string refusal;
+  world.run([&]() -> Task<> {
+    MapClient client(world.addresses);
+    try {
+      co_await client.put("21", "would be lost");
+    } catch (const net::RpcError& error) {
+      refusal = error.fault().code;
+    }
+    const MapPairs pairs = co_await client.dump();
+    EXPECT_EQ(pairs.size(), 20U);
+    co_await raft::download_backup(leader, "/backup", 5s);
+  });
+  EXPECT_EQ(refusal, raft::kDiskFull);
+  EXPECT_NE(world.clients.disk().read_file("/backup").value_or("").find("value 20"),
+            std::string::npos);
+}
+
 TEST(Backup, EndsIfItsClientStopsReading) {
   MapWorld world;
   const net::Address leader = world.address(world.elect());

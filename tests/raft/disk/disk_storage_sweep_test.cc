@@ -70,16 +70,26 @@ TEST(DiskStorageSweep, SurvivesCrashesAtRandom) {
 
 // For every n, the nth operation fails. The life ends with an error that names the file; the next
 // one finds everything that was reported durable, even after a power failure. If only the space for
-// the next segment is missing, the server waits, and continues.
+// the next segment is missing, the server waits, and continues. So it does if it only wanted to see
+// whether its directory is still there.
 void fail_everywhere(int error, bool power_goes_too) {
   for (std::uint64_t nth = 1;; ++nth) {
     SCOPED_TRACE("errno " + std::to_string(error) + " operation " + std::to_string(nth));
     StorageServer server(nth % 7 + 1, 10);
     server.host.disk().fail({.error = error, .nth = nth});
+    bool has_only_looked = false;
+    server.host.disk().observe_decisions([&](const sim::DiskDecision& failed) {
+      const bool writes = failed.how == "write" || failed.how == "datasync";
+      if (failed.what == "fail" && !writes && failed.path.ends_with("/hard_state"))
+        has_only_looked = server.host.disk().exists(parent_directory(failed.path) + "/log");
+    });
     server.run();
+    server.host.disk().observe_decisions({});
     const bool met = server.host.disk().met_fault();
     const bool has_waited = error == ENOSPC && server.history.over();
-    if (met && !has_waited) {
+    if (has_only_looked) {
+      EXPECT_TRUE(server.history.over());
+    } else if (met && !has_waited) {
       EXPECT_FALSE(server.history.over());
       EXPECT_NE(server.failure.find(" /"), std::string::npos) << "where: " << server.failure;
       EXPECT_NE(server.failure.find(": "), std::string::npos) << "why: " << server.failure;

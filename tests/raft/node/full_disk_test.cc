@@ -152,6 +152,60 @@ TEST(FullDisk, IsWarnedOfBeforeItIsFull) {
   });
 }
 
+// ---- A directory that is taken away ----
+
+TEST(FullDisk, IsAssumedOnceTheDirectoryIsGone) {
+  for (const ServerId successor : {kNobody, ServerId{1}, ServerId{2}}) {
+    sim::Simulation world(1);
+    sim::Host& host = world.add_host("a");
+    std::string log;
+    host.options().log_sink = [&](std::string_view line) { log += line; };
+    run_on_host(world, host, [&]() -> Task<> {
+      DiskStorage storage = co_await DiskStorage::open("/data", 1, kSmall);
+      const auto space_later = [&]() -> Task<Space> {
+        co_await sleep_for(1min);
+        co_await storage.reserve();
+        co_return storage.space();
+      };
+      co_await remove_file("/data/LOCK");
+      Space space = co_await space_later();
+      EXPECT_EQ(space, Space::enough) << "the data is still there";
+      host.disk().fail({.action = FileAction::read});
+      space = co_await space_later();
+      EXPECT_EQ(space, Space::enough) << "an error proves nothing";
+
+      co_await remove_tree("/data");
+      if (successor != kNobody) {
+        const DiskStorage other = co_await DiskStorage::open("/data", successor, kSmall);
+      }
+      space = co_await space_later();
+      EXPECT_EQ(space, Space::exhausted) << successor;
+      EXPECT_NE(log.find("event=directory_is_gone"), std::string::npos);
+    });
+  }
+}
+
+TEST(FullDisk, NoSegmentIsMadeInTheDirectoryOfASuccessor) {
+  sim::Simulation world(1);
+  sim::Host& host = world.add_host("a");
+  host.options().log_level = LogLevel::off;
+  run_on_host(world, host, [&]() -> Task<> {
+    DiskStorage storage = co_await DiskStorage::open("/data", 1, kSmall);
+    co_await remove_tree("/data");
+    const DiskStorage successor = co_await DiskStorage::open("/data", 1, kSmall);
+    const std::vector<std::string> before = host.disk().list("/data/log");
+    std::vector<Change> changes{{.number = 1, .what = HardState{.term = 1}}};
+    for (LogIndex index = 1; index <= 3; ++index) {
+      changes.push_back(appended(index, tenth()).front());
+      changes.back().number = index + 1;
+    }
+    co_await storage.write(changes);
+    co_await storage.reserve();
+    EXPECT_EQ(storage.space(), Space::exhausted);
+    EXPECT_EQ(host.disk().list("/data/log"), before);
+  });
+}
+
 // ---- The rules ----
 
 TEST(FullDisk, AFollowerKeepsTheLastSpaceForNewLeaders) {
