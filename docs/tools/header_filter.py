@@ -202,7 +202,7 @@ def render(items: list[Item], scope: str, header: str) -> list[str]:
 def render_code(item: Item, header: str) -> list[str]:
     if item.kind == "declaration":
         return [re.sub(r"^(struct \w+);$", r"\1 {};", line) for line in item.code]
-    head = re.sub(r"(,| :) private \w+", "", item.code[-1])
+    head = re.sub(r"(,| :) private [\w:]+", "", item.code[-1])
     return [*item.code[:-1], head, *render(item.body, item.kind, header),
             "}" if item.kind == "namespace" else "};"]
 

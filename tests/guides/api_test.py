@@ -34,7 +34,7 @@ struct InDetail {};
 // - the first item, which
 //   continues
 // - the second item
-class Thing final : private Base {
+class Thing final : private detail::Base {
   int private_by_default;
 
  public:
