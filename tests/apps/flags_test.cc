@@ -437,7 +437,8 @@ TEST(Settings, MistakesNameTheirPlace) {
       {"name = 'a' ; comment", "a comment begins with #"},
       {"name = “a”", "the character `<U+201C>`"},
       {"name =\u00a0'a'", "the character `<U+00A0>`"},
-      {"count = 1.000", "` is not a whole number"},  // `1.0` or `1.`, by the version of fmt
+      {"count = 1.000", "file:1: --count: `1."},  // `1.0` or `1.`, by the version of fmt
+      {"count = 1.000", "` is not a whole number"},
       {R"(name = "C:\Users")", "in single quotes"},
       {"name = 1.10", "file:1: name is a text, and needs quotes"},
       {"name = 2027-01-31", "file:1: name must be a text in quotes"},
