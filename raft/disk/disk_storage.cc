@@ -195,12 +195,10 @@ Space DiskStorage::space() const {
 }
 
 Task<> DiskStorage::reserve() {
-  if (!is_gone_ && (needs_reserve() || now() - looked_ >= kDiskUseInterval))
-    co_await watch_directory();
+  if (!is_gone_ && (files_->log.needs_reserve() || is_time_to_look())) co_await watch_directory();
   if (is_gone_) co_return;  // another server's files may have its name now
   co_await files_->log.reserve();
-  const bool is_due = now() - looked_ >= kDiskUseInterval || has_appended_much();
-  if (is_due || database_reserve_ > 0) co_await watch_disk_use();
+  if (is_time_to_look() || database_reserve_ > 0) co_await watch_disk_use();
 }
 
 void DiskStorage::set_database_reserve(std::uint64_t bytes) {
@@ -215,6 +213,10 @@ bool DiskStorage::needs_reserve() const {
 
 bool DiskStorage::has_appended_much() const {
   return appended_bytes_ >= std::min<std::uint64_t>(kDiskUseBytes, files_->log.segment_bytes());
+}
+
+bool DiskStorage::is_time_to_look() const {
+  return now() - looked_ >= kDiskUseInterval || has_appended_much();
 }
 
 // The log may need two segments before it has deleted one.

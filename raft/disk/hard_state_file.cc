@@ -134,8 +134,9 @@ Task<bool> HardStateFile::is_gone() const {
   try {
     const std::string file = co_await read_file(file_in(directory_));
     const ReadHardState found = read_hard_state(std::as_bytes(std::span(file)), newest_.server);
-    co_return found.record.server != kNobody&& found.record.incarnation.directory !=
-        newest_.incarnation.directory;
+    const bool is_readable = found.record.server != kNobody;
+    if (!is_readable) co_return false;
+    co_return found.record.incarnation.directory != newest_.incarnation.directory;
   } catch (const Error& error) {
     co_return error.code() == std::errc::no_such_file_or_directory;
   }

@@ -324,16 +324,19 @@ const CLI::App* after_word(const CLI::App* chosen, const std::string& word) {
   return named.empty() ? chosen : named.front();
 }
 
-// An unset shell variable leaves `--name=`. CLI11 would take the next word as its value, or turn a
-// switch on.
-//   Returns    the words after the program's name, with `--name` and an empty word in its place.
+struct Line {
+  const CLI::App* command;
+  std::vector<std::string> words;  // for CLI11
+};
+
+// Reads the words between the program's name and `--`. An unset shell variable leaves `--name=`;
+// CLI11 would take the next word as its value, or turn a switch on.
+//   Returns    the chosen command, and the words with `--name` and an empty word in that place.
 //   Throws     FlagError for a switch.
-std::vector<std::string> with_empty_values(const CLI::App& program,
-                                           std::span<const char* const> words) {
+Line read_line(const CLI::App& program, std::span<const char* const> words) {
   std::vector<std::string> result;
   const CLI::App* chosen = &program;
-  std::size_t at = 1;
-  for (; at < words.size() && words[at] != std::string_view("--"); ++at) {
+  for (std::size_t at = 1; at < words.size(); ++at) {
     const std::string word = words[at];
     const std::string name = word.substr(0, word.find('='));
     const CLI::Option* const option =
@@ -348,31 +351,22 @@ std::vector<std::string> with_empty_values(const CLI::App& program,
     if (takes_value && word == name && at + 1 < words.size()) result.emplace_back(words[++at]);
     chosen = after_word(chosen, word);
   }
-  for (; at < words.size(); ++at) result.emplace_back(words[at]);
-  return result;
+  return {chosen, std::move(result)};
 }
 
-// Sets the words after `--`, if the chosen command takes them.
-//   Returns    the other words.
-//   Throws     FlagError if there are none, and the user does not ask for help.
-std::span<const char* const> without_rest(const CLI::App& program,
-                                          const flags_detail::Shared& shared,
-                                          std::span<const char* const> words) {
-  const auto dashes = std::ranges::find(words, std::string_view("--"));
-  const CLI::App* chosen = &program;
-  bool wants_help = false;
-  for (auto word = words.begin(); word != dashes; ++word) {
-    if (word != words.begin()) chosen = after_word(chosen, *word);
-    wants_help |= *word == std::string_view("--help") || *word == std::string_view("-h");
-  }
-  const auto found = shared.rests.find(chosen);
-  if (found == shared.rests.end()) return words;
-  if (words.end() - dashes > 1) {
-    found->second.words->assign(dashes + 1, words.end());
-  } else if (!wants_help) {
+// Gives `tail`, which is `--` and the words after it, to the command if it takes them, else to
+// CLI11.
+//   Throws     FlagError if the command gets none, and the user does not ask for help.
+void hand_over(std::span<const char* const> tail, Line& line, const flags_detail::Shared& shared) {
+  const auto is_help = [](const std::string& word) { return word == "--help" || word == "-h"; };
+  const auto found = shared.rests.find(line.command);
+  if (found == shared.rests.end()) {
+    line.words.insert(line.words.end(), tail.begin(), tail.end());
+  } else if (tail.size() > 1) {
+    found->second.words->assign(tail.begin() + 1, tail.end());
+  } else if (std::ranges::none_of(line.words, is_help)) {
     throw FlagError(found->second.name, "it is required, after `--`");
   }
-  return {words.begin(), dashes};
 }
 
 }  // namespace
@@ -533,16 +527,18 @@ void Flags::add_version(const std::string& line) {
 void Flags::explain(const std::string& text) { app_->footer(text); }
 
 std::optional<int> Flags::parse(int argc, const char* const* argv) {
-  std::span words(argv, static_cast<std::size_t>(argc));
+  const std::span all(argv, static_cast<std::size_t>(argc));
+  const auto dashes = std::ranges::find(all, std::string_view("--"));
   for (const auto& [option, other] : std::exchange(shared_->exclusions, {}))
     option->excludes(other);
   app_->name(argv[0]);  // for the errors that come before CLI11 has seen it
+  Line given{};
+  std::vector<const char*> words{argv[0]};
   try {
-    words = without_rest(*app_, *shared_, words);
-    const std::vector<std::string> given = with_empty_values(*app_, words);
-    std::vector<const char*> line{argv[0]};
-    for (const std::string& word : given) line.push_back(word.c_str());
-    app_->parse(static_cast<int>(line.size()), line.data());
+    given = read_line(*app_, {all.begin(), dashes});
+    hand_over({dashes, all.end()}, given, *shared_);
+    for (const std::string& word : given.words) words.push_back(word.c_str());
+    app_->parse(static_cast<int>(words.size()), words.data());
     return std::nullopt;
   } catch (const CLI::RequiredError& error) {
     const bool lacks_command = app_->get_require_subcommand_min() > app_->get_subcommands().size();

@@ -23,6 +23,7 @@
 #include <coracle/runtime/error.h>
 #include <coracle/runtime/quote.h>
 #include <coracle/runtime/uv/process_tree.h>
+#include <coracle/runtime/uv/start_process.h>
 
 namespace coracle::runtime_detail::uv {
 namespace {
@@ -33,11 +34,9 @@ constexpr int kCommandNotFound = 127;
 
 int report_failed_start(const std::string& program) {
   const int code = errno;
-  const bool lacks_interpreter =
-      code == ENOENT && program.find('/') != program.npos && ::access(program.c_str(), F_OK) == 0;
+  const std::string cause = missing_interpreter(code, program);
   std::fprintf(stderr, "cannot start %s: %s\n", quote(program).c_str(),
-               lacks_interpreter ? "its interpreter is missing, or its first line ends with CRLF"
-                                 : std::strerror(code));
+               cause.empty() ? std::strerror(code) : cause.c_str());
   return code == ENOENT ? kCommandNotFound : kCommandCannotRun;
 }
 

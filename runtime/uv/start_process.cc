@@ -303,6 +303,11 @@ int start_when_not_busy(const Plan& plan, int& pid) {
 
 }  // namespace
 
+std::string missing_interpreter(int code, const std::string& program) {
+  if (code != ENOENT || ::access(file_of(program).c_str(), F_OK) != 0) return "";
+  return "its interpreter is missing, or its first line ends with CRLF";
+}
+
 StartedProcess start_process(const ProcessOptions& options) {
   Plan plan{.options = options,
             .program = program_of(options),
@@ -322,7 +327,9 @@ StartedProcess start_process(const ProcessOptions& options) {
   keep_exit_statuses();
   if (const int code = start_when_not_busy(plan, started.pid); code != 0) {
     const bool is_missing = code == EACCES && is_nowhere(options.program);
-    throw Error(is_missing ? ENOENT : code, "start", options.program);
+    const std::string cause = missing_interpreter(code, plan.program);
+    throw Error(is_missing ? ENOENT : code, "start",
+                options.program + (cause.empty() ? "" : " (" + cause + ")"));
   }
   return started;
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <string>
 #include <utility>
 
 #include <coracle/runtime/core/child.h>
@@ -35,6 +36,10 @@ struct StartedProcess {
 // Starts a process and waits until it has loaded its program.
 //   Throws     Error if that fails; there is no process then.
 [[nodiscard]] StartedProcess start_process(const ProcessOptions& options);
+
+// The kernel reports a script's missing interpreter as if the script itself were missing.
+//   Returns    that cause, if it explains the errno value `code`; otherwise an empty text.
+[[nodiscard]] std::string missing_interpreter(int code, const std::string& program);
 
 // Returns    whether this thread is starting a process. ThreadSanitizer makes a fork() of that,
 //            after which the new process only loads its program.

@@ -457,8 +457,11 @@ TEST(Settings, MistakesNameTheirPlace) {
 TEST(Flags, PassTheWordsAfterTwoDashesOnAsTheyAre) {
   std::vector<std::string> rest;
   std::string name;
+  std::string tag;
   const auto parse = [&](std::vector<const char*> words) {
     Flags flags("A program");
+    flags.add("--tag", tag, "For all commands");
+    static_cast<void>(flags.add_command("list", "Lists"));
     Flags command = flags.add_command("run", "Runs");
     command.add("name", name, "Which").required();
     command.add_rest("command", rest, "What");
@@ -468,6 +471,8 @@ TEST(Flags, PassTheWordsAfterTwoDashesOnAsTheyAre) {
             std::nullopt);
   EXPECT_EQ(rest, (std::vector<std::string>{"echo", "[a,b]", "", "--help", "--", "++"}));
   EXPECT_EQ(name, "run");
+  EXPECT_EQ(parse({"--tag", "list", "run", "x", "--", "true"}).exit_code, std::nullopt);
+  EXPECT_EQ(rest, std::vector<std::string>{"true"});
   EXPECT_NE(parse({"run", "x", "echo"}).printed.find("after `--`"), std::string::npos);
   EXPECT_NE(parse({"run", "x", "--"}).exit_code.value_or(0), 0);
   EXPECT_NE(parse({"run", "--help"}).printed.find("name -- command..."), std::string::npos);

@@ -190,6 +190,21 @@ TEST(Process, RefusesAProgramForAnotherMachineButRunsAScriptWithoutInterpreter) 
   setenv("PATH", path.c_str(), 1);
 }
 
+TEST(Process, NamesTheCauseForAScriptWithCrlf) {
+  const TemporaryDirectory directory;
+  std::ofstream(directory / "coracle-script") << "#!/bin/sh\r\ntrue\r\n";
+  std::filesystem::permissions(directory / "coracle-script", std::filesystem::perms::owner_all);
+  const std::string path = std::getenv("PATH");
+  setenv("PATH", (path + ":" + directory.path()).c_str(), 1);
+  for (const std::string& program : {directory / "coracle-script", std::string("coracle-script")}) {
+    EXPECT_EQ(run(error_of(start(program))),
+              "start " + program +
+                  " (its interpreter is missing, or its first line ends with CRLF): No such file "
+                  "or directory");
+  }
+  setenv("PATH", path.c_str(), 1);
+}
+
 TEST(Process, CarriesMoreThanAPipeHoldsBothWays) {
   run([]() -> Task<> {
     ProcessOptions options("cat");
