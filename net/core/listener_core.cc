@@ -50,7 +50,8 @@ void ListenerCore::stop_listening() {
 // Limits the accepts per pass. After that the fiber waits until the socket is reported again;
 // otherwise a burst of new connections would delay the existing ones. A loop that is behind takes
 // them in proportion to its other work: they then wait in the kernel's queue, and not in front of
-// every step of every other client.
+// every step of every other client. Beside a ready branch of select(), an accept never waits for
+// that report, so one that was refused gets a turn in the next pass.
 bool ListenerCore::has_turn() {
   constexpr std::uint64_t kAcceptedPerPass = 8;
   constexpr std::uint64_t kResumptionsPerAccept = 64;
@@ -59,8 +60,10 @@ bool ListenerCore::has_turn() {
     const std::uint64_t work = loop.resumptions() - std::exchange(resumptions_, loop.resumptions());
     turns_ = kAcceptedPerPass;
     if (loop.is_behind()) turns_ = std::min(turns_, work / kResumptionsPerAccept);
+    if (turns_ == 0 && was_refused_) turns_ = 1;
   }
-  if (turns_ == 0) return false;
+  was_refused_ = turns_ == 0;
+  if (was_refused_) return false;
   --turns_;
   return true;
 }
@@ -84,6 +87,7 @@ void ListenerCore::connection_ready() {
   }
   while (first_ != nullptr) {
     PendingAccept& waiter = *first_;
+    was_refused_ = false;
     if (!accept_into(waiter)) return;
     remove(waiter);
     waiter.complete();

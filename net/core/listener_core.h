@@ -112,6 +112,7 @@ class ListenerCore {
   PendingAccept* last_ = nullptr;
   bool watching_ = false;
   bool is_listening_ = true;
+  bool was_refused_ = false;  // a turn, and no accept has had one since
   int servers_ = 0;
   std::uint32_t pass_ = 0;
   std::uint64_t turns_ = 0;        // left in that pass

@@ -10,6 +10,8 @@
 
 #include <coracle/net/tcp.h>
 #include <coracle/runtime/core/loop.h>
+#include <coracle/runtime/event.h>
+#include <coracle/runtime/select.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/task_group.h>
 #include "tests/net/tcp_pair.h"
@@ -128,6 +130,33 @@ TEST(ManyConnections, AreAcceptedInBatches) { EXPECT_EQ(most_accepted_beside(0),
 
 TEST(ManyConnections, WaitInTheKernelWhileTheLoopIsBehind) {
   EXPECT_EQ(most_accepted_beside(20), 1);
+}
+
+// Such an accept never waits until the socket is reported.
+TEST(ManyConnections, DoNotStarveBesideAReadyBranchWhileTheLoopIsBehind) {
+  constexpr std::size_t kClients = 40;
+  std::size_t accepted = 0;
+  in_steady_loop([&]() -> Task<> {
+    TcpListener listener = TcpListener::listen(Address::loopback(0));
+    std::vector<TcpStream> streams;
+    for (std::size_t i = 0; i < kClients; ++i) {
+      streams.push_back(co_await TcpStream::connect(listener.local_address()));
+    }
+    Event ready;
+    ready.set();
+    Loop::current().set_resumptions_per_pass(16);
+    co_await task_group([&](TaskGroup& group) -> Task<> {
+      for (int i = 0; i < 20; ++i) group.spawn("busy", yield_for_ever);
+      co_await yield();
+      for (int round = 0; round < 1000 && accepted < kClients; ++round) {
+        const auto next = co_await select(ready.wait(), listener.accept());
+        accepted += next.index();
+        co_await yield();
+      }
+      group.cancel();
+    });
+  });
+  EXPECT_EQ(accepted, kClients);
 }
 
 TEST(ManyConnections, GetTheirShareOfALoopThatIsFarBehind) {
