@@ -10,16 +10,26 @@ import time
 from bench import processes
 
 FIRST_OUTGOING_PORT = 32_768  # Linux's default
+CLAIMS: list[int] = []  # descriptors
+CLAIMS_MAX = 100
 
 
-def free_ports(count):
-    """Returns ports that no outgoing connection takes while a server is down."""
-    ports = []
+def free_ports(count: int) -> list[int]:
+    """Ports that no outgoing connection takes while a server is down. Nor does a test or a demo in
+    another process: each claims the UDP port with the same number, here for its latest ports."""
+    ports: list[int] = []
     while len(ports) < count:
-        port = random.randrange(10_000, FIRST_OUTGOING_PORT)
-        with socket.socket() as probe:
-            if port not in ports and probe.connect_ex(("127.0.0.1", port)) != 0:
-                ports.append(port)
+        address = ("127.0.0.1", random.randrange(10_000, FIRST_OUTGOING_PORT))
+        with socket.socket(type=socket.SOCK_DGRAM) as claim, socket.socket() as probe:
+            try:
+                claim.bind(address)
+                probe.bind(address)
+            except OSError:
+                continue
+            CLAIMS.append(claim.detach())
+        ports.append(address[1])
+    while len(CLAIMS) > CLAIMS_MAX:
+        os.close(CLAIMS.pop(0))
     return ports
 
 

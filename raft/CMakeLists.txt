@@ -337,6 +337,7 @@ coracle_library(program
     service/demo/demo_page.cc
     service/demo/demo_server.cc
     service/demo/demo_trials.cc
+    service/demo/free_ports.cc
     service/demo/local_cluster.cc
     service/demo/pipe_lines.cc
     service/elections/account.cc

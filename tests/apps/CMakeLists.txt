@@ -4,6 +4,7 @@ coracle_test(apps_tests
     duration_text_test.cc
     elections_test.cc
     flags_test.cc
+    free_ports_test.cc
     live_view_test.cc
     backup_test.cc
     map_client_test.cc

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include <coracle/raft/service/demo/demo_cluster.h>
+#include <coracle/raft/service/demo/free_ports.h>
 #include <coracle/runtime/run.h>
 #include <coracle/runtime/task.h>
 #include <coracle/runtime/version.h>
@@ -21,7 +21,7 @@ TEST(CommandLine, TellsItsVersion) {
 }
 
 Task<> find_address(std::string& address) {
-  address = raft::service_detail::free_members(1).at(1).to_string();
+  address = raft::service_detail::FreePorts().take().to_string();
   co_return;
 }
 

@@ -69,7 +69,8 @@ Task<> fill_and_free(net::HostPort server, std::string of_others) {
 }
 
 Task<> serve_and_fill(std::string directory) {
-  const Members members = free_members(1);
+  FreePorts ports;
+  const Members members = ports.take_members(1);
   Program server(apart(kServe, {directory, Program::path("coracle"), print_members(members)}));
   server.read_until("event=became_leader");
   const std::string seen_by_it = "/proc/" + std::to_string(server.pid()) + "/root" + directory;

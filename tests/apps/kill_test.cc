@@ -50,7 +50,8 @@ class KillTest {
 
   Task<> play_in(std::string directory) {
     DemoLog log(false);
-    const Members members = free_members(3);
+    FreePorts ports;
+    const Members members = ports.take_members(3);
     DemoCluster cluster(Program::path("coracle"), members, {}, directory, log);
     log.set_detail(LogDetail::quiet);
     const std::vector<net::HostPort> addresses = cluster.addresses();

@@ -65,7 +65,8 @@ class Operator {
   Task<> play_in(std::string directory, std::size_t count, std::size_t spares, Act act) {
     DemoLog log(false);
     log.set_detail(LogDetail::quiet);
-    DemoCluster cluster(Program::path("coracle"), free_members(count), {}, directory, log);
+    FreePorts ports;
+    DemoCluster cluster(Program::path("coracle"), ports.take_members(count), {}, directory, log);
     cluster_ = &cluster;
     Task<> playing = task_group([&](TaskGroup& servers) -> Task<> {
       servers_ = &servers;

@@ -8,18 +8,19 @@ from __future__ import annotations
 
 import hashlib
 import pathlib
-import random
 import signal
-import socket
 import subprocess
+import sys
 import time
 from collections.abc import Callable, Sequence
 from typing import Any
 
 from surface import Client
 
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
+from bench.servers import free_ports  # noqa: E402
+
 PATIENCE = 60.0  # seconds
-FIRST_OUTGOING_PORT = 32_768  # Linux's default
 LONGEST_TEXT = 200
 MUST_NOT_RUN = 78  # the exit status of a server that refuses its data
 
@@ -33,21 +34,6 @@ class Refused(Exception):
     def __init__(self, code: str, text: str) -> None:
         super().__init__(f"{code}: {text}")
         self.code = code
-
-
-def free_ports(count: int) -> list[int]:
-    """Ports that no outgoing connection takes while a server is down."""
-    ports: list[int] = []
-    while len(ports) < count:
-        port = random.randrange(10_000, FIRST_OUTGOING_PORT)
-        with socket.socket() as probe:
-            try:
-                probe.bind(("127.0.0.1", port))
-            except OSError:
-                continue
-        if port not in ports:
-            ports.append(port)
-    return ports
 
 
 def described(text: str) -> str:

@@ -3,11 +3,9 @@
 #include <algorithm>
 
 #include <coracle/net/rpc_client.h>
-#include <coracle/net/tcp.h>
 #include <coracle/raft/advice/program_name.h>
 #include <coracle/runtime/combinators.h>
 #include <coracle/runtime/error.h>
-#include <coracle/runtime/random.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/timeout.h>
 
@@ -21,11 +19,6 @@ using Answers = std::vector<std::optional<ServerStatus>>;
 constexpr Duration kAskAgain = std::chrono::milliseconds(5);
 
 constexpr Duration kLinksTimeout = std::chrono::seconds(10);  // until a server has started
-
-// Below the ephemeral ports of Linux, which start at 32768: otherwise an outgoing connection might
-// take the port of a server while it is down.
-constexpr std::uint16_t kFirstPort = 20000;
-constexpr std::uint64_t kPorts = 12000;
 
 Task<> ask_into(DemoServer& server, std::optional<ServerStatus>& answer) {
   answer = co_await server.status();
@@ -105,10 +98,10 @@ Task<> DemoCluster::prepare_growth() {
   co_await only.stop();
 }
 
-net::HostPort DemoCluster::free_address() const {
-  net::HostPort address = free_members(1).at(1);
+net::HostPort DemoCluster::free_address() {
+  net::HostPort address = ports_.take();
   while (std::ranges::any_of(members_, [&](const auto& each) { return each.second == address; })) {
-    address = free_members(1).at(1);  // that of a server that is down
+    address = ports_.take();  // the user has chosen it for a server that is down
   }
   return address;
 }
@@ -232,27 +225,6 @@ Task<> DemoCluster::restart_with(const Timing& timing, TaskGroup& group) {
   for (DemoServer* server : running) {
     if (server->state() == DemoServer::State::down) start(*server, group);
   }
-}
-
-net::TcpListener listen_on_free_port() {
-  for (std::uint64_t tries = 1;; ++tries) {
-    const auto port = static_cast<std::uint16_t>(kFirstPort + rng().below(kPorts));
-    try {
-      return net::TcpListener::listen(net::Address::loopback(port));
-    } catch (const Error& error) {
-      if (error.code() != std::errc::address_in_use || tries > kPorts) throw;
-    }
-  }
-}
-
-Members free_members(std::uint64_t count) {
-  Members members;
-  std::vector<net::TcpListener> reserved;  // kept open together, so that all ports differ
-  while (members.size() < count) {
-    reserved.push_back(listen_on_free_port());
-    members.emplace(members.size() + 1, reserved.back().local_address());
-  }
-  return members;
 }
 
 }  // namespace coracle::raft::service_detail

@@ -13,6 +13,7 @@
 #include <coracle/raft/client.h>
 #include <coracle/raft/service/demo/demo_client.h>
 #include <coracle/raft/service/demo/demo_server.h>
+#include <coracle/raft/service/demo/free_ports.h>
 #include <coracle/raft/service/demo/trial_series.h>
 #include <coracle/raft/service/flags/members_flag.h>
 #include <coracle/raft/service/view/live_view.h>
@@ -92,7 +93,7 @@ class DemoCluster {
   [[nodiscard]] Task<std::optional<LeaderView>> wait_leader(Duration timeout);
 
  private:
-  [[nodiscard]] net::HostPort free_address() const;
+  [[nodiscard]] net::HostPort free_address();
   // Asks all servers who leads.
   //   Returns    the leader if a majority of the servers that are up agrees on it in the same term,
   //              and it is up and agrees itself; otherwise nullopt.
@@ -109,6 +110,7 @@ class DemoCluster {
   const FlagsOf flags_of_;
   Members members_;                            // of all servers that there have been
   std::optional<net::HostPort> next_address_;  // that prepare_growth() has listed
+  FreePorts ports_;                            // of the servers that were added
   Condition news_;
   LiveView view_;
   std::map<std::pair<std::uint64_t, std::uint64_t>, LinkFault> broken_;  // the lower id first
@@ -117,14 +119,5 @@ class DemoCluster {
   std::shared_ptr<coracle::Event> load_ends_;
   std::vector<std::unique_ptr<DemoServer>> servers_;
 };
-
-// Listens on a free port of the loopback interface. No outgoing connection can take it away while
-// it is not in use.
-//   Throws     Error when there is none.
-[[nodiscard]] net::TcpListener listen_on_free_port();
-
-// Returns    `count` free ports on the loopback interface, as members 1, 2, ...
-//   Throws     Error when there are not enough.
-[[nodiscard]] Members free_members(std::uint64_t count);
 
 }  // namespace coracle::raft::service_detail

@@ -72,7 +72,8 @@ Task<std::string> answer_page(const Definition& service, DemoCluster& cluster, D
 
 Task<> play_demo(const DemoFlags& flags, const std::string& directory) {
   DemoLog log(wants_color());
-  Members members = free_members(flags.nodes);
+  FreePorts ports;
+  Members members = ports.take_members(flags.nodes);
   for (auto& [id, address] : members) {
     if (flags.port) address = nth_address(*flags.port, id);
   }

@@ -6,7 +6,6 @@
 #include <memory>
 #include <utility>
 
-#include <coracle/raft/service/demo/demo_cluster.h>
 #include <coracle/raft/service/page/page.h>
 #include <coracle/runtime/completion.h>
 #include <coracle/runtime/core/back_end.h>
@@ -39,7 +38,7 @@ DemoPage::DemoPage(LiveView& view, TaskGroup& group, Execute execute)
     : group_(group),
       execute_(std::move(execute)),
       token_(make_token()),
-      listener_(listen_on_free_port()) {
+      listener_(net::TcpListener::listen(ports_.take())) {
   view.add_to(server_, [this](const net::HttpRequest& request) { check_host(request); });
   server_.get("/lessons/{file}", [this](net::HttpRequest& request) {
     check_host(request);

@@ -7,6 +7,7 @@
 
 #include <coracle/net/http_server.h>
 #include <coracle/net/tcp.h>
+#include <coracle/raft/service/demo/free_ports.h>
 #include <coracle/raft/service/view/live_view.h>
 #include <coracle/runtime/task.h>
 #include <coracle/runtime/task_group.h>
@@ -45,6 +46,7 @@ class DemoPage {
   TaskGroup& group_;
   const Execute execute_;
   const std::string token_;
+  FreePorts ports_;
   net::TcpListener listener_;
   net::HttpServer server_;
 };

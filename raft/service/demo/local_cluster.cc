@@ -21,8 +21,8 @@ Task<> use_cluster_in(const std::string& directory, std::size_t servers, const T
                       const std::function<Task<>(LocalCluster&)>& use) {
   service_detail::DemoLog log(false);
   log.set_detail(service_detail::LogDetail::quiet);
-  DemoCluster cluster(this_program(), service_detail::free_members(servers), timing, directory,
-                      log);
+  service_detail::FreePorts ports;
+  DemoCluster cluster(this_program(), ports.take_members(servers), timing, directory, log);
   Task<> playing = task_group([&](TaskGroup& group) -> Task<> {
     LocalCluster local(cluster, group);
     if (servers == 1) {
