@@ -24,7 +24,7 @@ set_tests_properties(deploy:seeds PROPERTIES TIMEOUT 300)
 add_test(NAME deploy:monitoring
   COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/monitoring_test.py
     $<TARGET_FILE:coracle>)
-set_tests_properties(deploy:monitoring PROPERTIES TIMEOUT 300)
+set_tests_properties(deploy:monitoring PROPERTIES TIMEOUT 900)  # promtool computes for a minute
 
 # The types of Kubernetes objects and Grafana dashboards, from npm.
 add_test(NAME deploy:schemas
