@@ -144,9 +144,9 @@ TEST(ManyConnections, DoNotStarveBesideAReadyBranchWhileTheLoopIsBehind) {
     }
     Event ready;
     ready.set();
-    Loop::current().set_resumptions_per_pass(16);
+    Loop::current().set_resumptions_per_pass(2);  // too little work for a share
     co_await task_group([&](TaskGroup& group) -> Task<> {
-      for (int i = 0; i < 20; ++i) group.spawn("busy", yield_for_ever);
+      for (int i = 0; i < 3; ++i) group.spawn("busy", yield_for_ever);
       co_await yield();
       for (int round = 0; round < 1000 && accepted < kClients; ++round) {
         const auto next = co_await select(ready.wait(), listener.accept());
