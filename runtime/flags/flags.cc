@@ -326,17 +326,22 @@ const CLI::App* after_word(const CLI::App* chosen, const std::string& word) {
 
 struct Line {
   const CLI::App* command;
-  std::vector<std::string> words;  // for CLI11
+  std::vector<std::string> words;     // for CLI11
+  std::span<const char* const> tail;  // `--` and the words after it
 };
 
-// Reads the words between the program's name and `--`. An unset shell variable leaves `--name=`;
-// CLI11 would take the next word as its value, or turn a switch on.
+// Reads the words between the program's name and `--`, which can be the value of an option only if
+// the command takes no rest. An unset shell variable leaves `--name=`; CLI11 would take the next
+// word as its value, or turn a switch on.
 //   Returns    the chosen command, and the words with `--name` and an empty word in that place.
 //   Throws     FlagError for a switch.
-Line read_line(const CLI::App& program, std::span<const char* const> words) {
+Line read_line(const CLI::App& program, std::span<const char* const> words,
+               const flags_detail::Shared& shared) {
+  const auto is_dashes = [words](std::size_t at) { return words[at] == std::string_view("--"); };
   std::vector<std::string> result;
   const CLI::App* chosen = &program;
-  for (std::size_t at = 1; at < words.size(); ++at) {
+  std::size_t at = 1;
+  for (; at < words.size() && !is_dashes(at); ++at) {
     const std::string word = words[at];
     const std::string name = word.substr(0, word.find('='));
     const CLI::Option* const option =
@@ -348,16 +353,18 @@ Line read_line(const CLI::App& program, std::span<const char* const> words) {
       continue;
     }
     result.push_back(word);
-    if (takes_value && word == name && at + 1 < words.size()) result.emplace_back(words[++at]);
+    const bool has_next =
+        at + 1 < words.size() && !(is_dashes(at + 1) && shared.rests.contains(chosen));
+    if (takes_value && word == name && has_next) result.emplace_back(words[++at]);
     chosen = after_word(chosen, word);
   }
-  return {chosen, std::move(result)};
+  return {chosen, std::move(result), words.subspan(at)};
 }
 
-// Gives `tail`, which is `--` and the words after it, to the command if it takes them, else to
-// CLI11.
+// Gives the tail to the command if it takes a rest, else to CLI11.
 //   Throws     FlagError if the command gets none, and the user does not ask for help.
-void hand_over(std::span<const char* const> tail, Line& line, const flags_detail::Shared& shared) {
+void hand_over(Line& line, const flags_detail::Shared& shared) {
+  const auto& tail = line.tail;
   const auto is_help = [](const std::string& word) { return word == "--help" || word == "-h"; };
   const auto found = shared.rests.find(line.command);
   if (found == shared.rests.end()) {
@@ -527,16 +534,14 @@ void Flags::add_version(const std::string& line) {
 void Flags::explain(const std::string& text) { app_->footer(text); }
 
 std::optional<int> Flags::parse(int argc, const char* const* argv) {
-  const std::span all(argv, static_cast<std::size_t>(argc));
-  const auto dashes = std::ranges::find(all, std::string_view("--"));
   for (const auto& [option, other] : std::exchange(shared_->exclusions, {}))
     option->excludes(other);
   app_->name(argv[0]);  // for the errors that come before CLI11 has seen it
   Line given{};
   std::vector<const char*> words{argv[0]};
   try {
-    given = read_line(*app_, {all.begin(), dashes});
-    hand_over({dashes, all.end()}, given, *shared_);
+    given = read_line(*app_, {argv, static_cast<std::size_t>(argc)}, *shared_);
+    hand_over(given, *shared_);
     for (const std::string& word : given.words) words.push_back(word.c_str());
     app_->parse(static_cast<int>(words.size()), words.data());
     return std::nullopt;

@@ -225,6 +225,7 @@ TEST(Flags, SayWhatIsWrong) {
 
 TEST(Flags, TakeNothingAfterAnEqualsSignAsAnEmptyValue) {
   std::string holder;
+  std::string note;
   bool waits = false;
   std::vector<std::string> others;
   const auto parse = [&](std::vector<const char*> words) {
@@ -233,6 +234,7 @@ TEST(Flags, TakeNothingAfterAnEqualsSignAsAnEmptyValue) {
     Flags command = flags.add_command("lock", "Locks");
     command.add("others", others, "");
     command.add("--holder", holder, "");
+    command.add("--note", note, "");
     command.add("--wait", waits, "");
     const CommandLine line(flags, std::move(words));
     EXPECT_EQ(line.printed, "");
@@ -243,6 +245,7 @@ TEST(Flags, TakeNothingAfterAnEqualsSignAsAnEmptyValue) {
   EXPECT_EQ(parse({"lock", "--holder="}), "");
   EXPECT_EQ(parse({"lock", "--holder=a="}), "a=");
   EXPECT_EQ(parse({"lock", "--holder", "--wait="}), "--wait=");
+  EXPECT_EQ(parse({"lock", "--note", "--", "--holder=", "a"}), "");
   EXPECT_EQ(parse({"lock", "--holder=", "a", "others="}), "");
   EXPECT_EQ(others, (std::vector<std::string>{"a", "others="}));
   EXPECT_EQ(parse({"lock", "--", "--holder="}), "default");
@@ -464,6 +467,7 @@ TEST(Flags, PassTheWordsAfterTwoDashesOnAsTheyAre) {
     static_cast<void>(flags.add_command("list", "Lists"));
     Flags command = flags.add_command("run", "Runs");
     command.add("name", name, "Which").required();
+    command.add("--holder", tag, "Who");
     command.add_rest("command", rest, "What");
     return CommandLine(flags, std::move(words));
   };
@@ -473,6 +477,10 @@ TEST(Flags, PassTheWordsAfterTwoDashesOnAsTheyAre) {
   EXPECT_EQ(name, "run");
   EXPECT_EQ(parse({"--tag", "list", "run", "x", "--", "true"}).exit_code, std::nullopt);
   EXPECT_EQ(rest, std::vector<std::string>{"true"});
+  EXPECT_EQ(parse({"run", "x", "--holder=", "--", "date"}).exit_code, std::nullopt);
+  EXPECT_EQ(rest, std::vector<std::string>{"date"});
+  EXPECT_NE(parse({"run", "x", "--holder", "--", "date"}).printed.find("--holder"),
+            std::string::npos);
   EXPECT_NE(parse({"run", "x", "echo"}).printed.find("after `--`"), std::string::npos);
   EXPECT_NE(parse({"run", "x", "--"}).exit_code.value_or(0), 0);
   EXPECT_NE(parse({"run", "--help"}).printed.find("name -- command..."), std::string::npos);
