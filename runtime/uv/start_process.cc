@@ -109,14 +109,14 @@ StringList environment_of(const ProcessOptions& options) {
   return StringList(std::move(environment));
 }
 
-// Returns    the first program of that name in a list of folders, or an empty text.
-std::string find_in(const std::string& list, const std::string& program) {
+// Returns    the first file of that name and access in a list of folders, or an empty text.
+std::string find_in(const std::string& list, const std::string& program, int access = X_OK) {
   std::istringstream folders(list);
   for (std::string folder; std::getline(folders, folder, ':');) {
     std::string path = (folder.empty() ? "." : folder) + "/" + program;
     struct stat file{};
     const bool is_file = ::stat(path.c_str(), &file) == 0 && S_ISREG(file.st_mode);
-    if (is_file && ::access(path.c_str(), X_OK) == 0) return path;
+    if (is_file && ::access(path.c_str(), access) == 0) return path;
   }
   return "";
 }
@@ -132,10 +132,10 @@ std::string program_of(const ProcessOptions& options) {
 }
 
 // Returns    the file that execvpe() tries first, or an empty text.
-std::string file_of(const std::string& program) {
+std::string file_of(const std::string& program, int access = X_OK) {
   if (program.find('/') != std::string::npos) return program;
   const char* path = std::getenv("PATH");
-  return find_in(path == nullptr ? "" : path, program);
+  return find_in(path == nullptr ? "" : path, program, access);
 }
 
 // Everything that the child needs, prepared before it starts. Until its program is loaded, it
@@ -264,18 +264,6 @@ int failure_of(int descriptor) {
   return count == sizeof(code) ? code : 0;
 }
 
-// Returns whether no directory in PATH has such a program. Needed because the system reports
-// missing permission instead if PATH contains a directory that this user may not search.
-bool is_nowhere(const std::string& program) {
-  if (program.find('/') != std::string::npos) return false;
-  const char* path = std::getenv("PATH");
-  std::istringstream folders(path == nullptr ? "" : path);
-  for (std::string folder; std::getline(folders, folder, ':');) {
-    if (::access((folder + "/" + program).c_str(), F_OK) == 0) return false;
-  }
-  return true;
-}
-
 // Starts a process once.
 //   Returns    the errno value if its program could not be started, otherwise 0.
 int try_to_start(const Plan& plan, int& pid) {
@@ -326,7 +314,8 @@ StartedProcess start_process(const ProcessOptions& options) {
   if (options.output == ChildStream::inherit) flush_prints();
   keep_exit_statuses();
   if (const int code = start_when_not_busy(plan, started.pid); code != 0) {
-    const bool is_missing = code == EACCES && is_nowhere(options.program);
+    // The system also reports missing permission if PATH has a folder that we may not search.
+    const bool is_missing = code == EACCES && file_of(plan.program, F_OK).empty();
     const std::string cause = missing_interpreter(code, plan.program);
     throw Error(is_missing ? ENOENT : code, "start",
                 options.program + (cause.empty() ? "" : " (" + cause + ")"));

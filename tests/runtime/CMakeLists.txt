@@ -37,6 +37,7 @@ coracle_test(runtime_tests
     files/failed_writes_test.cc
     files/log_writer_test.cc
     files/ordinary_files_test.cc
+    files/process_start_test.cc
     files/process_test.cc
     latch_test.cc
     mutex_test.cc

@@ -1,4 +1,4 @@
-// Child processes: how they start, what they inherit, and how they end.
+// Child processes: what they inherit, and how they end.
 #include <coracle/runtime/process.h>
 
 #include <fcntl.h>
@@ -10,17 +10,14 @@
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
 #include <chrono>
 #include <csignal>
 #include <cstdlib>
-#include <filesystem>
 #include <fstream>
 #include <optional>
 #include <span>
 #include <sstream>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include <coracle/runtime/combinators.h>
@@ -29,9 +26,9 @@
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/timeout.h>
 #include "tests/runtime/failures.h"
+#include "tests/runtime/files/children.h"
 #include "tests/runtime/files/text_pipe.h"
 #include "tests/runtime/sweep.h"
-#include "tests/runtime/temporary_directory.h"
 
 namespace coracle {
 namespace {
@@ -39,19 +36,6 @@ namespace {
 using namespace std::chrono_literals;
 
 ProcessOptions shell(const std::string& script) { return ProcessOptions("sh", {"-c", script}); }
-
-// Runs a script.
-//   Returns    its output.
-Task<std::string> output_of(ProcessOptions options) {
-  options.output = ChildStream::pipe;
-  Process process = Process::spawn(options);
-  std::string text = co_await process.output().read_to_end();
-  const ExitStatus status = co_await process.wait();
-  EXPECT_TRUE(status.success());
-  co_return text;
-}
-
-bool has_children() { return waitpid(-1, nullptr, WNOHANG) >= 0 || errno != ECHILD; }
 
 // Returns whether the process exists, even as a zombie.
 bool exists(pid_t pid) { return kill(pid, 0) == 0; }
@@ -141,70 +125,6 @@ TEST(Process, RunsToItsEndWhateverItReadsAndWrites) {
   EXPECT_FALSE(has_children());
 }
 
-Task<> start(std::string program) {
-  static_cast<void>(Process::spawn(ProcessOptions(program)));
-  co_return;
-}
-
-TEST(Process, SaysWhyItCannotStart) {
-  // PATH has a directory that this user may not search. (Root may search every directory.)
-  const TemporaryDirectory closed;
-  std::filesystem::permissions(closed.path(), std::filesystem::perms::none);
-  const std::string path = std::getenv("PATH");
-  setenv("PATH", (closed.path() + ":" + path).c_str(), 1);
-  run([]() -> Task<> {
-    const std::string said = co_await error_of(start("coracle-no-such-program"));
-    EXPECT_EQ(said, "start coracle-no-such-program: No such file or directory");
-    EXPECT_THROW(static_cast<void>(Process::spawn(ProcessOptions("/"))), Error);
-  }());
-  setenv("PATH", path.c_str(), 1);
-  EXPECT_FALSE(has_children());
-}
-
-// The C library would pass both files to the shell, which runs whatever their bytes spell.
-TEST(Process, RefusesAProgramForAnotherMachineButRunsAScriptWithoutInterpreter) {
-  const TemporaryDirectory directory;
-  std::ofstream(directory / "coracle-foreign")
-      << "\177ELF" << std::string(60, '\0') << "\necho ran\n";
-  std::ofstream(directory / "coracle-script") << "echo ran; exit\n" << '\0';
-  for (const char* name : {"coracle-foreign", "coracle-script"}) {
-    std::filesystem::permissions(directory / name, std::filesystem::perms::owner_all);
-  }
-  const std::string path = std::getenv("PATH");
-  setenv("PATH", (path + ":" + directory.path()).c_str(), 1);
-  rlimit before{};
-  getrlimit(RLIMIT_NOFILE, &before);
-  const rlimit low{.rlim_cur = 64, .rlim_max = before.rlim_max};  // the children's limit
-  ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &low), 0);
-  run([](std::string own) -> Task<> {
-    std::vector<std::ifstream> busy;
-    for (int i = 0; i < 64; ++i) busy.emplace_back("/dev/null");
-    for (const std::string& folder : {own, std::string()}) {
-      const std::string said = co_await error_of(start(folder + "coracle-foreign"));
-      EXPECT_EQ(said, "start " + folder + "coracle-foreign: Exec format error");
-      const std::string output = co_await output_of(ProcessOptions(folder + "coracle-script"));
-      EXPECT_EQ(output, "ran\n");
-    }
-  }(directory / ""));
-  setrlimit(RLIMIT_NOFILE, &before);
-  setenv("PATH", path.c_str(), 1);
-}
-
-TEST(Process, NamesTheCauseForAScriptWithCrlf) {
-  const TemporaryDirectory directory;
-  std::ofstream(directory / "coracle-script") << "#!/bin/sh\r\ntrue\r\n";
-  std::filesystem::permissions(directory / "coracle-script", std::filesystem::perms::owner_all);
-  const std::string path = std::getenv("PATH");
-  setenv("PATH", (path + ":" + directory.path()).c_str(), 1);
-  for (const std::string& program : {directory / "coracle-script", std::string("coracle-script")}) {
-    EXPECT_EQ(run(error_of(start(program))),
-              "start " + program +
-                  " (its interpreter is missing, or its first line ends with CRLF): No such file "
-                  "or directory");
-  }
-  setenv("PATH", path.c_str(), 1);
-}
-
 TEST(Process, CarriesMoreThanAPipeHoldsBothWays) {
   run([]() -> Task<> {
     ProcessOptions options("cat");
@@ -292,24 +212,6 @@ TEST(Process, SurvivesItsTerminalIfThisProgramDoes) {
     EXPECT_TRUE(status.success());
   }());
   std::signal(SIGHUP, SIG_DFL);
-}
-
-// While another thread starts a process, that has a copy of the script's descriptor for a moment.
-TEST(Process, MayBeAProgramThatIsStillBusy) {
-  const TemporaryDirectory directory;
-  const std::string path = directory / "script";
-  const int script = open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0700);
-  ASSERT_EQ(write(script, "#!/bin/sh\nexit 3\n", 17), 17);
-  std::thread holder([&] {
-    std::this_thread::sleep_for(3ms);
-    close(script);
-  });
-  run([](std::string program) -> Task<> {
-    Process process = Process::spawn(ProcessOptions(program));
-    const ExitStatus status = co_await process.wait();
-    EXPECT_EQ(status.code, 3);
-  }(path));
-  holder.join();
 }
 
 TEST(Process, MayHaveAGroupOfItsOwn) {
@@ -541,19 +443,6 @@ TEST(Process, GetsThePassedDescriptors) {
     options.passed_descriptors = {-1};
     EXPECT_THROW(static_cast<void>(Process::spawn(options)), Error);
   }());
-}
-
-TEST(Process, IsSearchedInThePathOfItsEnvironmentFirst) {
-  const TemporaryDirectory directory;
-  ASSERT_EQ(symlink("/bin/echo", (directory / "false").c_str()), 0);
-  run([](std::string folder) -> Task<> {
-    for (const char* name : {"false", "echo"}) {
-      ProcessOptions options(name, {"found"});
-      options.environment.emplace_back("PATH", folder);
-      const std::string output = co_await output_of(options);
-      EXPECT_EQ(output, "found\n");
-    }
-  }(directory / ""));
 }
 
 TEST(PipeWriter, FailsWhenNobodyReads) {

@@ -15,6 +15,7 @@
 #include <coracle/runtime/core/scope_guard.h>
 #include <coracle/runtime/dump_tasks.h>
 #include <coracle/runtime/shielded.h>
+#include <coracle/runtime/sim/simulation.h>
 #include <coracle/runtime/sleep.h>
 #include <coracle/runtime/timeout.h>
 #include "tests/runtime/failures.h"
