@@ -20,15 +20,10 @@ TEST(CommandLine, TellsItsVersion) {
   EXPECT_EQ(told.printed, "coracle " + std::string(version()) + " (release 5)\n");
 }
 
-Task<> find_address(std::string& address) {
-  address = raft::service_detail::FreePorts().take().to_string();
-  co_return;
-}
-
-TEST(CommandLine, DumpsTheLocalCopy) {
+Task<> dump_the_local_copy() {
   const TemporaryDirectory directory;
-  std::string address;
-  run(find_address(address));
+  raft::service_detail::FreePorts ports;
+  const std::string address = ports.take().to_string();
   Program server({Program::path("coracle"), "serve", "--id", "1", "--members", "1=" + address,
                   "--data", directory.path() + "/1"});
   server.read_until("event=became_leader");
@@ -37,7 +32,10 @@ TEST(CommandLine, DumpsTheLocalCopy) {
   const Ended dumped = coracle({"dump", "--local", "--servers", address});
   EXPECT_EQ(dumped.status, 0);
   EXPECT_EQ(dumped.printed, "x=1\n");
+  co_return;
 }
+
+TEST(CommandLine, DumpsTheLocalCopy) { run(dump_the_local_copy()); }
 
 // A script or a unit file that still has a removed flag must fail with its name.
 TEST(CommandLine, NamesAFlagThatItDoesNotKnow) {

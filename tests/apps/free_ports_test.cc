@@ -27,5 +27,19 @@ TEST(FreePorts, AreGivenOutOnceAlthoughNobodyListensYet) {
   }());
 }
 
+// Without the claims, about 12 of these ports would be the user's.
+TEST(FreePorts, AreNotThoseThatTheUserHasChosen) {
+  run([]() -> Task<> {
+    FreePorts chosen;
+    FreePorts other;
+    for (std::uint16_t port = 20000; port < 20400; ++port) {
+      chosen.claim(net::Address::loopback(port));
+    }
+    EXPECT_NO_THROW(other.claim(net::Address::loopback(20000)));
+    for (int each = 0; each < 400; ++each) EXPECT_GE(other.take().port(), 20400);
+    co_return;
+  }());
+}
+
 }  // namespace
 }  // namespace coracle::raft::service_detail

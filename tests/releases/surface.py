@@ -29,6 +29,9 @@ from typing import Any
 
 import msgpack
 
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
+from bench.servers import free_ports  # noqa: E402
+
 TIMEOUT_SECONDS = 60
 
 # Calls in this order, on a server that is its own leader. A text in brackets is replaced by the
@@ -166,16 +169,11 @@ class Client:
             self.unpacker.feed(received)
 
 
-def free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return int(listener.getsockname()[1])
-
-
 @contextlib.contextmanager
 def server(program: str) -> Iterator[tuple[int, int]]:
     """A cluster of one server. Yields its ports for RPC and for HTTP."""
     with tempfile.TemporaryDirectory(prefix="coracle-surface-") as directory:
-        rpc, http = free_port(), free_port()
+        rpc, http = free_ports(2)
         arguments = ["--id", "1", "--members", f"1=127.0.0.1:{rpc}", "--data", directory + "/1"]
         arguments += ["--http", f"127.0.0.1:{http}"]
         with pathlib.Path(directory, "log").open("wb") as log:

@@ -91,24 +91,16 @@ Task<> DemoCluster::prepare_growth() {
   DemoServer& only = *servers_.front();
   const auto leader = co_await wait_leader(kLinksTimeout);
   if (!leader || next_address_ || only.state() != DemoServer::State::up) co_return;
-  next_address_ = free_address();
+  next_address_ = ports_.take();
   Members both = members_;
   both.emplace(only.id() + 1, *next_address_);
   only.replace_argument(print_members(members_), print_members(both));
   co_await only.stop();
 }
 
-net::HostPort DemoCluster::free_address() {
-  net::HostPort address = ports_.take();
-  while (std::ranges::any_of(members_, [&](const auto& each) { return each.second == address; })) {
-    address = ports_.take();  // the user has chosen it for a server that is down
-  }
-  return address;
-}
-
 DemoServer& DemoCluster::prepare_server() {
   const std::uint64_t id = members_.rbegin()->first + 1;
-  members_.emplace(id, next_address_ ? *std::exchange(next_address_, {}) : free_address());
+  members_.emplace(id, next_address_ ? *std::exchange(next_address_, {}) : ports_.take());
   make_server(id, {spelled("--join")});
   return *servers_.back();
 }

@@ -93,7 +93,6 @@ class DemoCluster {
   [[nodiscard]] Task<std::optional<LeaderView>> wait_leader(Duration timeout);
 
  private:
-  [[nodiscard]] net::HostPort free_address();
   // Asks all servers who leads.
   //   Returns    the leader if a majority of the servers that are up agrees on it in the same term,
   //              and it is up and agrees itself; otherwise nullopt.

@@ -73,9 +73,13 @@ Task<std::string> answer_page(const Definition& service, DemoCluster& cluster, D
 Task<> play_demo(const DemoFlags& flags, const std::string& directory) {
   DemoLog log(wants_color());
   FreePorts ports;
-  Members members = ports.take_members(flags.nodes);
-  for (auto& [id, address] : members) {
-    if (flags.port) address = nth_address(*flags.port, id);
+  Members members;
+  for (std::uint64_t id = 1; id <= flags.nodes; ++id) {
+    if (flags.port) ports.claim(nth_address(*flags.port, id));
+    if (flags.api_port) ports.claim(nth_address(*flags.api_port, id));
+  }
+  for (std::uint64_t id = 1; id <= flags.nodes; ++id) {
+    members.emplace(id, flags.port ? nth_address(*flags.port, id) : ports.take());
   }
   DemoCluster cluster(this_program(), members, flags.timing, directory, log,
                       [&flags](std::uint64_t id) { return server_flags(flags, id); });

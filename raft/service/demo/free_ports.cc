@@ -25,6 +25,13 @@ net::Address FreePorts::take() {
   }
 }
 
+void FreePorts::claim(const net::Address& address) {
+  try {
+    claims_.push_back(net::UdpSocket::bind(address));
+  } catch (const Error&) {  // NOLINT(bugprone-empty-catch): then take() cannot bind it either
+  }
+}
+
 Members FreePorts::take_members(std::uint64_t count) {
   Members members;
   while (members.size() < count) members.emplace(members.size() + 1, take());

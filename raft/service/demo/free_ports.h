@@ -18,6 +18,9 @@ class FreePorts {
   //   Throws     Error when no port is free.
   [[nodiscard]] net::Address take();
 
+  // Keeps every FreePorts from taking a port that the user has chosen.
+  void claim(const net::Address& address);
+
   // Returns    `count` ports, as members 1, 2, ...
   [[nodiscard]] Members take_members(std::uint64_t count);
 
