@@ -328,6 +328,7 @@ struct Line {
   const CLI::App* command;
   std::vector<std::string> words;     // for CLI11
   std::span<const char* const> tail;  // `--` and the words after it
+  bool wants_help;
 };
 
 // Reads the words between the program's name and `--`, which can be the value of an option only if
@@ -340,6 +341,7 @@ Line read_line(const CLI::App& program, std::span<const char* const> words,
   const auto is_dashes = [words](std::size_t at) { return words[at] == std::string_view("--"); };
   std::vector<std::string> result;
   const CLI::App* chosen = &program;
+  bool wants_help = false;
   std::size_t at = 1;
   for (; at < words.size() && !is_dashes(at); ++at) {
     const std::string word = words[at];
@@ -353,25 +355,25 @@ Line read_line(const CLI::App& program, std::span<const char* const> words,
       continue;
     }
     result.push_back(word);
+    wants_help |= word == "--help" || word == "-h";
     const bool has_next =
         at + 1 < words.size() && !(is_dashes(at + 1) && shared.rests.contains(chosen));
     if (takes_value && word == name && has_next) result.emplace_back(words[++at]);
     chosen = after_word(chosen, word);
   }
-  return {chosen, std::move(result), words.subspan(at)};
+  return {chosen, std::move(result), words.subspan(at), wants_help};
 }
 
 // Gives the tail to the command if it takes a rest, else to CLI11.
 //   Throws     FlagError if the command gets none, and the user does not ask for help.
 void hand_over(Line& line, const flags_detail::Shared& shared) {
   const auto& tail = line.tail;
-  const auto is_help = [](const std::string& word) { return word == "--help" || word == "-h"; };
   const auto found = shared.rests.find(line.command);
   if (found == shared.rests.end()) {
     line.words.insert(line.words.end(), tail.begin(), tail.end());
   } else if (tail.size() > 1) {
     found->second.words->assign(tail.begin() + 1, tail.end());
-  } else if (std::ranges::none_of(line.words, is_help)) {
+  } else if (!line.wants_help) {
     throw FlagError(found->second.name, "it is required, after `--`");
   }
 }

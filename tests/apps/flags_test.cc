@@ -481,6 +481,7 @@ TEST(Flags, PassTheWordsAfterTwoDashesOnAsTheyAre) {
   EXPECT_EQ(rest, std::vector<std::string>{"date"});
   EXPECT_NE(parse({"run", "x", "--holder", "--", "date"}).printed.find("--holder"),
             std::string::npos);
+  EXPECT_NE(parse({"run", "x", "--holder", "--help"}).exit_code, std::nullopt);
   EXPECT_NE(parse({"run", "x", "echo"}).printed.find("after `--`"), std::string::npos);
   EXPECT_NE(parse({"run", "x", "--"}).exit_code.value_or(0), 0);
   EXPECT_NE(parse({"run", "--help"}).printed.find("name -- command..."), std::string::npos);
