@@ -32,9 +32,8 @@ namespace {
 constexpr int kCommandCannotRun = 126;
 constexpr int kCommandNotFound = 127;
 
-int report_failed_start(const std::string& program) {
-  const int code = errno;
-  const std::string cause = missing_interpreter(code, program);
+int report_failed_start(const std::string& program, const std::string& file) {
+  const auto [code, cause] = explain_failed_start(errno, file);
   std::fprintf(stderr, "cannot start %s: %s\n", quote(program).c_str(),
                cause.empty() ? std::strerror(code) : cause.c_str());
   return code == ENOENT ? kCommandNotFound : kCommandCannotRun;
@@ -46,13 +45,14 @@ int report_failed_start(const std::string& program) {
   words.reserve(plan.command.size() + 1);
   for (const std::string& word : plan.command) words.push_back(const_cast<char*>(word.c_str()));
   words.push_back(nullptr);
+  const std::string file = look_up(plan.command[0]);
   if (plan.ignores_sigchld) std::signal(SIGCHLD, SIG_IGN);
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);
   if (::getppid() == guardian && ::setpgid(0, plan.group) == 0) {
     ::sigprocmask(SIG_SETMASK, &plan.signal_mask, nullptr);
-    ::execvp(words[0], words.data());
+    ::execvp(file.c_str(), words.data());
   }
-  ::_exit(report_failed_start(plan.command[0]));
+  ::_exit(report_failed_start(plan.command[0], file));
 }
 
 class GuardianProcess {
@@ -110,7 +110,7 @@ class GuardianProcess {
     const pid_t self = ::getpid();
     command_ = ::fork();
     if (command_ == 0) become_command(plan_, self);
-    if (command_ < 0) end_.status.code = report_failed_start(plan_.command[0]);
+    if (command_ < 0) end_.status.code = report_failed_start(plan_.command[0], "");
   }
 
   // Returns    whether any child is left.

@@ -121,21 +121,21 @@ std::string find_in(const std::string& list, const std::string& program, int acc
   return "";
 }
 
-// Returns    the file that a PATH in `environment` leads to, else the program as it was given.
+bool is_path(const std::string& program) { return program.find('/') != std::string::npos; }
+
+std::string own_path() {
+  const char* path = std::getenv("PATH");
+  return path == nullptr ? "" : path;
+}
+
+// As look_up(), but a PATH in `environment` comes first.
 std::string program_of(const ProcessOptions& options) {
-  if (options.program.find('/') != std::string::npos) return options.program;
+  if (is_path(options.program)) return options.program;
   for (const auto& [name, value] : options.environment) {
     std::string file = name == "PATH" ? find_in(value, options.program) : "";
     if (!file.empty()) return file;
   }
-  return options.program;
-}
-
-// Returns    the file that execvpe() tries first, or an empty text.
-std::string file_of(const std::string& program, int access = X_OK) {
-  if (program.find('/') != std::string::npos) return program;
-  const char* path = std::getenv("PATH");
-  return find_in(path == nullptr ? "" : path, program, access);
+  return look_up(options.program);
 }
 
 // Everything that the child needs, prepared before it starts. Until its program is loaded, it
@@ -143,7 +143,6 @@ std::string file_of(const std::string& program, int access = X_OK) {
 struct Plan {
   const ProcessOptions& options;
   std::string program;
-  std::string file = file_of(program);
   StringList arguments;
   StringList environment;
   std::array<Descriptor, 3> streams;  // the child's ends
@@ -215,8 +214,10 @@ void become_program(const Plan& plan) {
   }
   // execvpe() passes whatever the kernel cannot start to the shell. That is right for a script
   // without `#!`, but not for a program for another machine.
-  ::execve(plan.file.c_str(), plan.arguments.pointers(), plan.environment.pointers());
-  if (errno == ENOEXEC && is_binary(plan.file.c_str(), plan.descriptors)) return;
+  if (is_path(plan.program)) {
+    ::execve(plan.program.c_str(), plan.arguments.pointers(), plan.environment.pointers());
+    if (errno != ENOEXEC || is_binary(plan.program.c_str(), plan.descriptors)) return;
+  }
   ::execvpe(plan.program.c_str(), plan.arguments.pointers(), plan.environment.pointers());
 }
 
@@ -291,9 +292,18 @@ int start_when_not_busy(const Plan& plan, int& pid) {
 
 }  // namespace
 
-std::string missing_interpreter(int code, const std::string& program) {
-  if (code != ENOENT || ::access(file_of(program).c_str(), F_OK) != 0) return "";
-  return "its interpreter is missing, or its first line ends with CRLF";
+std::string look_up(const std::string& program) {
+  const std::string file = is_path(program) ? "" : find_in(own_path(), program);
+  return file.empty() ? program : file;
+}
+
+StartFailure explain_failed_start(int code, const std::string& program) {
+  if (!is_path(program)) {
+    const bool is_missing = code == EACCES && find_in(own_path(), program, F_OK).empty();
+    return {is_missing ? ENOENT : code, ""};
+  }
+  if (code != ENOENT || ::access(program.c_str(), F_OK) != 0) return {code, ""};
+  return {code, "its interpreter is missing, or its first line ends with CRLF"};
 }
 
 StartedProcess start_process(const ProcessOptions& options) {
@@ -313,12 +323,9 @@ StartedProcess start_process(const ProcessOptions& options) {
   }
   if (options.output == ChildStream::inherit) flush_prints();
   keep_exit_statuses();
-  if (const int code = start_when_not_busy(plan, started.pid); code != 0) {
-    // The system also reports missing permission if PATH has a folder that we may not search.
-    const bool is_missing = code == EACCES && file_of(plan.program, F_OK).empty();
-    const std::string cause = missing_interpreter(code, plan.program);
-    throw Error(is_missing ? ENOENT : code, "start",
-                options.program + (cause.empty() ? "" : " (" + cause + ")"));
+  if (const int failed = start_when_not_busy(plan, started.pid); failed != 0) {
+    const auto [code, cause] = explain_failed_start(failed, plan.program);
+    throw Error(code, "start", options.program + (cause.empty() ? "" : " (" + cause + ")"));
   }
   return started;
 }

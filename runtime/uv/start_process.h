@@ -37,9 +37,18 @@ struct StartedProcess {
 //   Throws     Error if that fails; there is no process then.
 [[nodiscard]] StartedProcess start_process(const ProcessOptions& options);
 
-// The kernel reports a script's missing interpreter as if the script itself were missing.
-//   Returns    that cause, if it explains the errno value `code`; otherwise an empty text.
-[[nodiscard]] std::string missing_interpreter(int code, const std::string& program);
+// execvp() reports missing permission instead of the cause if PATH has a folder that we may not
+// search. So it gets the result of this search.
+//   Returns    the executable file that PATH leads to, else `program` as it was given.
+[[nodiscard]] std::string look_up(const std::string& program);
+
+struct StartFailure {
+  int code;
+  std::string cause;  // empty if the code says it all
+};
+
+// Explains the errno value of a failed execvp() of `program`, which comes from look_up().
+[[nodiscard]] StartFailure explain_failed_start(int code, const std::string& program);
 
 // Returns    whether this thread is starting a process. ThreadSanitizer makes a fork() of that,
 //            after which the new process only loads its program.

@@ -98,6 +98,16 @@ class Command(WithCluster):
         script.chmod(0o700)
         self.assertIn("CRLF", self.coracle("lock", "x", "--", str(script))[2])
 
+    def test_names_the_cause_although_a_folder_in_path_refuses(self):
+        script = self.folder / "job"
+        script.write_bytes(b"#!/bin/sh\r\ntrue\r\n")
+        script.chmod(0o700)
+        for name in ("job", "missing"):  # unlike a closed folder, these refuse root, too
+            (self.folder / "first" / name).mkdir(parents=True)
+        self.environment["PATH"] = f"{self.folder}/first:{self.folder}"
+        self.assertIn("CRLF", self.coracle("lock", "x", "--", "job")[2])
+        self.assertEqual(self.coracle("lock", "x", "--", "missing")[0], 127)
+
     def test_tokens_rise_and_anybody_sees_the_holder(self):
         watch = self.start("watch", "x", "--count", "2")
         watch.stdout.readline()

@@ -37,16 +37,22 @@ class FirstInPath {
   const std::string before_ = std::getenv("PATH");
 };
 
+// As after `su` without a dash. Root may search every folder.
+struct ClosedFolderInPath {
+  ClosedFolderInPath() {
+    std::filesystem::permissions(folder.path(), std::filesystem::perms::none);
+  }
+  const TemporaryDirectory folder;
+  const FirstInPath searched{folder.path()};
+};
+
 Task<> start(std::string program) {
   static_cast<void>(Process::spawn(ProcessOptions(program)));
   co_return;
 }
 
 TEST(Process, SaysWhyItCannotStart) {
-  // PATH has a directory that this user may not search. (Root may search every directory.)
-  const TemporaryDirectory closed;
-  std::filesystem::permissions(closed.path(), std::filesystem::perms::none);
-  const FirstInPath searched(closed.path());
+  const ClosedFolderInPath closed;
   run([]() -> Task<> {
     const std::string said = co_await error_of(start("coracle-no-such-program"));
     EXPECT_EQ(said, "start coracle-no-such-program: No such file or directory");
@@ -97,6 +103,7 @@ TEST(Process, NamesTheCauseForAScriptWithCrlf) {
   std::ofstream(directory / "coracle-script") << "#!/bin/sh\r\ntrue\r\n";
   std::filesystem::permissions(directory / "coracle-script", std::filesystem::perms::owner_all);
   const FirstInPath searched(directory.path());
+  const ClosedFolderInPath closed;
   for (const std::string& program : {directory / "coracle-script", std::string("coracle-script")}) {
     EXPECT_EQ(run(error_of(start(program))),
               "start " + program +
