@@ -7,6 +7,7 @@
 
 #include <coracle/net/tcp.h>
 #include <coracle/runtime/run.h>
+#include "tests/net/sim/hosts.h"
 
 namespace coracle::raft::service_detail {
 namespace {
@@ -27,18 +28,24 @@ TEST(FreePorts, AreGivenOutOnceAlthoughNobodyListensYet) {
   }());
 }
 
-// Without the claims, about 12 of these ports would be the user's.
+// On a simulated machine, where no other program has a port.
 TEST(FreePorts, AreNotThoseThatTheUserHasChosen) {
-  run([]() -> Task<> {
+  net::TwoHosts hosts;
+  int taken = 0;
+  hosts.a.start([&taken]() -> Task<> {
     FreePorts chosen;
     FreePorts other;
-    for (std::uint16_t port = 20000; port < 20400; ++port) {
+    for (std::uint16_t port = 20000; port < 26000; ++port) {
       chosen.claim(net::Address::loopback(port));
     }
     EXPECT_NO_THROW(other.claim(net::Address::loopback(20000)));
-    for (int each = 0; each < 400; ++each) EXPECT_GE(other.take().port(), 20400);
+    for (; taken < 20; ++taken) EXPECT_GE(other.take().port(), 26000);
+    other.claim(net::Address::loopback(7101));
+    EXPECT_NO_THROW(static_cast<void>(net::UdpSocket::bind(net::Address::loopback(7101))));
     co_return;
-  }());
+  });
+  net::run_to_the_end(hosts.world);
+  EXPECT_EQ(taken, 20);
 }
 
 }  // namespace

@@ -7,10 +7,14 @@
 #include <coracle/runtime/random.h>
 
 namespace coracle::raft::service_detail {
+namespace {
+
+constexpr std::uint64_t kFirstPort = 20000;
+constexpr std::uint64_t kPorts = 12000;  // the ephemeral ports of Linux start at 32768
+
+}  // namespace
 
 net::Address FreePorts::take() {
-  constexpr std::uint64_t kFirstPort = 20000;
-  constexpr std::uint64_t kPorts = 12000;  // the ephemeral ports of Linux start at 32768
   for (std::uint64_t tries = 1;; ++tries) {
     const auto port = static_cast<std::uint16_t>(kFirstPort + rng().below(kPorts));
     const net::Address address = net::Address::loopback(port);
@@ -26,6 +30,7 @@ net::Address FreePorts::take() {
 }
 
 void FreePorts::claim(const net::Address& address) {
+  if (address.port() < kFirstPort || address.port() >= kFirstPort + kPorts) return;
   try {
     claims_.push_back(net::UdpSocket::bind(address));
   } catch (const Error&) {  // NOLINT(bugprone-empty-catch): then take() cannot bind it either
