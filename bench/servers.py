@@ -16,7 +16,7 @@ CLAIMS_MAX = 100
 
 def free_ports(count: int) -> list[int]:
     """Ports that no outgoing connection takes while a server is down. Nor does a test or a demo in
-    another process: each claims the UDP port with the same number. The last 100 claims stay."""
+    another process: each claims the UDP port with the same number. Only the latest claims stay."""
     ports: list[int] = []
     while len(ports) < count:
         address = ("127.0.0.1", random.randrange(10_000, FIRST_OUTGOING_PORT))

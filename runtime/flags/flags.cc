@@ -325,10 +325,10 @@ const CLI::App* after_word(const CLI::App* chosen, const std::string& word) {
 }
 
 struct Line {
-  const CLI::App* command;
+  const CLI::App* command = nullptr;
   std::vector<std::string> words;     // for CLI11
   std::span<const char* const> tail;  // `--` and the words after it
-  bool wants_help;
+  bool wants_help = false;
 };
 
 // Reads the words between the program's name and `--`, which can be the value of an option only if
@@ -339,29 +339,29 @@ struct Line {
 Line read_line(const CLI::App& program, std::span<const char* const> words,
                const flags_detail::Shared& shared) {
   const auto is_dashes = [words](std::size_t at) { return words[at] == std::string_view("--"); };
-  std::vector<std::string> result;
-  const CLI::App* chosen = &program;
-  bool wants_help = false;
+  Line line;
+  line.command = &program;
   std::size_t at = 1;
   for (; at < words.size() && !is_dashes(at); ++at) {
     const std::string word = words[at];
     const std::string name = word.substr(0, word.find('='));
     const CLI::Option* const option =
-        name.starts_with('-') ? chosen->get_option_no_throw(name) : nullptr;
+        name.starts_with('-') ? line.command->get_option_no_throw(name) : nullptr;
     const bool takes_value = option != nullptr && option->get_items_expected_max() > 0;
     if (option != nullptr && word == name + "=") {
       if (!takes_value) throw FlagError(name, "it is a switch: write it alone, or leave it out");
-      result.insert(result.end(), {name, ""});
+      line.words.insert(line.words.end(), {name, ""});
       continue;
     }
-    result.push_back(word);
-    wants_help |= word == "--help" || word == "-h";
+    line.words.push_back(word);
+    line.wants_help |= word == "--help" || word == "-h";
     const bool has_next =
-        at + 1 < words.size() && !(is_dashes(at + 1) && shared.rests.contains(chosen));
-    if (takes_value && word == name && has_next) result.emplace_back(words[++at]);
-    chosen = after_word(chosen, word);
+        at + 1 < words.size() && !(is_dashes(at + 1) && shared.rests.contains(line.command));
+    if (takes_value && word == name && has_next) line.words.emplace_back(words[++at]);
+    line.command = after_word(line.command, word);
   }
-  return {chosen, std::move(result), words.subspan(at), wants_help};
+  line.tail = words.subspan(at);
+  return line;
 }
 
 // Gives the tail to the command if it takes a rest, else to CLI11.

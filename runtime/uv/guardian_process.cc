@@ -32,8 +32,8 @@ namespace {
 constexpr int kCommandCannotRun = 126;
 constexpr int kCommandNotFound = 127;
 
-int report_failed_start(const std::string& program, const std::string& file) {
-  const auto [code, cause] = explain_failed_start(errno, file);
+int report_failed_start(const std::string& program, const StartFailure& failure) {
+  const auto& [code, cause] = failure;
   std::fprintf(stderr, "cannot start %s: %s\n", quote(program).c_str(),
                cause.empty() ? std::strerror(code) : cause.c_str());
   return code == ENOENT ? kCommandNotFound : kCommandCannotRun;
@@ -52,7 +52,7 @@ int report_failed_start(const std::string& program, const std::string& file) {
     ::sigprocmask(SIG_SETMASK, &plan.signal_mask, nullptr);
     ::execvp(file.c_str(), words.data());
   }
-  ::_exit(report_failed_start(plan.command[0], file));
+  ::_exit(report_failed_start(plan.command[0], explain_failed_start(errno, file)));
 }
 
 class GuardianProcess {
@@ -110,7 +110,7 @@ class GuardianProcess {
     const pid_t self = ::getpid();
     command_ = ::fork();
     if (command_ == 0) become_command(plan_, self);
-    if (command_ < 0) end_.status.code = report_failed_start(plan_.command[0], "");
+    if (command_ < 0) end_.status.code = report_failed_start(plan_.command[0], {.code = errno});
   }
 
   // Returns    whether any child is left.

@@ -300,9 +300,9 @@ std::string look_up(const std::string& program) {
 StartFailure explain_failed_start(int code, const std::string& program) {
   if (!is_path(program)) {
     const bool is_missing = code == EACCES && find_in(own_path(), program, F_OK).empty();
-    return {is_missing ? ENOENT : code, ""};
+    return {.code = is_missing ? ENOENT : code};
   }
-  if (code != ENOENT || ::access(program.c_str(), F_OK) != 0) return {code, ""};
+  if (code != ENOENT || ::access(program.c_str(), F_OK) != 0) return {.code = code};
   return {code, "its interpreter is missing, or its first line ends with CRLF"};
 }
 

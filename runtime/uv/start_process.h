@@ -44,7 +44,7 @@ struct StartedProcess {
 
 struct StartFailure {
   int code;
-  std::string cause;  // empty if the code says it all
+  std::string cause = {};  // empty if the code says it all
 };
 
 // Explains the errno value of a failed execvp() of `program`, which comes from look_up().
