@@ -6,32 +6,30 @@
 #include <filesystem>
 #include <fstream>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
 #include <coracle/net/tls/certificate_names.h>
-#include "tests/apps/listening.h"
+#include <coracle/raft/service/demo/free_ports.h>
+#include <coracle/runtime/run.h>
 #include "tests/apps/program.h"
 #include "tests/runtime/temporary_directory.h"
 
 namespace coracle {
 namespace {
 
-// Three addresses that are free now.
-std::vector<std::string> free_addresses() {
-  std::vector<std::unique_ptr<ListeningProgram>> servers;
+// Three addresses that are free now, and that no outgoing connection takes.
+Task<std::vector<std::string>> free_addresses() {
+  raft::service_detail::FreePorts ports;
   std::vector<std::string> addresses;
-  for (int i = 0; i < 3; ++i) {
-    servers.push_back(
-        std::make_unique<ListeningProgram>("echo_server", std::vector<std::string>{kAnyPort}));
-    addresses.push_back(servers.back()->address.to_string());
-  }
-  return addresses;
+  while (addresses.size() < 3) addresses.push_back(ports.take().to_string());
+  co_return addresses;
 }
 
 class EncryptedCluster : public testing::Test {
  protected:
-  EncryptedCluster() : addresses_(free_addresses()) {
+  EncryptedCluster() : addresses_(run_to_end(free_addresses())) {
     std::signal(SIGHUP, SIG_DFL);  // also under nohup
     renew();
     members_ = "1=" + addresses_[0] + ",2=" + addresses_[1] + ",3=" + addresses_[2];
