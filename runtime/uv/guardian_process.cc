@@ -32,8 +32,7 @@ namespace {
 constexpr int kCommandCannotRun = 126;
 constexpr int kCommandNotFound = 127;
 
-int report_failed_start(const std::string& program, const StartFailure& failure) {
-  const auto& [code, cause] = failure;
+int report_failed_start(const std::string& program, int code, const std::string& cause = "") {
   std::fprintf(stderr, "cannot start %s: %s\n", quote(program).c_str(),
                cause.empty() ? std::strerror(code) : cause.c_str());
   return code == ENOENT ? kCommandNotFound : kCommandCannotRun;
@@ -45,14 +44,15 @@ int report_failed_start(const std::string& program, const StartFailure& failure)
   words.reserve(plan.command.size() + 1);
   for (const std::string& word : plan.command) words.push_back(const_cast<char*>(word.c_str()));
   words.push_back(nullptr);
-  const std::string file = look_up(plan.command[0]);
+  const std::string file = file_of(plan.command[0]);
   if (plan.ignores_sigchld) std::signal(SIGCHLD, SIG_IGN);
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);
   if (::getppid() == guardian && ::setpgid(0, plan.group) == 0) {
     ::sigprocmask(SIG_SETMASK, &plan.signal_mask, nullptr);
-    ::execvp(file.c_str(), words.data());
+    load_program(plan.command[0], file, words.data(), environ);
   }
-  ::_exit(report_failed_start(plan.command[0], explain_failed_start(errno, file)));
+  const int code = errno;
+  ::_exit(report_failed_start(plan.command[0], code, missing_interpreter(code, file)));
 }
 
 class GuardianProcess {
@@ -110,7 +110,7 @@ class GuardianProcess {
     const pid_t self = ::getpid();
     command_ = ::fork();
     if (command_ == 0) become_command(plan_, self);
-    if (command_ < 0) end_.status.code = report_failed_start(plan_.command[0], {.code = errno});
+    if (command_ < 0) end_.status.code = report_failed_start(plan_.command[0], errno);
   }
 
   // Returns    whether any child is left.

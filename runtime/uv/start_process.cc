@@ -123,19 +123,14 @@ std::string find_in(const std::string& list, const std::string& program, int acc
 
 bool is_path(const std::string& program) { return program.find('/') != std::string::npos; }
 
-std::string own_path() {
-  const char* path = std::getenv("PATH");
-  return path == nullptr ? "" : path;
-}
-
-// As look_up(), but a PATH in `environment` comes first.
+// Returns    the file that a PATH in `environment` leads to, else the program as it was given.
 std::string program_of(const ProcessOptions& options) {
   if (is_path(options.program)) return options.program;
   for (const auto& [name, value] : options.environment) {
     std::string file = name == "PATH" ? find_in(value, options.program) : "";
     if (!file.empty()) return file;
   }
-  return look_up(options.program);
+  return options.program;
 }
 
 // Everything that the child needs, prepared before it starts. Until its program is loaded, it
@@ -143,6 +138,7 @@ std::string program_of(const ProcessOptions& options) {
 struct Plan {
   const ProcessOptions& options;
   std::string program;
+  std::string file = file_of(program);
   StringList arguments;
   StringList environment;
   std::array<Descriptor, 3> streams;  // the child's ends
@@ -180,8 +176,10 @@ void restore_signals() {
 }
 
 // In the child: whether the first line has a zero byte, by which shells tell that it is no script.
-// All descriptors below `limit`, which is in force, may still be in use.
-bool is_binary(const char* file, const rlimit& limit) {
+// All descriptors below the soft limit may still be in use.
+bool is_binary(const char* file) {
+  rlimit limit{};
+  ::getrlimit(RLIMIT_NOFILE, &limit);
   const rlimit most{.rlim_cur = limit.rlim_max, .rlim_max = limit.rlim_max};
   ::setrlimit(RLIMIT_NOFILE, &most);
   std::array<char, 128> start{};
@@ -212,13 +210,7 @@ void become_program(const Plan& plan) {
   for (const int passed : options.passed_descriptors) {
     if (::fcntl(passed, F_SETFD, 0) != 0) return;
   }
-  // execvpe() passes whatever the kernel cannot start to the shell. That is right for a script
-  // without `#!`, but not for a program for another machine.
-  if (is_path(plan.program)) {
-    ::execve(plan.program.c_str(), plan.arguments.pointers(), plan.environment.pointers());
-    if (errno != ENOEXEC || is_binary(plan.program.c_str(), plan.descriptors)) return;
-  }
-  ::execvpe(plan.program.c_str(), plan.arguments.pointers(), plan.environment.pointers());
+  load_program(plan.program, plan.file, plan.arguments.pointers(), plan.environment.pointers());
 }
 
 // In the child. If it cannot start its program, it writes the errno value to `failure`.
@@ -292,18 +284,27 @@ int start_when_not_busy(const Plan& plan, int& pid) {
 
 }  // namespace
 
-std::string look_up(const std::string& program) {
-  const std::string file = is_path(program) ? "" : find_in(own_path(), program);
-  return file.empty() ? program : file;
+std::string file_of(const std::string& program) {
+  if (is_path(program)) return program;
+  const char* const path = std::getenv("PATH");
+  if (path == nullptr) return "";
+  const std::string executable = find_in(path, program);
+  return executable.empty() ? find_in(path, program, F_OK) : executable;
 }
 
-StartFailure explain_failed_start(int code, const std::string& program) {
-  if (!is_path(program)) {
-    const bool is_missing = code == EACCES && find_in(own_path(), program, F_OK).empty();
-    return {.code = is_missing ? ENOENT : code};
-  }
-  if (code != ENOENT || ::access(program.c_str(), F_OK) != 0) return {.code = code};
-  return {code, "its interpreter is missing, or its first line ends with CRLF"};
+void load_program(const std::string& program, const std::string& file, char* const* arguments,
+                  char* const* environment) {
+  ::execve(file.c_str(), arguments, environment);
+  const int code = errno;
+  // This starts a script without `#!`, or a later program in PATH.
+  if (code != ENOEXEC || !is_binary(file.c_str()))
+    ::execvpe(program.c_str(), arguments, environment);
+  errno = code;
+}
+
+std::string missing_interpreter(int code, const std::string& file) {
+  if (code != ENOENT || ::access(file.c_str(), F_OK) != 0) return "";
+  return "its interpreter is missing, or its first line ends with CRLF";
 }
 
 StartedProcess start_process(const ProcessOptions& options) {
@@ -323,8 +324,8 @@ StartedProcess start_process(const ProcessOptions& options) {
   }
   if (options.output == ChildStream::inherit) flush_prints();
   keep_exit_statuses();
-  if (const int failed = start_when_not_busy(plan, started.pid); failed != 0) {
-    const auto [code, cause] = explain_failed_start(failed, plan.program);
+  if (const int code = start_when_not_busy(plan, started.pid); code != 0) {
+    const std::string cause = missing_interpreter(code, plan.file);
     throw Error(code, "start", options.program + (cause.empty() ? "" : " (" + cause + ")"));
   }
   return started;

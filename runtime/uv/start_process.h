@@ -37,18 +37,20 @@ struct StartedProcess {
 //   Throws     Error if that fails; there is no process then.
 [[nodiscard]] StartedProcess start_process(const ProcessOptions& options);
 
-// execvp() reports missing permission instead of the cause if PATH has a folder that we may not
-// search. So it gets the result of this search.
-//   Returns    the executable file that PATH leads to, else `program` as it was given.
-[[nodiscard]] std::string look_up(const std::string& program);
+// Returns    the file that `program` names: itself if it has a slash, else the first executable one
+//            in PATH, else the first one there, else an empty text.
+[[nodiscard]] std::string file_of(const std::string& program);
 
-struct StartFailure {
-  int code;
-  std::string cause = {};  // empty if the code says it all
-};
+// In a child: execvpe(), but a program for another machine is not passed to the shell. `file` comes
+// from file_of(). It makes only system calls.
+//   Returns    only if it fails. Then errno says why `file` did not start; execvpe() would report
+//              missing permission if PATH has a folder that we may not search.
+void load_program(const std::string& program, const std::string& file, char* const* arguments,
+                  char* const* environment);
 
-// Explains the errno value of a failed execvp() of `program`, which comes from look_up().
-[[nodiscard]] StartFailure explain_failed_start(int code, const std::string& program);
+// The kernel reports a script's missing interpreter as if the script itself were missing.
+//   Returns    that cause, if it explains the errno value `code`; otherwise an empty text.
+[[nodiscard]] std::string missing_interpreter(int code, const std::string& file);
 
 // Returns    whether this thread is starting a process. ThreadSanitizer makes a fork() of that,
 //            after which the new process only loads its program.

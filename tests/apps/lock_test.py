@@ -108,6 +108,13 @@ class Command(WithCluster):
         self.assertIn("CRLF", self.coracle("lock", "x", "--", "job")[2])
         self.assertEqual(self.coracle("lock", "x", "--", "missing")[0], 127)
 
+    def test_runs_a_later_program_in_path_if_the_first_has_lost_its_interpreter(self):
+        script = self.folder / "true"
+        script.write_text(f"#!{self.folder}/removed\n")
+        script.chmod(0o700)
+        self.environment["PATH"] = f"{self.folder}:{self.environment['PATH']}"
+        self.assertEqual(self.coracle("lock", "x", "--", "true")[0], 0)
+
     def test_tokens_rise_and_anybody_sees_the_holder(self):
         watch = self.start("watch", "x", "--count", "2")
         watch.stdout.readline()

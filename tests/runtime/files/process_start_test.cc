@@ -112,6 +112,15 @@ TEST(Process, NamesTheCauseForAScriptWithCrlf) {
   }
 }
 
+// Such as a script that pip has left behind.
+TEST(Process, IsALaterOneInPathIfTheFirstHasLostItsInterpreter) {
+  const TemporaryDirectory directory;
+  std::ofstream(directory / "echo") << "#!" << directory / "removed" << "\n";
+  std::filesystem::permissions(directory / "echo", std::filesystem::perms::owner_all);
+  const FirstInPath searched(directory.path());
+  EXPECT_EQ(run(output_of(ProcessOptions("echo", {"found"}))), "found\n");
+}
+
 // While another thread starts a process, that has a copy of the script's descriptor for a moment.
 TEST(Process, MayBeAProgramThatIsStillBusy) {
   const TemporaryDirectory directory;
