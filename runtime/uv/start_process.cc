@@ -296,10 +296,10 @@ void load_program(const std::string& program, const std::string& file, char* con
                   char* const* environment) {
   ::execve(file.c_str(), arguments, environment);
   const int code = errno;
+  if (code == ENOEXEC && is_binary(file.c_str())) return;
   // This starts a script without `#!`, or a later program in PATH.
-  if (code != ENOEXEC || !is_binary(file.c_str()))
-    ::execvpe(program.c_str(), arguments, environment);
-  errno = code;
+  ::execvpe(program.c_str(), arguments, environment);
+  if (errno == EACCES) errno = code;
 }
 
 std::string missing_interpreter(int code, const std::string& file) {

@@ -41,10 +41,10 @@ struct StartedProcess {
 //            in PATH, else the first one there, else an empty text.
 [[nodiscard]] std::string file_of(const std::string& program);
 
-// In a child: execvpe(), but a program for another machine is not passed to the shell. `file` comes
-// from file_of(). It makes only system calls.
-//   Returns    only if it fails. Then errno says why `file` did not start; execvpe() would report
-//              missing permission if PATH has a folder that we may not search.
+// In a child: execvpe(), except that `file`, which comes from file_of(), is not passed to the shell
+// if it is a program for another machine. It makes only system calls.
+//   Returns    only if it fails; errno says why. A folder in PATH that we may not search does not
+//              turn that into EACCES.
 void load_program(const std::string& program, const std::string& file, char* const* arguments,
                   char* const* environment);
 

@@ -46,8 +46,8 @@ struct ClosedFolderInPath {
   const FirstInPath searched{folder.path()};
 };
 
-Task<> start(std::string program) {
-  static_cast<void>(Process::spawn(ProcessOptions(program)));
+Task<> start(std::string program, std::vector<std::string> arguments = {}) {
+  static_cast<void>(Process::spawn(ProcessOptions(program, arguments)));
   co_return;
 }
 
@@ -59,6 +59,13 @@ TEST(Process, SaysWhyItCannotStart) {
     EXPECT_THROW(static_cast<void>(Process::spawn(ProcessOptions("/"))), Error);
   }());
   EXPECT_FALSE(has_children());
+}
+
+TEST(Process, SaysWhyItCannotStartIfPathIsUnset) {
+  const FirstInPath restores("/");
+  unsetenv("PATH");
+  EXPECT_EQ(run(error_of(start("echo", {std::string(4U << 20U, 'x')}))),
+            "start echo: Argument list too long");
 }
 
 TEST(Process, TellsAFileThatMayNotRunFromAMissingOne) {
