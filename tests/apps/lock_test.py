@@ -98,6 +98,14 @@ class Command(WithCluster):
         script.chmod(0o700)
         self.assertIn("CRLF", self.coracle("lock", "x", "--", str(script))[2])
 
+    def test_does_not_pass_a_program_for_another_machine_to_the_shell(self):
+        program = self.folder / "foreign"
+        program.write_bytes(b"\x7fELF" + bytes(60) + b"\necho ran\n")
+        program.chmod(0o700)
+        status, output, errors = self.coracle("lock", "x", "--", str(program))
+        self.assertEqual((status, output), (126, ""))
+        self.assertIn("Exec format error", errors)
+
     def test_names_the_cause_although_a_folder_in_path_refuses(self):
         script = self.folder / "job"
         script.write_bytes(b"#!/bin/sh\r\ntrue\r\n")

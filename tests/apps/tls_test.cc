@@ -12,6 +12,7 @@
 
 #include <coracle/net/tls/certificate_names.h>
 #include <coracle/raft/service/demo/free_ports.h>
+#include <coracle/raft/service/flags/members_flag.h>
 #include <coracle/runtime/run.h>
 #include "tests/apps/program.h"
 #include "tests/runtime/temporary_directory.h"
@@ -19,21 +20,17 @@
 namespace coracle {
 namespace {
 
-// Three addresses that are free now, and that no outgoing connection takes.
-Task<std::vector<std::string>> free_addresses() {
-  raft::service_detail::FreePorts ports;
-  std::vector<std::string> addresses;
-  while (addresses.size() < 3) addresses.push_back(ports.take().to_string());
-  co_return addresses;
-}
+using raft::service_detail::Members;
+
+// Three ports that are free now, and that no outgoing connection takes.
+Task<Members> free_members() { co_return raft::service_detail::FreePorts().take_members(3); }
 
 class EncryptedCluster : public testing::Test {
  protected:
-  EncryptedCluster() : addresses_(run_to_end(free_addresses())) {
+  EncryptedCluster() : members_(run_to_end(free_members())) {
     std::signal(SIGHUP, SIG_DFL);  // also under nohup
     renew();
-    members_ = "1=" + addresses_[0] + ",2=" + addresses_[1] + ",3=" + addresses_[2];
-    for (const char* id : {"1", "2", "3"}) servers_.push_back(start(id, "server", addresses_, {}));
+    for (const char* id : {"1", "2", "3"}) servers_.push_back(start(id, "server", {}));
     const Ended first = as("client", {"set", "x", "1"});
     EXPECT_EQ(first.status, 0) << first.printed;
   }
@@ -47,19 +44,15 @@ class EncryptedCluster : public testing::Test {
   [[nodiscard]] std::string folder(const std::string& name) const { return directory_ / name; }
 
   std::unique_ptr<Program> start(const std::string& id, const std::string& certificate,
-                                 const std::vector<std::string>& listen,
                                  const std::vector<std::string>& more) const {
-    const auto index = static_cast<std::size_t>(std::stoi(id) - 1);
     std::vector<std::string> command{Program::path("coracle"),
                                      "serve",
                                      "--id",
                                      id,
                                      "--members",
-                                     members_,
+                                     raft::service_detail::print_members(members_),
                                      "--data",
-                                     folder("data" + id + certificate),
-                                     "--listen",
-                                     listen[index]};
+                                     folder("data" + id + certificate)};
     if (!certificate.empty()) {
       command.insert(command.end(), {"--tls", folder("tls/" + certificate)});
     }
@@ -69,8 +62,7 @@ class EncryptedCluster : public testing::Test {
 
   // Runs a client command with the certificate of this name, or without one.
   [[nodiscard]] Ended as(const std::string& certificate, std::vector<std::string> arguments) const {
-    arguments.insert(arguments.end(),
-                     {"--servers", addresses_[0] + "," + addresses_[1] + "," + addresses_[2]});
+    arguments.insert(arguments.end(), {"--servers", raft::service_detail::print_members(members_)});
     if (!certificate.empty()) {
       arguments.insert(arguments.end(), {"--tls", folder("tls/" + certificate)});
     }
@@ -78,8 +70,7 @@ class EncryptedCluster : public testing::Test {
   }
 
   TemporaryDirectory directory_;
-  std::vector<std::string> addresses_;
-  std::string members_;
+  Members members_;
   std::vector<std::unique_ptr<Program>> servers_;
 };
 
@@ -101,8 +92,7 @@ TEST_F(EncryptedCluster, ServesOnlyClientsWithACertificate) {
 // Otherwise a client could vote, or lead.
 TEST_F(EncryptedCluster, AClientsCertificateDoesNotMakeAMember) {
   servers_[2].reset();
-  std::vector<std::string> listen = addresses_;
-  const auto pretender = start("3", "client", listen, {"--log", "warn"});
+  const auto pretender = start("3", "client", {"--log", "warn"});
   pretender->read_until("its certificate is not for a member");
   const Ended ended = as("client", {"set", "x", "2"});
   EXPECT_EQ(ended.status, 0) << ended.printed;
@@ -114,7 +104,7 @@ TEST_F(EncryptedCluster, RenewsItsCertificatesWhileItRuns) {
   servers_[0]->send(SIGHUP);
   servers_[0]->read_until("event=ignored_hangup");
   for (int i = 0; i < 3; ++i) {
-    servers_[2] = start("3", "server", addresses_, {});
+    servers_[2] = start("3", "server", {});
     servers_[2]->read_until("event=connected");
     const Ended ended = as("client", {"set", "x", std::to_string(i)});
     EXPECT_EQ(ended.status, 0) << ended.printed;
