@@ -62,7 +62,9 @@ class EncryptedCluster : public testing::Test {
 
   // Runs a client command with the certificate of this name, or without one.
   [[nodiscard]] Ended as(const std::string& certificate, std::vector<std::string> arguments) const {
-    arguments.insert(arguments.end(), {"--servers", raft::service_detail::print_members(members_)});
+    for (const auto& member : members_) {
+      arguments.insert(arguments.end(), {"--servers", member.second.to_string()});
+    }
     if (!certificate.empty()) {
       arguments.insert(arguments.end(), {"--tls", folder("tls/" + certificate)});
     }
