@@ -291,12 +291,13 @@ TEST(Run, MayBeCalledAgain) {
 bool maps_large_blocks() {
   void* volatile larger = std::malloc(30 << 20);
   std::free(larger);
-  // Earlier tests may have left gaps in the heap that are large enough for a few blocks.
+  // The first blocks may fit into gaps of the heap, so go on until one needs new memory.
   std::vector<std::unique_ptr<std::byte[]>> blocks;
-  const std::size_t mapped = ::mallinfo2().hblks;
-  while (blocks.size() < 50 && ::mallinfo2().hblks == mapped)
+  blocks.reserve(1000);  // so that only blocks make the heap grow
+  const auto before = ::mallinfo2();
+  while (::mallinfo2().arena <= before.arena && ::mallinfo2().hblks == before.hblks)
     blocks.push_back(std::make_unique_for_overwrite<std::byte[]>(25 << 20));
-  return ::mallinfo2().hblks > mapped;
+  return ::mallinfo2().hblks > before.hblks;
 }
 
 TEST(AllocatorDeathTest, IsTunedOnlyOnDemandAndNotAgainstTheEnvironment) {
