@@ -554,7 +554,7 @@ TEST_F(Bugs, AreUndoneBackToTheOldestSnapshotWithoutReusingTokens) {
   EXPECT_EQ(diary(2).text, "a b d ");
   const std::uint64_t token = diary(2).token;
   EXPECT_THROW(copy("/x", {kept + 1}, {}), Error);  // it is no command
-  hosts_[1]->set_wall_time(-1h);  // with a right clock, the date alone raises the tokens
+  hosts_[1]->set_wall_time(-1h);  // back, so that the tokens come from the log, not the date
   restore({}, oldest);
   write("e");
   EXPECT_EQ(diary(2).text, "a e ");

@@ -293,9 +293,10 @@ bool maps_large_blocks() {
   std::free(larger);
   // The first blocks may fit into gaps of the heap, so go on until one needs new memory.
   std::vector<std::unique_ptr<std::byte[]>> blocks;
-  blocks.reserve(1000);  // so that only blocks make the heap grow
+  blocks.reserve(200);  // so that only blocks make the heap grow
   const auto before = ::mallinfo2();
-  while (::mallinfo2().arena <= before.arena && ::mallinfo2().hblks == before.hblks)
+  while (blocks.size() < blocks.capacity() && ::mallinfo2().arena <= before.arena &&
+         ::mallinfo2().hblks == before.hblks)
     blocks.push_back(std::make_unique_for_overwrite<std::byte[]>(25 << 20));
   return ::mallinfo2().hblks > before.hblks;
 }
