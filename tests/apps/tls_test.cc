@@ -20,15 +20,9 @@
 namespace coracle {
 namespace {
 
-using raft::service_detail::Members;
-
-// Three ports that are free now, and that no outgoing connection takes.
-Task<Members> free_members() { co_return raft::service_detail::FreePorts().take_members(3); }
-
-class EncryptedCluster : public testing::Test {
- protected:
-  EncryptedCluster() : members_(run_to_end(free_members())) {
-    std::signal(SIGHUP, SIG_DFL);  // also under nohup
+class TlsCluster {
+ public:
+  TlsCluster() {
     renew();
     for (const char* id : {"1", "2", "3"}) servers_.push_back(start(id, "server", {}));
     const Ended first = as("client", {"set", "x", "1"});
@@ -71,46 +65,66 @@ class EncryptedCluster : public testing::Test {
     return coracle(std::move(arguments));
   }
 
+  std::unique_ptr<Program>& server(std::size_t index) { return servers_.at(index); }
+
+ private:
   TemporaryDirectory directory_;
-  Members members_;
+  raft::service_detail::FreePorts ports_;
+  raft::service_detail::Members members_ = ports_.take_members(3);
   std::vector<std::unique_ptr<Program>> servers_;
 };
 
-TEST_F(EncryptedCluster, ServesOnlyClientsWithACertificate) {
-  Ended ended = as("client", {"get", "x"});
-  EXPECT_EQ(ended.printed, "1\n");
-  ended = as("", {"get", "x", "--timeout", "1s"});
-  EXPECT_NE(ended.status, 0) << ended.printed;
-  EXPECT_NE(ended.printed.find("does the server need TLS?"), std::string::npos) << ended.printed;
-  ended = as("", {"status", "--timeout", "1m"});
-  EXPECT_NE(ended.printed.find("does the server need TLS?"), std::string::npos) << ended.printed;
-  ended = coracle({"certificates", folder("foreign"), "--client", "client"});
-  ended = as("../foreign/client", {"get", "x", "--timeout", "1s"});
-  EXPECT_NE(ended.status, 0) << ended.printed;
-  EXPECT_NE(ended.printed.find("The peer's certificate is not trusted here"), std::string::npos)
-      << ended.printed;
+// The claims of the cluster's ports need a loop.
+void with_cluster(void (*test)(TlsCluster&)) {
+  std::signal(SIGHUP, SIG_DFL);  // also under nohup
+  run_to_end([](void (*body)(TlsCluster&)) -> Task<> {
+    TlsCluster cluster;
+    body(cluster);
+    co_return;
+  }(test));
+}
+
+TEST(EncryptedCluster, ServesOnlyClientsWithACertificate) {
+  with_cluster([](TlsCluster& cluster) {
+    Ended ended = cluster.as("client", {"get", "x"});
+    EXPECT_EQ(ended.printed, "1\n");
+    ended = cluster.as("", {"get", "x", "--timeout", "1s"});
+    EXPECT_NE(ended.status, 0) << ended.printed;
+    EXPECT_NE(ended.printed.find("does the server need TLS?"), std::string::npos) << ended.printed;
+    ended = cluster.as("", {"status", "--timeout", "1m"});
+    EXPECT_NE(ended.printed.find("does the server need TLS?"), std::string::npos) << ended.printed;
+    ended = coracle({"certificates", cluster.folder("foreign"), "--client", "client"});
+    ended = cluster.as("../foreign/client", {"get", "x", "--timeout", "1s"});
+    EXPECT_NE(ended.status, 0) << ended.printed;
+    EXPECT_NE(ended.printed.find("The peer's certificate is not trusted here"), std::string::npos)
+        << ended.printed;
+  });
 }
 
 // Otherwise a client could vote, or lead.
-TEST_F(EncryptedCluster, AClientsCertificateDoesNotMakeAMember) {
-  servers_[2].reset();
-  const auto pretender = start("3", "client", {"--log", "warn"});
-  pretender->read_until("its certificate is not for a member");
-  const Ended ended = as("client", {"set", "x", "2"});
-  EXPECT_EQ(ended.status, 0) << ended.printed;
+TEST(EncryptedCluster, AClientsCertificateDoesNotMakeAMember) {
+  with_cluster([](TlsCluster& cluster) {
+    cluster.server(2).reset();
+    const auto pretender = cluster.start("3", "client", {"--log", "warn"});
+    pretender->read_until("its certificate is not for a member");
+    const Ended ended = cluster.as("client", {"set", "x", "2"});
+    EXPECT_EQ(ended.status, 0) << ended.printed;
+  });
 }
 
 // The new files are used without a restart, by clients as well as by members that reconnect.
-TEST_F(EncryptedCluster, RenewsItsCertificatesWhileItRuns) {
-  renew();
-  servers_[0]->send(SIGHUP);
-  servers_[0]->read_until("event=ignored_hangup");
-  for (int i = 0; i < 3; ++i) {
-    servers_[2] = start("3", "server", {});
-    servers_[2]->read_until("event=connected");
-    const Ended ended = as("client", {"set", "x", std::to_string(i)});
-    EXPECT_EQ(ended.status, 0) << ended.printed;
-  }
+TEST(EncryptedCluster, RenewsItsCertificatesWhileItRuns) {
+  with_cluster([](TlsCluster& cluster) {
+    cluster.renew();
+    cluster.server(0)->send(SIGHUP);
+    cluster.server(0)->read_until("event=ignored_hangup");
+    for (int i = 0; i < 3; ++i) {
+      cluster.server(2) = cluster.start("3", "server", {});
+      cluster.server(2)->read_until("event=connected");
+      const Ended ended = cluster.as("client", {"set", "x", std::to_string(i)});
+      EXPECT_EQ(ended.status, 0) << ended.printed;
+    }
+  });
 }
 
 TEST(CertificatesCommand, KeepsTheNamesOfAServer) {
