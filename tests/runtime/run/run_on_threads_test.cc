@@ -216,6 +216,7 @@ TEST(RunOnThreadsSignals, ComesAlsoWhenTheFirstLoopHasEnded) {
 
 // The loops watch only for the first signal: the second has its default action.
 TEST(RunOnThreadsSignalsDeathTest, TheSecondOneKills) {
+  std::signal(SIGINT, SIG_DFL);  // a background job of a script inherits SIG_IGN
   const CoreMain stubborn = [](std::size_t core) -> Task<> {
     if (core == 0) kill(getpid(), SIGINT);
     try {

@@ -137,6 +137,7 @@ TEST(RunWithSigint, ArrivesAlsoWhenItCameBeforeMainBegan) {
 
 // run() watches only for the first signal: the second has its default action.
 TEST(RunWithSigintDeathTest, TheSecondOneKills) {
+  std::signal(SIGINT, SIG_DFL);  // a background job of a script inherits SIG_IGN
   const auto stubborn = []() -> Task<> {
     std::raise(SIGINT);
     co_await shielded(1h, sleep_for(20ms));
@@ -147,6 +148,7 @@ TEST(RunWithSigintDeathTest, TheSecondOneKills) {
 }
 
 TEST(RunWithSigintDeathTest, IsLeftAloneIfAsked) {
+  std::signal(SIGINT, SIG_DFL);  // a background job of a script inherits SIG_IGN
   const auto main = []() -> Task<> {
     std::raise(SIGINT);
     co_await sleep_for(1h);

@@ -146,6 +146,7 @@ TEST(DumpTasks, IsPrintedOnSigquitAndTheProgramGoesOn) {
 }
 
 TEST(DumpTasksDeathTest, IsLeftAloneIfAsked) {
+  std::signal(SIGQUIT, SIG_DFL);  // a background job of a script inherits SIG_IGN
   const auto main = []() -> Task<> {
     std::raise(SIGQUIT);
     co_await sleep_for(1h);
